@@ -1,4 +1,4 @@
-//! What the systems that depbench serves itself have in common.
+//! Shared code of the systems that `depbench serve` runs.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -10,7 +10,8 @@ use crate::{Layout, MemberCommand, REDIS_PORT};
 
 const PEER_PORT: u16 = 7000;
 
-/// Starts member `index` with `depbench serve SYSTEM`, of the build at `path` if there is one; its settings are options of the same names.
+/// Returns the `depbench serve SYSTEM` command for member `index`, using the build at `path` if one is given. Each
+/// setting becomes an option of the same name.
 pub(crate) fn member(
     system: &str,
     path: Option<&str>,

@@ -60,8 +60,8 @@ impl fmt::Display for WriteGuarantee {
     }
 }
 
-/// How the durability of acknowledged writes differs among systems, to be said beside their numbers; `None` if all are alike.
-/// A system that is measured with several is not named: there it is what the experiment asks about.
+/// Returns a note for the results if the systems differ in the durability of acknowledged writes. A system that is
+/// measured with several levels is omitted, because that difference is the subject of the experiment.
 pub fn unequal_durability<'t>(targets: impl IntoIterator<Item = &'t TargetSpec>) -> Option<String> {
     let mut of_system: BTreeMap<&str, BTreeSet<WriteGuarantee>> = BTreeMap::new();
     for target in targets.into_iter().map(TargetSpec::target) {
@@ -115,7 +115,7 @@ mod tests {
             let message = unequal_durability(&mixed).unwrap();
             let name = spec.target().name();
             assert!(message.contains(&format!(", {name} kept")), "{message}");
-            // It stands in the results.
+            // The durability is recorded in the results.
             let recorded = mixed[index].target().constants();
             assert_eq!(recorded["durability"], "memory", "{name}");
             assert_eq!(unequal_durability([spec, &mixed[index]]), None, "{name}");

@@ -57,7 +57,7 @@ impl From<Endpoints> for String {
     }
 }
 
-/// Whose clients a slow follower slows directly, to be said beside numbers with a fault; `None` if nobody's.
+/// Returns a note on the systems whose clients connect to all members, and so are directly affected by a slow follower.
 pub fn spread_clients<'t>(targets: impl IntoIterator<Item = &'t TargetSpec>) -> Option<String> {
     let targets = targets.into_iter().map(TargetSpec::target);
     let spread = targets.filter(|target| target.endpoints() == Some(Endpoints::All));
@@ -71,7 +71,7 @@ pub fn spread_clients<'t>(targets: impl IntoIterator<Item = &'t TargetSpec>) -> 
     })
 }
 
-/// Who gets more connections than its load asks for, to be said beside the numbers; `None` if nobody.
+/// Returns a note on the systems that get more connections than their workload specifies, if there are any.
 pub fn unshared_connections<'t>(
     cells: impl Iterator<Item = (&'t TargetSpec, &'t Workload)>,
 ) -> Option<String> {

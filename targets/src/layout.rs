@@ -9,9 +9,9 @@ use crate::Question;
 /// Where the members of a target run.
 #[derive(Debug, Clone)]
 pub struct Layout {
-    /// One per member, in the order of their ids.
+    /// The members' locations, in the order of their ids.
     pub members: Vec<MemberAddress>,
-    /// The depbench program as the nodes know it.
+    /// The path of the depbench program on the nodes.
     pub program: PathBuf,
 }
 
@@ -32,32 +32,32 @@ pub struct MemberAddress {
     pub data: PathBuf,
 }
 
-/// What to start on one node, and what belongs to it. All programs get its environment.
+/// The commands, files and status queries of one member. All its programs get the same environment.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct MemberCommand {
-    /// Program and arguments; never seen by a shell.
+    /// The program and its arguments, which are not passed through a shell.
     pub argv: Vec<String>,
-    /// Added to the environment.
+    /// Additional environment variables.
     pub env: BTreeMap<String, String>,
     /// The account as which its programs see themselves, instead of root.
     pub user: Option<String>,
-    /// Written before it starts: paths below the member's data directory, and the content.
+    /// The contents of the files to write before the member starts, keyed by their paths in its data directory.
     pub files: BTreeMap<String, String>,
-    /// Runs to its end before it starts, after the files are written; empty for nothing.
+    /// A command that runs to completion after the files are written and before the member starts. It may be empty.
     pub prepare: Vec<String>,
-    /// Makes the members a group: runs once, on the first one, when all are ready; empty for nothing.
+    /// A command that forms the group. It runs once, on the first member, when all members are ready. It may be empty.
     pub form: Vec<String>,
-    /// Asks it to stop; empty for SIGTERM.
+    /// A command that asks the member to stop. If it is empty, SIGTERM is sent instead.
     pub stop: Vec<String>,
-    /// Whether it is ready, if [`crate::Target::status`] alone cannot tell.
+    /// Asks whether the member is ready, if [`crate::Target::status`] alone cannot tell.
     pub ready: Option<Question>,
-    /// Whether it leads, if [`crate::Target::status`] cannot tell.
+    /// Asks whether the member leads, if [`crate::Target::status`] cannot tell.
     pub leader: Option<Question>,
-    /// Asks for its term while it leads.
+    /// Asks the leader for its term.
     pub term: Option<Question>,
-    /// Whether it is in one group with the others, if [`crate::membership()`] and the roles cannot tell.
+    /// Asks whether the member is in one group with the others, if [`crate::membership()`] and the roles cannot tell.
     pub group: Option<Question>,
-    /// What it reports of itself.
+    /// The metrics that the member exposes.
     pub metrics: Option<crate::OwnMetrics>,
 }
 
@@ -72,7 +72,7 @@ impl MemberCommand {
 }
 
 impl MemberAddress {
-    /// A directory of its own below the member's data, as text for an argument.
+    /// Returns the path `sub` within the member's data directory, as a string for a command line.
     pub(crate) fn data(&self, sub: &str) -> String {
         self.data.join(sub).to_string_lossy().into_owned()
     }

@@ -45,16 +45,16 @@ use workloads::{DriverKind, DriverSettings, Workload};
 
 const REDIS_PORT: u16 = 6379;
 
-/// What a member will report of itself.
+/// The future of a member's status query.
 pub type StatusFuture<'a> = Pin<Box<dyn Future<Output = Result<Status, StatusError>> + 'a>>;
 
-/// The end of the forming of a group.
+/// A future that completes when the group has been formed.
 pub type FormFuture<'a> = Pin<Box<dyn Future<Output = std::io::Result<()>> + 'a>>;
 
-/// What a target cannot do of a workload.
+/// A workload setting that a target does not support.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LoadProblem {
-    /// The field of `workload` that asks for it.
+    /// The unsupported field of `workload`.
     pub field: &'static str,
     /// Why the target does not support the load.
     pub problem: String,
@@ -63,9 +63,9 @@ pub struct LoadProblem {
 /// A system has less than the whole core that each of its members needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CpuShortage {
-    /// What happens then.
+    /// The consequence of the shortage.
     pub consequence: &'static str,
-    /// Whether it is not to be measured at all. Otherwise the user is warned.
+    /// Whether the experiment is rejected. Otherwise the user is warned.
     pub is_refused: bool,
 }
 
@@ -85,7 +85,7 @@ pub trait Target: Validate {
         self.durability().into()
     }
 
-    /// Who vouches that a read is current, if that is known.
+    /// Returns the freshness guarantee of reads, if it is known.
     fn reads(&self) -> Option<ReadGuarantee>;
 
     /// Whether its members can be asked if they are one group.
@@ -96,7 +96,7 @@ pub trait Target: Validate {
     /// The protocol that its clients speak.
     fn driver(&self) -> DriverKind;
 
-    /// What its driver must know besides the addresses of the members.
+    /// Returns the settings that the driver needs in addition to the members' addresses.
     fn driver_settings(&self) -> DriverSettings {
         DriverSettings::default()
     }
@@ -107,7 +107,7 @@ pub trait Target: Validate {
         None
     }
 
-    /// How many keys it can have, if that is less than a workload may use.
+    /// Returns the maximum number of keys, if the target supports fewer than a workload may use.
     fn max_keys(&self) -> Option<u64> {
         None
     }
@@ -132,7 +132,7 @@ pub trait Target: Validate {
         false
     }
 
-    /// Whether its members can be asked for whom they have [`waits`].
+    /// Returns whether the members can report their [`waits`].
     fn is_traced(&self) -> bool {
         false
     }
@@ -147,17 +147,17 @@ pub trait Target: Validate {
         servers
     }
 
-    /// Why it cannot run with so many members, if it cannot.
+    /// Returns an explanation if the target does not support this number of members.
     fn size_problem(&self, _members: usize) -> Option<String> {
         None
     }
 
-    /// Why it cannot take a load, if it cannot.
+    /// Returns an explanation if the target does not support the workload.
     fn load_problem(&self, _workload: &Workload) -> Option<LoadProblem> {
         None
     }
 
-    /// What a reader must know who compares its numbers with those of others.
+    /// Returns a caveat for comparing this target's results with those of others.
     fn limitation(&self) -> Option<&str> {
         None
     }
@@ -167,15 +167,16 @@ pub trait Target: Validate {
         SocketAddr::new(ip, REDIS_PORT)
     }
 
-    /// What to start as member `index` of `layout`.
+    /// Returns the commands for member `index` of `layout`.
     fn member(&self, layout: &Layout, index: usize) -> MemberCommand;
 
-    /// A folder whose path may stand in the scripts of its members.
+    /// A folder whose path may appear in the scripts of its members.
     fn folder(&self) -> Option<&str> {
         None
     }
 
-    /// Makes a group of the members at these client addresses, as [`MemberTask::Form`]. Bounded in time by the caller.
+    /// Makes a group of the members at these client addresses, as [`MemberTask::Form`]. The caller must apply a
+    /// timeout.
     fn form<'a>(&'a self, _members: &'a [SocketAddr]) -> FormFuture<'a> {
         Box::pin(async { Ok(()) })
     }
@@ -200,7 +201,7 @@ pub trait Target: Validate {
         None
     }
 
-    /// What goes wrong if it needs a whole core for each member, and has only so many CPUs for each.
+    /// Describes the consequence if each member needs a whole core but has only the given number of CPUs.
     fn cpu_shortage(&self, _cpus: f64) -> Option<CpuShortage> {
         None
     }
@@ -211,8 +212,8 @@ pub trait Target: Validate {
         Span::seconds(60)
     }
 
-    /// Asks one member for its status: with Redis's INFO, unless the system speaks another protocol. Bounded in time by
-    /// the caller.
+    /// Asks one member for its status: with Redis's INFO, unless the system speaks another protocol. The caller must
+    /// apply a timeout.
     fn status(&self, client_address: SocketAddr) -> StatusFuture<'_> {
         Box::pin(status::from_info(client_address))
     }
@@ -225,7 +226,7 @@ pub trait Target: Validate {
     /// Protocol constants and settings that a reader of the results must know.
     fn constants(&self) -> BTreeMap<String, String>;
 
-    /// The Debian package that brings the program, if it is not depbench itself.
+    /// The Debian package that provides the program, if it is not depbench itself.
     fn package(&self) -> Option<&'static str> {
         None
     }
@@ -249,7 +250,7 @@ pub trait Target: Validate {
     }
 
     /// A command that prints the version of the program, if it is not depbench itself. By default, the checksums of
-    /// [`Target::build_files`] stand for it.
+    /// [`Target::build_files`] are used instead.
     fn version_command(&self) -> Option<Vec<String>> {
         let files = self.build_files();
         (!files.is_empty()).then(|| [vec!["sha256sum".to_owned()], files].concat())

@@ -1,4 +1,4 @@
-//! To which group a member belongs, as far as its protocol tells.
+//! Queries the group to which a member belongs, if its protocol supports that.
 
 use std::net::SocketAddr;
 
@@ -10,14 +10,14 @@ use crate::StatusError;
 use crate::protocols::Inquiries;
 use crate::status::{MAX_INFO, ask};
 
-/// What a member says of its group.
+/// A member's own view of its group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Membership {
-    /// The group in words, which are the same for all its members.
+    /// A description of the group, which is identical for all its members.
     pub group: String,
-    /// Whether it can never join another group, so that it is no use to wait for that.
+    /// Whether the member can never join another group, so that waiting is pointless.
     pub is_final: bool,
-    /// Of a Redis Cluster: among how many leaders the keys are divided.
+    /// The number of shards, if the group is a Redis Cluster.
     pub shards: Option<usize>,
 }
 
@@ -31,10 +31,10 @@ impl Membership {
     }
 }
 
-/// Asks a member for its group; `None` if its protocol has no word for that. Bounded in time by the caller.
+/// Asks a member for its group, or returns `None` if its protocol has no such query. The caller must apply a timeout.
 ///
 /// # Errors
-/// When it cannot be asked.
+/// Fails if the member cannot be queried.
 pub async fn membership(
     driver: DriverKind,
     address: SocketAddr,

@@ -1,4 +1,4 @@
-//! The numbers that a system reports of itself: where to ask for them, and how to find them in the answer.
+//! Fetches and parses the metrics that a system exposes.
 
 mod counter;
 mod page;
@@ -14,7 +14,7 @@ pub use self::page::MetricSeries;
 use self::page::selector;
 use crate::Question;
 
-/// Each gets a panel in the timeline.
+/// The number of metrics is limited because each gets a panel in the timeline.
 const MOST_METRICS: usize = 12;
 
 /// The system's own metrics, which are recorded every second and drawn in the timeline. The source must return one line per
@@ -40,7 +40,7 @@ pub struct OwnMetrics {
 }
 
 impl OwnMetrics {
-    /// Whom or what to ask.
+    /// Returns the query that fetches the metrics.
     pub fn source(&self) -> Question {
         Question {
             http: self.http.clone(),

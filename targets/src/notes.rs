@@ -1,12 +1,12 @@
-//! What a reader of the numbers must know about the members of the systems. Each system is given with the number of servers
-//! of a cell.
+//! Caveats about the systems' members, which are shown with the results. Each system is passed with the number of
+//! servers in its cell.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::TargetSpec;
 
-/// How the number of members differs among systems; `None` if there is a number with which all are measured. Other numbers
-/// are then what the experiment asks about.
+/// Returns a note if the systems differ in their number of members. There is none if all share one size, because any
+/// other sizes are then the subject of the experiment.
 pub fn unequal_sizes<'t>(cells: impl Iterator<Item = (&'t TargetSpec, usize)>) -> Option<String> {
     let mut of_system: BTreeMap<&str, BTreeSet<usize>> = BTreeMap::new();
     for (spec, servers) in cells {
@@ -50,7 +50,7 @@ pub fn unproven_groups<'t>(cells: impl Iterator<Item = (&'t TargetSpec, usize)>)
     })
 }
 
-/// `a, b and c`.
+/// Formats a list as `a, b and c`.
 pub(crate) fn in_words(names: &[&str]) -> String {
     match names {
         [before @ .., last] if !before.is_empty() => format!("{} and {last}", before.join(", ")),

@@ -19,13 +19,13 @@ use tokio::net::TcpStream;
 
 use crate::StatusError;
 
-/// What every address of a page starts with: there is no encryption.
+/// The only supported URL scheme. There is no TLS.
 pub(crate) const SCHEME: &str = "http://";
 
 const MAX_PAGE_MIB: usize = 4;
 const MAX_REDIRECTS: usize = 5;
 
-/// People write these in queries, but a request cannot carry them.
+/// Characters that users write in queries, but that must be percent-encoded in a request.
 const UNSAFE_IN_URL: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'<').add(b'>').add(b'`');
 
 /// A request for a page.
@@ -49,15 +49,15 @@ pub struct Page {
 }
 
 impl PageRequest {
-    /// Fetches the page. Bounded in time by the caller.
+    /// Fetches the page. The caller must apply a timeout.
     ///
     /// # Errors
-    /// When nobody answers, or the answer is not the whole page.
+    /// Fails if the server does not respond, or the response is not the complete page.
     pub async fn get(&self) -> Result<Page, StatusError> {
         self.send("GET", "").await
     }
 
-    /// The same with another method, and a body that is JSON or empty.
+    /// Like `get`, but with any method, and a body that is JSON or empty.
     pub(crate) async fn send(&self, method: &str, body: &str) -> Result<Page, StatusError> {
         let mut uri = parse(&self.url).ok_or_else(|| unexpected("the URL is not valid"))?;
         let login = basic_authorization(&uri);
@@ -144,7 +144,7 @@ async fn exchange(uri: &Uri, request: Request<String>) -> Result<Response<String
         .handshake(TokioIo::new(stream))
         .await;
     let (mut sender, connection) = handshake.map_err(|error| broken(&error))?;
-    // It ends with the sender, to which it also passes its errors.
+    // The connection task ends when the sender is dropped, and reports its errors through the sender.
     tokio::spawn(connection);
     let response = sender.send_request(request).await;
     let (head, body) = response.map_err(|error| broken(&error))?.into_parts();

@@ -1,4 +1,4 @@
-//! What the protocol of each driver tells about a member.
+//! The status and membership queries of each driver's protocol.
 
 use std::net::SocketAddr;
 use std::pin::Pin;
@@ -9,7 +9,7 @@ use crate::{Membership, StatusError, StatusFuture, membership, status};
 
 type MembershipFuture = Pin<Box<dyn Future<Output = Result<Option<Membership>, StatusError>>>>;
 
-/// The questions that a protocol has words for.
+/// The queries that a protocol supports.
 pub(crate) struct Inquiries {
     /// Asks a member for its role.
     pub(crate) status: Option<fn(SocketAddr) -> StatusFuture<'static>>,

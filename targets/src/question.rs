@@ -39,10 +39,10 @@ pub struct Question {
 }
 
 impl Question {
-    /// The part of what was said that counts, without space around it.
+    /// Extracts the relevant part of a response, without surrounding whitespace.
     ///
     /// # Errors
-    /// When it is to be JSON and is not.
+    /// Fails if JSON is expected and the response is not valid JSON.
     pub fn answer(&self, said: &str) -> Result<String, String> {
         let Some(pointer) = &self.json else {
             return Ok(said.trim().to_owned());
@@ -57,7 +57,8 @@ impl Question {
         })
     }
 
-    /// The first group of `matches` in such an answer, or else its whole match, or else all of the answer.
+    /// Returns the first capture group of `matches` in the answer, or the whole match if there is no group, or the
+    /// whole answer if there is no pattern.
     pub(crate) fn capture<'a>(&self, answer: &'a str) -> Option<&'a str> {
         let text = match &self.matches {
             Some(pattern) => {
@@ -69,17 +70,17 @@ impl Question {
         Some(text.trim())
     }
 
-    /// The whole number that `matches` selects in such an answer, or that the answer is.
+    /// Parses an integer from the answer, or from the part that `matches` selects.
     pub fn number(&self, answer: &str) -> Option<u64> {
         // Pages of metrics print whole numbers as `7.0`.
         self.capture(answer)?.trim_end_matches(".0").parse().ok()
     }
 
-    /// Whether such an answer means yes.
+    /// Returns whether an extracted answer means yes.
     pub fn is_yes(&self, answer: &str) -> bool {
         match (&self.is, &self.matches, &self.json) {
             (Some(text), ..) => answer == text,
-            // A wrong one is refused when the file is read.
+            // An invalid pattern is rejected when the file is read.
             (None, Some(pattern), _) => {
                 Regex::new(pattern).is_ok_and(|regex| regex.is_match(answer))
             }
@@ -89,7 +90,7 @@ impl Question {
     }
 }
 
-/// Whom or what it asks.
+/// Shows the source that is queried.
 impl fmt::Display for Question {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (&self.http, &self.text) {

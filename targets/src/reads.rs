@@ -21,8 +21,8 @@ pub enum ReadGuarantee {
     Local,
 }
 
-/// How reads differ among the systems that depbench's clients read from; `None` if they are alike. A system that is measured
-/// with several kinds is not named: there it is what the experiment asks about.
+/// Returns a note if the systems that depbench's clients read from differ in their read guarantees. A system that is
+/// measured with several is omitted, because that difference is the subject of the experiment.
 pub fn unequal_reads<'t>(
     cells: impl Iterator<Item = (&'t TargetSpec, &'t Workload)>,
 ) -> Option<String> {

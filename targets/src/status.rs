@@ -10,33 +10,33 @@ use vocab::ids::Role;
 use workloads::zookeeper::ServerMode;
 use workloads::{etcd, zookeeper};
 
-/// What a member reports of itself.
+/// The status that a member reports.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Status {
-    /// What it says it does at the moment; `None` while it has no role, such as during an election.
+    /// The member's current role, or `None` while it has none, such as during an election.
     pub role: Option<Role>,
     /// Term, epoch or view, if the system has one.
     pub term: Option<u64>,
-    /// It serves clients, itself or by naming a leader.
+    /// Whether the member serves clients, directly or by redirecting them to a leader.
     pub ready: bool,
-    /// Why it cannot do its part, other than being slow: a store that is full. Says what would help.
+    /// A problem other than slowness, such as a full store, together with its remedy.
     #[serde(default, rename = "hindrance")]
     pub impairment: Option<String>,
 }
 
-/// What helps against a full disk.
+/// The remedy for a full disk.
 pub const MAKE_ROOM: &str = "give the nodes larger disks, or write fewer or smaller values";
 
-/// A member could not be asked.
+/// A status query failed.
 #[derive(Debug, Clone, thiserror::Error, Serialize, Deserialize)]
 pub enum StatusError {
-    /// No connection, or it broke.
+    /// The connection could not be established, or was lost.
     #[error("no answer: {0}")]
     Unreachable(String),
-    /// It answered something that this target never does.
+    /// The response is not valid for this target.
     #[error("unexpected answer: {0}")]
     Unexpected(String),
-    /// It did not answer in time.
+    /// The member did not respond in time.
     #[error("no answer within {0:?}")]
     TimedOut(Duration),
 }
@@ -50,7 +50,7 @@ impl From<io::Error> for StatusError {
     }
 }
 
-/// Asks a member that tells only its role. Without one it is ready to be made part of a group.
+/// Queries a member that reports only its role. A member without a role counts as ready to join a group.
 pub(crate) async fn from_role(
     role: impl Future<Output = io::Result<Option<Role>>>,
 ) -> Result<Status, StatusError> {
@@ -62,13 +62,14 @@ pub(crate) async fn from_role(
     })
 }
 
-/// In bytes; INFO of any server is far shorter.
+/// The maximum size of an INFO reply in bytes. Real replies are far shorter.
 pub(crate) const MAX_INFO: usize = 1 << 20;
 
-/// In bytes; the waits of a member take a few kilobytes, and there are some fifty alerts at most.
+/// The maximum size of other replies in bytes. A member's waits take a few kilobytes, and there are at most about fifty
+/// alerts.
 const MAX_ANSWER: usize = 1 << 18;
 
-/// What a member that is built on DepFast reports of its waits, as it was answered.
+/// The raw replies in which a DepFast member reports its waits.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Waits {
     /// The answer to `DF.TRACE`.
@@ -80,7 +81,7 @@ pub struct Waits {
 /// Asks a member that is built on DepFast for whom it has waited, and what its detectors have found.
 ///
 /// # Errors
-/// When it cannot be asked, or knows nothing of that.
+/// Fails if the member cannot be queried or does not support these commands.
 pub async fn waits(address: SocketAddr) -> Result<Waits, StatusError> {
     Ok(Waits {
         trace: ask(address, &["DF.TRACE"], MAX_ANSWER).await?,
@@ -166,7 +167,7 @@ pub(crate) async fn from_zookeeper(address: SocketAddr) -> Result<Status, Status
     })
 }
 
-/// What an alarm of etcd means.
+/// Explains an etcd alarm.
 fn describe_alarm(alarm: &str) -> String {
     match alarm {
         "NOSPACE" => "alarm NOSPACE: the store has reached its quota and takes no more writes; write fewer or smaller \
@@ -176,7 +177,7 @@ fn describe_alarm(alarm: &str) -> String {
     }
 }
 
-/// Reads the answer to the Redis command INFO: `role:`, `term:`, and what the built-in systems say of their disks.
+/// Reads the answer to the Redis command INFO: `role:`, `term:`, and the disk status of the built-in systems.
 fn parse_info(info: &str) -> Result<Status, StatusError> {
     let field = |name| info_field(info, name);
     let role = match field("role") {

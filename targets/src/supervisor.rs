@@ -1,4 +1,5 @@
-//! What depbench itself runs on a member's node, for systems that are more than one program with a status.
+//! The tasks that depbench runs on a member's node, for systems that need more than a single program that reports its
+//! own status.
 
 pub(crate) mod depfast_cpp;
 mod front;
@@ -20,7 +21,7 @@ use crate::{Layout, TargetSpec};
 pub enum MemberTask {
     /// Makes the members at these addresses a group, and ends.
     Form(TargetSpec, Vec<IpAddr>),
-    /// Starts each program when the one before listens, and ends with the first of them.
+    /// Starts each program once the previous one is listening, and exits as soon as any of them does.
     InTurn(Vec<programs::MemberService>),
     /// Supervises a member of `reference-copilot`.
     ReferenceCopilot(reference_copilot::CopilotMember),
@@ -38,10 +39,10 @@ impl MemberTask {
         ]
     }
 
-    /// Carries it out, on a runtime of one thread and within a `LocalSet`.
+    /// Runs the task. It needs a single-threaded runtime and a `LocalSet`.
     ///
     /// # Errors
-    /// Why it failed, or how a supervised program ended.
+    /// Fails if the task fails or a supervised program exits.
     pub async fn run(self) -> Result<(), SupervisorError> {
         let Err(ended) = match self {
             MemberTask::Form(spec, members) => {
@@ -79,19 +80,19 @@ pub enum SupervisorError {
     Ended {
         /// The program that exited.
         program: String,
-        /// Its exit code or signal.
+        /// The exit code or signal.
         status: std::process::ExitStatus,
-        /// What it said of that.
+        /// The program's own explanation, taken from its standard error.
         complaint: String,
     },
-    /// The replicas registered in another order than their members have.
+    /// The replicas did not register in the order of their members.
     #[error(
         "this is replica {found}, expected {expected}: the machine is too busy to start replicas in order"
     )]
     Order {
-        /// The id it got.
+        /// The ID that the replica was assigned.
         found: usize,
-        /// The place of its member.
+        /// The index of its member.
         expected: usize,
     },
 }

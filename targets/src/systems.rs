@@ -1,4 +1,4 @@
-//! The systems under test, one file each. A new one is a file beside the others, and its lines in this one.
+//! The systems under test. To add one, give it its own file and list it here.
 
 #[macro_use]
 mod list;

@@ -11,7 +11,8 @@ pub struct CounterTotal {
 }
 
 impl CounterTotal {
-    /// The total with the next page. The first page that lacks a series has none, because it may be incomplete.
+    /// Adds the next page and returns the total. The first page that lacks a series yields `None`, because it may be
+    /// incomplete.
     pub fn update(&mut self, series: MetricSeries) -> Option<f64> {
         if let Some(last) = &self.last {
             let lacks_series = last.0.keys().any(|labels| !series.0.contains_key(labels));

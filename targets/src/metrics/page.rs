@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-/// What may stand between a name and its number.
+/// The characters that may separate a name from its value.
 const SEPARATORS: [char; 5] = [' ', '\t', ':', '=', '|'];
 
 /// Prometheus treats a quoted name within the braces as the value of this label.
@@ -64,7 +64,7 @@ fn sample<'a>(name: &str, line: &'a str) -> Option<(Labels<'a>, f64)> {
     Some((labels, number.parse().ok()?))
 }
 
-/// The labels at the start of a text, which may have none, and what follows them.
+/// Parses the optional labels at the start of `text`, and returns them with the remaining text.
 fn labels(text: &str) -> Option<(Labels<'_>, &str)> {
     let mut found = Labels::new();
     let Some(mut rest) = text.trim_start().strip_prefix('{') else {
@@ -86,7 +86,7 @@ fn labels(text: &str) -> Option<(Labels<'_>, &str)> {
     }
 }
 
-/// What is between the quotes with which a text begins, and what follows them.
+/// Splits off a leading quoted string, and returns its contents and the remaining text.
 fn quoted(text: &str) -> Option<(&str, &str)> {
     let text = text.strip_prefix('"')?;
     let mut is_escaped = false;

@@ -1,4 +1,4 @@
-//! Runs a server of the C++ artifact, and answers for it.
+//! Runs a server of the C++ artifact, and answers status queries on its behalf.
 //!
 //! The path of its Raft log is compiled in. Members on one machine would share that file, it would not lie on the disk that
 //! faults slow down, and if its folder is missing the server goes on without a log. So a copy of the program runs, from memory,
@@ -25,7 +25,7 @@ use crate::Durability;
 
 const COMPILED_LOG: &[u8; 13] = b"/db/data.txt\0";
 
-/// What the supervisor of one member must know.
+/// The configuration of one member's supervisor.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CppMember {
     pub(crate) build: CppBuild,
@@ -93,7 +93,8 @@ impl Supervised for CppMember {
     }
 }
 
-/// A program up to the end of what is loaded. Its debug information would count as memory of the member.
+/// Reads an executable up to the end of its segments. The debug information after them would count towards the member's
+/// memory.
 fn read_segments(mut program: File) -> io::Result<Vec<u8>> {
     let mut image = Vec::new();
     (&program).take(4096).read_to_end(&mut image)?;
@@ -108,7 +109,7 @@ fn read_segments(mut program: File) -> io::Result<Vec<u8>> {
 fn end_of_segments(start: &[u8]) -> Option<u64> {
     let word = |bytes: &[u8], at: usize| Some(u64::from_le_bytes(*bytes.get(at..)?.first_chunk()?));
     start.strip_prefix(b"\x7fELF\x02\x01")?;
-    // e_phoff and e_phnum; of each program header p_offset and p_filesz.
+    // Read `e_phoff` and `e_phnum`, and then `p_offset` and `p_filesz` from each program header.
     let (table, count) = (word(start, 32)? as usize, word(start, 56)? as u16);
     let headers = start.get(table..)?.chunks_exact(56).take(count.into());
     headers

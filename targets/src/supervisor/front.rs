@@ -1,4 +1,4 @@
-//! What a supervisor answers, in the Redis protocol.
+//! The supervisor's front end, which speaks the Redis protocol.
 
 use std::convert::Infallible;
 use std::net::{IpAddr, SocketAddr};
@@ -13,7 +13,7 @@ use tokio::net::{TcpListener, TcpStream};
 use super::SupervisorError;
 use crate::REDIS_PORT;
 
-/// A log on a disk with less room is as good as full.
+/// A disk with no more free bytes than this counts as full.
 const LEAST_ROOM: u64 = 1 << 20;
 
 /// A member for which its supervisor answers.
@@ -26,7 +26,7 @@ pub(super) trait Supervised {
     }
 }
 
-/// For programs that take no notice when they cannot write their log.
+/// Checks for a full disk on behalf of programs that ignore failed log writes.
 pub(super) fn is_disk_full(directory: &Path) -> bool {
     statvfs(directory)
         .is_ok_and(|disk| disk.blocks_available() * disk.fragment_size() <= LEAST_ROOM)
@@ -48,7 +48,7 @@ pub(super) async fn serve(
         let (stream, _) = accepted.map_err(SupervisorError::system("take a connection"))?;
         let member = member.clone();
         tokio::task::spawn_local(async move {
-            // Whoever left needs no answer.
+            // A client that has disconnected needs no reply.
             let _left = serve_one(stream, &*member).await;
         });
     }

@@ -19,11 +19,11 @@ use super::SupervisorError;
 pub struct MemberService {
     pub(crate) program: PathBuf,
     pub(crate) arguments: Vec<String>,
-    /// Where it listens once it is up.
+    /// The address on which the program listens once it has started.
     pub(crate) address: SocketAddr,
 }
 
-/// Starts each when the one before listens, and waits for the end of any.
+/// Starts each service once the previous one is listening, and waits until any of them exits.
 pub(super) async fn run_in_turn(services: &[MemberService]) -> Result<Infallible, SupervisorError> {
     let Some((first, later)) = services.split_first() else {
         return std::future::pending().await;
@@ -50,7 +50,7 @@ pub(super) async fn until_listening(address: SocketAddr) {
     }
 }
 
-/// A program of the build.
+/// A running child process of the supervisor.
 #[derive(Debug)]
 pub(super) struct SupervisedProgram {
     name: String,
@@ -58,7 +58,7 @@ pub(super) struct SupervisedProgram {
 }
 
 impl SupervisedProgram {
-    /// Starts it in `directory`. It ends with the supervisor.
+    /// Starts the program in `directory`. It ends with the supervisor.
     pub(super) fn start(
         name: &str,
         program: &Path,
@@ -75,7 +75,7 @@ impl SupervisedProgram {
         // SAFETY: between fork and exec only system calls are made.
         unsafe {
             command.pre_exec(|| {
-                // Else the C++ artifact dies when it answers a client that was stopped at the end of the load.
+                // Otherwise the C++ artifact dies when it answers a client that was stopped at the end of the load.
                 signal(Signal::SIGPIPE, SigHandler::SigIgn)?;
                 Ok(prctl::set_pdeathsig(Signal::SIGKILL)?)
             });
@@ -89,7 +89,8 @@ impl SupervisedProgram {
         Ok(SupervisedProgram { name, process })
     }
 
-    /// Waits for its end. Passes on what it says meanwhile, and gives each line to `said`, which can end it.
+    /// Waits for the program to exit. Each line of its standard error is forwarded and passed to `said`, which can
+    /// abort with an error.
     pub(super) async fn watch(
         mut self,
         mut said: impl FnMut(&str) -> Result<(), SupervisorError>,
@@ -101,7 +102,7 @@ impl SupervisedProgram {
             .expect("it was asked to be a pipe");
         let mut log = BufReader::new(log);
         let (mut line, mut complaint) = (Vec::new(), ExitMessage::default());
-        // What cannot be read is like the end.
+        // Treat a read error as the end of the output.
         while log.read_until(b'\n', &mut line).await.unwrap_or_default() > 0 {
             // A full disk must not end the replica.
             let _full = io::stderr().write_all(&line);
@@ -119,7 +120,7 @@ impl SupervisedProgram {
     }
 }
 
-/// Why a program ends, as far as it says so: the first line of a crash in Go, else the last line.
+/// A program's own explanation of its exit, which is the first line of a Go crash or otherwise its last line of output.
 #[derive(Debug, Default)]
 struct ExitMessage(String);
 

@@ -1,4 +1,4 @@
-//! Runs the programs of one member of `reference-copilot`, and answers for it.
+//! Runs the programs of one member of `reference-copilot`, and answers status queries on its behalf.
 //!
 //! The authors' replicas do not tell whether they are ready or who leads, and they take the first connections for those of
 //! their peers. So nobody talks to them before they say in their log that all are connected. Their supervisor reads it,
@@ -20,7 +20,8 @@ use super::programs::SupervisedProgram;
 use super::{SupervisorError, front};
 use crate::Durability;
 
-/// Of the first replica; the others have the next ones, because each listens on all addresses at the port 1000 above.
+/// The port of the first replica. The others use the following ports, because each replica also listens on all
+/// addresses at its port plus 1000.
 const REPLICA_PORT: u16 = 7070;
 
 const MASTER_PORT: u16 = 7087;
@@ -28,7 +29,7 @@ const MASTER_PORT: u16 = 7087;
 /// The authors' default. Copilot's main loop never yields, so with a single thread, messages would wait until Go preempts it.
 const MIN_THREADS: usize = 2;
 
-/// What the supervisor of one member must know.
+/// The configuration of one member's supervisor.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CopilotMember {
@@ -36,20 +37,20 @@ pub struct CopilotMember {
     pub programs: PathBuf,
     /// The replication protocol that the servers run.
     pub protocol: Protocol,
-    /// Whether they sync their log.
+    /// Whether the servers sync their log.
     pub durability: Durability,
-    /// Whether they are only ready when their fast takeover is on.
+    /// Whether the servers are only ready when their fast takeover is on.
     pub waits_for_takeover: bool,
-    /// Which of the members this one is, from 0.
+    /// The zero-based index of this member.
     pub index: usize,
-    /// Where all members are.
+    /// The addresses of all members.
     pub members: Vec<IpAddr>,
     /// The working directory of the programs, in which a replica writes its log.
     pub data: PathBuf,
 }
 
 impl CopilotMember {
-    /// Starts the programs and answers for them until one ends.
+    /// Starts the programs, and answers status queries until one of them exits.
     pub(super) async fn run(self) -> Result<Infallible, SupervisorError> {
         let listener = front::listen(self.members[self.index]).await?;
         let replica = Rc::new(SupervisedReplica::new(self));
@@ -58,7 +59,7 @@ impl CopilotMember {
             "make {}",
             member.data.display()
         )))?;
-        // Its master is as near to the first member as to the others.
+        // The first member also runs the master.
         let master = match member.index {
             0 => Some(member.start("master", &member.master_arguments())?),
             _ => None,

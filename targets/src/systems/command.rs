@@ -126,10 +126,10 @@ fn start_within() -> Span {
 }
 
 impl CommandTarget {
-    /// One that starts nothing yet.
+    /// Creates a description without any commands.
     ///
     /// # Panics
-    /// If the name is none, or the port is 0.
+    /// Panics if the name is invalid or the port is 0.
     pub(super) fn new(
         name: &str,
         driver: DriverKind,
@@ -200,7 +200,7 @@ impl CommandTarget {
         self.members == Some(NonZeroU32::MIN)
     }
 
-    /// What can be told of a member without its protocol.
+    /// Returns a status that is based only on whether the member's port accepts connections.
     async fn status_of_port(&self, address: SocketAddr) -> Result<Status, StatusError> {
         status::connect(address).await?;
         Ok(Status {
@@ -250,7 +250,7 @@ impl Target for CommandTarget {
         let asks = Inquiries::of(self.driver);
         match &self.group {
             Some(question) => question.text.is_none(),
-            // The roles tell it too, unless a `leader` question takes their place.
+            // The roles also reveal the group, unless a `leader` question takes their place.
             None => asks.membership.is_some() || asks.status.is_some() && self.leader.is_none(),
         }
     }
@@ -284,7 +284,7 @@ impl Target for CommandTarget {
         (self.driver().capabilities().any_member_serves || finds_primary).then_some(endpoints)
     }
 
-    /// None if nobody can tell who leads.
+    /// Returns no roles if the leader cannot be determined.
     fn roles(&self) -> &'static [Role] {
         match (self.is_alone(), self.knows_roles()) {
             (true, _) => &[Role::Leader],
@@ -406,7 +406,7 @@ impl Target for CommandTarget {
     fn programs(&self) -> Vec<&str> {
         let programs = self.programs_by_field().into_iter();
         let programs = programs.filter_map(|(_, argv)| argv.first());
-        // What has a placeholder in its name is on the node only later.
+        // A program with a placeholder in its path does not exist on the node yet.
         let mut programs: Vec<&str> = programs
             .map(String::as_str)
             .filter(|program| !program.contains('{'))

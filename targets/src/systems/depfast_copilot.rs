@@ -92,11 +92,11 @@ impl Target for DepfastCopilot {
         self.durability
     }
 
-    /// To both pilots, as in the paper: through one replica, that one's slowness would be its clients'.
     fn reads(&self) -> Option<ReadGuarantee> {
         Some(ReadGuarantee::Quorum)
     }
 
+    /// Clients send to both pilots, as in the paper. If they went through one replica, it could slow them down.
     fn driver(&self) -> DriverKind {
         DriverKind::Pilots
     }
@@ -113,7 +113,8 @@ impl Target for DepfastCopilot {
         &[Role::Pilot, Role::Copilot, Role::Follower]
     }
 
-    /// Two pilots need a majority without one of them; an even number tolerates no more than one fewer does.
+    /// There must be a majority without one of the two pilots, and an even size tolerates no more failures than the odd
+    /// size below it.
     fn size_problem(&self, members: usize) -> Option<String> {
         if self.fast_quorum == FastQuorum::Majority && members > 5 {
             return Some(format!(

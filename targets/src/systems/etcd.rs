@@ -142,7 +142,7 @@ impl Target for Etcd {
             "depbench",
             "--quota-backend-bytes",
             "8589934592",
-            // Else every version of every value is kept, and the quota is reached within minutes.
+            // Otherwise every version of every value is kept, and the quota is reached within minutes.
             "--auto-compaction-mode",
             "periodic",
             "--auto-compaction-retention",

@@ -1,5 +1,5 @@
-/// Makes `TargetSpec` from the list of all systems. One with code names in braces the field that sets its durability, if it
-/// has one. A described one names its settings and its file in `shipped/`.
+/// Generates `TargetSpec` from the list of all systems. A system that is implemented in code names its durability
+/// field, if any, in braces. A described system names its settings type and its file in `shipped/`.
 macro_rules! targets {
     (
         with_code { $($(#[$about:meta])+ $module:ident::$Coded:ident { $($durability:ident)? },)* }
@@ -26,7 +26,7 @@ macro_rules! targets {
                 ]
             }
 
-            /// The system itself.
+            /// Returns the implementation of the system.
             pub fn target(&self) -> &dyn Target {
                 match self {
                     $(TargetSpec::$Coded(target) => target,)*
@@ -35,7 +35,7 @@ macro_rules! targets {
                 }
             }
 
-            /// Its description, if that is part of the program.
+            /// Returns the system's embedded YAML description, if it has one.
             pub fn shipped(&self) -> Option<&'static Shipped> {
                 match self {
                     $(TargetSpec::$Described(_) => {
@@ -46,7 +46,7 @@ macro_rules! targets {
                 }
             }
 
-            /// The same with acknowledged writes as durable as asked, if it has such a setting.
+            /// Sets the durability of acknowledged writes, if the system has such a setting.
             #[must_use]
             pub fn with_durability(mut self, durability: Durability) -> TargetSpec {
                 $($(if let TargetSpec::$Coded(target) = &mut self {

@@ -51,7 +51,7 @@ impl Redis {
             "always",
             "--save",
             "",
-            // Its namespace or loopback address is reached by this cluster alone.
+            // Only this cluster can reach the server's namespace or loopback address.
             "--protected-mode",
             "no",
         ];

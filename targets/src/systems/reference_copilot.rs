@@ -55,10 +55,10 @@ impl ReferenceCopilot {
     }
 }
 
-/// A replica takes some 1200 connections in its life.
+/// A replica accepts only about 1200 connections in its lifetime.
 const MAX_CONNECTIONS: u32 = 1000;
 
-/// Ids that are left for those who read values back after the load.
+/// The client IDs that are reserved for reading values back after the load.
 const SPARE_IDS: u32 = 20;
 
 impl Validate for ReferenceCopilot {
@@ -182,7 +182,7 @@ impl Target for ReferenceCopilot {
     }
 
     fn overhead(&self) -> Span {
-        // Pilots are not ready before they take over quickly.
+        // The pilots are not ready until fast takeover is enabled.
         Span::seconds(if self.takes_over() { 40 } else { 8 })
     }
 

@@ -61,7 +61,7 @@ impl Shipped {
     }
 
     fn read(&self, settings: &impl Variant) -> CommandTarget {
-        // By way of JSON, so that the YAML parser is not compiled for each of our types.
+        // Convert through JSON, so that the YAML parser is not compiled for each of our types.
         let plain = serde_yaml::from_str(self.text).expect("the tests read every description");
         let mut description =
             serde_json::from_value(plain).expect("the tests read every description");

@@ -22,8 +22,9 @@ const PD_PEER_PORT: u16 = 2380;
 const TIKV_PORT: u16 = 20160;
 const TIKV_STATUS_PORT: u16 = 20180;
 
-/// For each of TiKV's two databases. TiKV ends at once unless it may open both numbers, the first one twice with Titan, and
-/// 1,000 files more. That stays below the kernel's default hard limit of 4,096.
+/// The limit on open files for each of TiKV's two databases. TiKV exits immediately unless it may open the sum of both
+/// limits plus 1,000 files, and Titan doubles the first limit. This total stays below the kernel's default hard limit
+/// of 4,096.
 const OPEN_FILES: u32 = 1024;
 
 /// TiDB 6.5.1 or newer, with PD, TiKV and TiDB on every server. The first one leads all regions, so the others only follow.
@@ -68,7 +69,7 @@ impl Tidb {
              [storage.block-cache]\ncapacity = \"{}MB\"\n\
              [rocksdb]\nmax-open-files = {OPEN_FILES}\n\
              [raftdb]\nmax-open-files = {OPEN_FILES}\n",
-            // Its MB are MiB.
+            // TiKV's "MB" means MiB.
             self.block_cache.0 >> 20
         )
     }

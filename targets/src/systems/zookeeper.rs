@@ -15,7 +15,7 @@ const CLIENT_PORT: u16 = 2181;
 const PEER_PORT: u16 = 2888;
 const ELECTION_PORT: u16 = 3888;
 
-/// Where Debian's package has its classes, and what prints their log.
+/// The class path of Debian's package, including a logging backend.
 const DEBIAN_CLASSES: &str = "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar";
 
 /// The znodes of all keys are in memory, and are created before each trial.
@@ -44,7 +44,7 @@ pub struct Zookeeper {
 
 impl Default for Zookeeper {
     fn default() -> Self {
-        // Those of the scripts and the example that come with ZooKeeper.
+        // These defaults come from ZooKeeper's own scripts and sample configuration.
         Zookeeper {
             path: None,
             classpath: DEBIAN_CLASSES.to_owned(),
@@ -107,9 +107,9 @@ impl Zookeeper {
             format!("dataDir={}", own.data("zookeeper")),
             format!("clientPortAddress={}", own.ip),
             format!("clientPort={CLIENT_PORT}"),
-            // Else 60 from one address.
+            // The default allows only 60 connections from one address.
             "maxClientCnxns=0".to_owned(),
-            // It would listen at port 8080 of every address.
+            // The admin server would listen on port 8080 of every address.
             "admin.enableServer=false".to_owned(),
             "4lw.commands.whitelist=srvr".to_owned(),
             format!("forceSync={force_sync}"),
@@ -166,7 +166,7 @@ impl Target for Zookeeper {
             files: files.map(|(path, content)| (path.into(), content)).into(),
             ..MemberCommand::of(self.java(&[
                 &heap,
-                // In bytes: a value of 1 MiB and its path are more than the default.
+                // This limit is in bytes. The default is too small for a value of 1 MiB plus its path.
                 "-Djute.maxbuffer=2097152",
                 "org.apache.zookeeper.server.quorum.QuorumPeerMain",
                 &own.data("zookeeper/zoo.cfg"),

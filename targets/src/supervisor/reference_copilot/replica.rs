@@ -16,29 +16,29 @@ use crate::supervisor::programs::until_listening;
 /// How often a replica is asked who the pilots are.
 const LOOK_AGAIN: Duration = Duration::from_millis(100);
 
-/// A replica's id is its place in the order of registration, so they start in turn. They ask once a second whether all are
-/// there, and the master gives up if one does not listen two seconds after the last came. With a little less than a second
-/// between them, all ask again soon after the last one came.
+/// A replica's ID is its position in the order of registration, so the replicas start one after another. Each polls
+/// once a second until all have registered, and the master gives up if one is not listening two seconds after the last
+/// registration. An interval of slightly less than a second makes them all poll soon after that registration.
 const START_DISTANCE: Duration = Duration::from_millis(900);
 
-/// Until then the master has reached every replica, or ended.
+/// After this time, the master has either reached every replica or exited.
 const SETTLED_AFTER: Duration = Duration::from_secs(4);
 
-/// Copilot's pilots take over each other's work within 10 ms only from the age of 35 s on.
+/// Copilot's pilots enable their 10 ms takeover only after running for 35 s.
 const TAKEOVER_AFTER: Duration = Duration::from_secs(36);
 
 /// How long a replica may take to say who the pilots are.
 const VIEW_WITHIN: Duration = Duration::from_secs(2);
 
-/// What a supervisor knows of its replica.
+/// The supervisor's view of its replica.
 #[derive(Debug)]
 pub(super) struct SupervisedReplica {
     pub(super) member: CopilotMember,
-    /// When it was connected with its peers. Before, it would take clients for peers.
+    /// The time at which the replica connected to its peers. Before that, it would mistake clients for peers.
     connected: Cell<Option<Instant>>,
     /// Who the two pilots are, as far as this replica knows.
     pilots: RefCell<[PilotView; 2]>,
-    /// The next id that no client has.
+    /// The next unused client ID.
     next_client: Cell<u32>,
 }
 
@@ -93,7 +93,7 @@ impl SupervisedReplica {
         }
     }
 
-    /// `None` if the connection is useless.
+    /// Refreshes both pilot views, and returns `None` if the connection is no longer usable.
     async fn ask_for_pilots(&self, stream: &mut TcpStream) -> Option<()> {
         for pilot in [0, 1] {
             let view = timeout(VIEW_WITHIN, pilot_view(stream, pilot)).await;
@@ -109,13 +109,13 @@ impl SupervisedReplica {
         match (self.member.protocol.has_pilots(), is_pilot) {
             (true, [true, _]) => "pilot",
             (true, [_, true]) => "copilot",
-            // The protocols without a leader have one in name, so that a fault finds its place with all of them.
+            // Leaderless protocols get a nominal leader, so that faults can select nodes by role with every protocol.
             (false, _) if self.member.index == 0 => "leader",
             _ => "follower",
         }
     }
 
-    /// Gives out ids for clients, or says why not.
+    /// Allocates `count` client IDs.
     pub(super) fn enrol(&self, count: u32) -> Result<Enrolment, String> {
         let CopilotMember {
             protocol, index, ..
@@ -141,7 +141,7 @@ impl SupervisedReplica {
 }
 
 impl Supervised for SupervisedReplica {
-    /// What it says to `INFO`. It has no role before it may get load.
+    /// Returns the reply to `INFO`. The replica has no role until it is ready for load.
     fn info(&self) -> String {
         let settled_after = match self.member.waits_for_takeover {
             true => TAKEOVER_AFTER,
@@ -192,7 +192,7 @@ impl Supervised for SupervisedReplica {
     }
 }
 
-/// The id of the replica that says that it is connected with its peers.
+/// Parses the replica's ID from the log line that announces the connection to its peers.
 fn connected_as(line: &str) -> Option<usize> {
     let (_, rest) = line.split_once("Replica id: ")?;
     let (id, rest) = rest.split_once(". ")?;

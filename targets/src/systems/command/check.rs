@@ -1,4 +1,4 @@
-//! What can be wrong in the description of a system, and is told before anything is started.
+//! Validates the description of a system before anything is started.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -16,7 +16,7 @@ use crate::{Question, page};
 /// Longer preparations belong before the run.
 const LONGEST_START: Span = Span::seconds(3600);
 
-/// In characters. A note stands below every figure.
+/// The maximum length of a note in characters. The note appears below every figure.
 const LONGEST_NOTE: usize = 400;
 
 pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Problems) {
@@ -149,7 +149,7 @@ struct Texts<'a> {
 }
 
 impl Texts<'_> {
-    /// A text to which every placeholder must be known.
+    /// Checks that every placeholder in `text` is known.
     fn text(&mut self, text: &str, at: &FieldPath) {
         for name in placeholders(text) {
             match self.lists.get(&name) {
@@ -166,7 +166,7 @@ impl Texts<'_> {
         }
     }
 
-    /// A placeholder that must be one of a member's own.
+    /// Checks that a placeholder names one of the member's own values.
     fn own(&mut self, name: &str, at: &FieldPath) {
         if OWN.contains(&name) || self.problems.is_full() {
             return;
@@ -233,7 +233,7 @@ impl Texts<'_> {
         }
     }
 
-    /// A file must be below the member's data.
+    /// Checks that a path stays within the member's data directory.
     fn path(&mut self, path: &str, at: &FieldPath) {
         let mut parts = Path::new(path).components();
         let is_below = !path.is_empty() && parts.all(|part| matches!(part, Component::Normal(_)));

@@ -18,7 +18,7 @@ pub struct FormOutput {
 }
 
 impl FormOutput {
-    /// Finds the part, which is never empty.
+    /// Extracts the secret from the output, or returns `None` if it is missing or empty.
     pub fn select(&self, printed: &str) -> Option<String> {
         let question = self.question();
         let answer = question.answer(printed).ok()?;

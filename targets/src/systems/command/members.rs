@@ -1,4 +1,4 @@
-//! Texts that differ by member.
+//! Expands the placeholders of a description for each member.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -11,7 +11,7 @@ use workloads::AdapterSpec;
 
 use crate::{Layout, Question};
 
-/// What can be filled into every text: a member's own values.
+/// The placeholders for a member's own values, which every template may use.
 pub(super) const OWN: [&str; 6] = ["name", "address", "port", "index", "data", "count"];
 
 /// A list with one entry per member, such as all peer addresses for a configuration file.
@@ -55,7 +55,7 @@ impl MemberFilter {
     }
 }
 
-/// One member, for whom texts are filled in.
+/// Expands templates for one member.
 pub(super) struct MemberTemplate<'a> {
     pub(super) layout: &'a Layout,
     pub(super) index: usize,
@@ -69,7 +69,7 @@ impl MemberTemplate<'_> {
         self.with(text, |value| value)
     }
 
-    /// The same with another form of each value.
+    /// Expands `text`, applying `form` to each substituted value.
     fn with(&self, text: &str, form: impl Fn(String) -> String) -> String {
         filled(text, |found| {
             form(match self.lists.get(found.name) {
@@ -88,7 +88,7 @@ impl MemberTemplate<'_> {
             .collect()
     }
 
-    /// A program and its arguments.
+    /// Expands a command line.
     pub(super) fn arguments(&self, argv: &[String]) -> Vec<String> {
         let mut filled = Vec::with_capacity(argv.len());
         for argument in argv {
@@ -111,7 +111,7 @@ impl MemberTemplate<'_> {
             text: text(&question.text),
             json: text(&question.json),
             is: text(&question.is),
-            // A dot in an address means a dot.
+            // Escape the values, so that the dots in an address match literally.
             matches: pattern.map(|text| self.with(text, |value| regex_lite::escape(&value))),
         }
     }
@@ -138,7 +138,7 @@ impl MemberTemplate<'_> {
             "data" => member.data.to_string_lossy().into_owned(),
             "count" => self.layout.members.len().to_string(),
             "folder" => self.folder.unwrap_or_default().to_owned(),
-            // Refused when the file was read.
+            // Unknown placeholders were rejected when the file was read.
             unknown => format!("{{{unknown}}}"),
         }
     }

@@ -1,4 +1,4 @@
-//! How long the texts of a member become when their lists are filled in, found without filling them in.
+//! Estimates the expanded size of a member's templates without expanding them.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -8,13 +8,13 @@ use vocab::placeholders::fill;
 
 use super::CommandTarget;
 
-/// All texts of one member together, in MiB.
+/// The maximum total size of one member's expanded templates, in MiB.
 const MOST_MIB: usize = 16;
 
-/// The bytes that are reckoned for a name, an address or a directory, which only the nodes know.
+/// The assumed length in bytes of a name, an address or a directory, which only the nodes know.
 const OWN_VALUE: usize = 64;
 
-/// Why the texts of a member would be too long in a group of so many.
+/// Returns an explanation if a member's expanded templates would be too large in a group of this size.
 pub(super) fn problem(target: &CommandTarget, members: usize) -> Option<String> {
     let folder = BTreeMap::from([("folder", target.folder.as_ref().map_or(0, String::len))]);
     let lists = target.lists.iter().map(|(name, list)| {

@@ -1,4 +1,4 @@
-//! Where the leaders of TiKV's regions are, by the HTTP interface of the placement driver.
+//! Queries and moves the leaders of TiKV's regions through the placement driver's HTTP API.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -35,10 +35,11 @@ struct StoreCounts {
     region_count: u64,
 }
 
-/// Has the first member lead every region and the placement driver, and waits until the others have a copy of each region.
+/// Makes the first member lead every region and the placement driver, and waits until the others have a copy of each
+/// region.
 ///
-/// The evictions stay in force, or the placement driver would balance the leaders again. It gives no leader to such a store,
-/// also not when its `evict-slow-store-scheduler` finds the first member slow.
+/// The evictions stay in force, or the placement driver would balance the leaders again. It assigns no leader to an
+/// evicted store, even when its `evict-slow-store-scheduler` finds the first member slow.
 pub(super) async fn move_leaders(first: IpAddr) -> io::Result<()> {
     let is_other = |one: &&TikvStore| one.store.address.ip() != first;
     for other in stores(first).await?.iter().filter(is_other) {
@@ -53,7 +54,7 @@ pub(super) async fn move_leaders(first: IpAddr) -> io::Result<()> {
     )
     .await?;
     loop {
-        // It does not answer while its own leader changes.
+        // The placement driver does not answer while its own leader changes.
         if let (Ok(stores), Ok(leader)) =
             (stores(first).await, call(first, "GET", "leader", "").await)
         {
