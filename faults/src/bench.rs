@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn the_papers_faults_are_among_them() {
+    fn cases_include_the_papers_faults() {
         let kinds: Vec<FaultType> = cases().map(FidelityCase::kind).collect();
         let papers = PRESETS.iter().map(Preset::fault);
         for kind in papers.filter(|kind| kind.about().tolerance.is_some()) {

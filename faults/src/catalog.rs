@@ -95,14 +95,14 @@ mod tests {
             let bare = fault
                 .parameters
                 .iter()
-                .find(|one| one.description.is_empty());
+                .find(|parameter| parameter.description.is_empty());
             assert!(bare.is_none(), "{}: {bare:?}", fault.name);
         }
         let delay = list().iter().find(|fault| fault.name == "net.delay");
         let optional = delay.unwrap().parameters.iter();
         let optional: Vec<&str> = optional
-            .filter(|one| one.optional)
-            .map(|one| one.name.as_str())
+            .filter(|parameter| parameter.optional)
+            .map(|parameter| parameter.name.as_str())
             .collect();
         assert_eq!(
             optional,

@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_is_named() {
+    fn describes_the_residue_of_a_fault() {
         let table = "
             0.1 | 0.3  | nothing
             0.1 | 40.2 | the round trip still takes 40.10 ms longer

@@ -32,7 +32,7 @@ pub enum FaultError {
     },
     /// The fault is already active.
     #[error("{fault} is already active: clear it first")]
-    AlreadyIn {
+    AlreadyActive {
         /// The fault's name.
         fault: &'static str,
     },

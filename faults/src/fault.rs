@@ -45,7 +45,7 @@ pub struct Fault {
 }
 
 /// The default timeout of a probe, which no fault's delay exceeds.
-const LONGEST: Duration = Duration::from_secs(600);
+const DEFAULT_PROBE_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The description of a successful injection.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -109,7 +109,7 @@ impl Fault {
     /// # Errors
     /// Fails if a measurement fails, a helper has died, or the server's cgroup has been removed.
     pub fn probe(&mut self) -> Result<Vec<Reading>, FaultError> {
-        self.probe_within(LONGEST)
+        self.probe_within(DEFAULT_PROBE_TIMEOUT)
     }
 
     /// Like [`Fault::probe`], but waits at most `patience` for delayed operations, and returns the readings that are
@@ -141,7 +141,7 @@ impl Fault {
     pub fn inject(&mut self) -> Result<Injected, FaultError> {
         let fault = self.kind.name();
         if self.is_in {
-            return Err(FaultError::AlreadyIn { fault });
+            return Err(FaultError::AlreadyActive { fault });
         }
         self.servers.check_group()?;
         if !self.kind.is_of_the_network() {

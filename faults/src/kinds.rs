@@ -209,7 +209,7 @@ fn sentence(summary: &str) -> String {
 }
 
 /// The time allowed for a probe's reply, in addition to the fault's delay.
-const ANSWER: Duration = Duration::from_millis(250);
+const BASE_REPLY_TIMEOUT: Duration = Duration::from_millis(250);
 
 impl FaultType {
     /// Returns whether this is a network fault, which can be restricted to some of the packets.
@@ -220,7 +220,7 @@ impl FaultType {
     /// Returns how long a probe may have to wait for a reply that the active fault delays.
     pub fn answers_within(&self) -> Duration {
         let late = self.parameters().delays_answers();
-        late.map_or(Duration::ZERO, |late| late + ANSWER)
+        late.map_or(Duration::ZERO, |late| late + BASE_REPLY_TIMEOUT)
     }
 
     /// Whether [`Fault::probe_passively`](crate::Fault::probe_passively) can tell early that this fault has nothing to slow.

@@ -59,7 +59,7 @@ pub(crate) struct HelperProcess {
 }
 
 /// How long a helper may take to reply. This is generous, because the machine may be heavily loaded.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
+pub(crate) const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl HelperProcess {
     /// Starts `command` as helper `verb`; it changes nothing until it gets its job.
@@ -82,7 +82,7 @@ impl HelperProcess {
     }
 
     /// Like `start`, but journals an undo that kills the helper before it gets its job.
-    pub(crate) fn start_noted(
+    pub(crate) fn start_journaled(
         verb: &'static str,
         command: Command,
         applied: &mut AppliedChanges,
@@ -105,7 +105,7 @@ impl HelperProcess {
         &mut self,
         order: &impl Serialize,
     ) -> Result<State, FaultError> {
-        self.send_order_within(order, PATIENCE)
+        self.send_order_within(order, REPLY_TIMEOUT)
     }
 
     /// Like `send_order`, but with a custom timeout.
@@ -139,7 +139,7 @@ impl HelperProcess {
     /// Stops the helper and waits for it to exit, ignoring its exit status.
     pub(crate) fn end(&mut self) {
         drop(self.stdin.take());
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + REPLY_TIMEOUT;
         // An error means that somebody else has reaped it.
         while matches!(self.child.try_wait(), Ok(None)) {
             if Instant::now() > deadline {

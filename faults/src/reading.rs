@@ -100,7 +100,7 @@ mod tests {
     use crate::probes::CPU_SHARE;
 
     #[test]
-    fn a_reading_of_an_agent_is_that_of_its_fault() {
+    fn a_deserialized_reading_equals_the_original() {
         let text = serde_json::to_string(&CPU_SHARE.reading(5.5)).unwrap();
         let reading: Reading = serde_json::from_str(&text).unwrap();
         assert_eq!(reading, CPU_SHARE.reading(5.5));

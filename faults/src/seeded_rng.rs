@@ -39,7 +39,7 @@ impl SeededRng {
 }
 
 /// The share of the standard normal distribution below `z`, to seven digits (Abramowitz and Stegun, 26.2.17).
-pub(crate) fn normal_share(z: f64) -> f64 {
+pub(crate) fn normal_cdf(z: f64) -> f64 {
     let t = 1.0 / (1.0 + 0.231_641_9 * z.abs());
     let factors = [
         1.330_274_429,
@@ -77,7 +77,7 @@ mod tests {
             (-1.96, 0.024_997_9),
             (4.0, 0.999_968_3),
         ] {
-            assert!((normal_share(z) - share).abs() < 1e-6, "{z}");
+            assert!((normal_cdf(z) - share).abs() < 1e-6, "{z}");
         }
     }
 }

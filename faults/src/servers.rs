@@ -82,7 +82,11 @@ impl Servers {
         }
         let known = self.known().into_iter();
         known
-            .chain(self.restarter.iter().flat_map(|one| one.get().daemons()))
+            .chain(
+                self.restarter
+                    .iter()
+                    .flat_map(|restarter| restarter.get().daemons()),
+            )
             .filter(ProcessId::is_alive)
             .filter_map(|process| ProcessTree::under(process.pid).ok())
             .flat_map(|tree| tree.processes.into_iter().map(|sample| sample.process))
@@ -214,11 +218,11 @@ fn state(process: &ProcessId) -> SchedulerState {
 /// spawning it.
 fn is_being_started(pid: i32) -> bool {
     /// `PF_FORKNOEXEC` of the kernel.
-    const NOT_BEGUN: u64 = 0x40;
+    const FORKED_WITHOUT_EXEC: u64 = 0x40;
     let stat = stat(pid);
     let field = |number: usize| stat.get(number - 3)?.parse::<u64>().ok();
     let flags = field(9).unwrap_or_default();
-    field(4) == Some(u64::from(std::process::id())) && flags & NOT_BEGUN != 0
+    field(4) == Some(u64::from(std::process::id())) && flags & FORKED_WITHOUT_EXEC != 0
 }
 
 /// The fields of `/proc/PID/stat` from the third on; the name in field 2 may hold blanks and parentheses.
@@ -243,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_is_no_server_before_its_program_runs() {
+    fn detects_a_child_between_fork_and_exec() {
         let mut command = Command::new("sleep");
         // The child reports its ID through a pipe and then waits before exec, where it must not allocate.
         let (mut told, teller) = std::io::pipe().unwrap();

@@ -115,7 +115,7 @@ impl FaultSpec {
 
     /// Returns an explanation if the fault does not fit into a phase of this length.
     pub fn exceeds(&self, phase: Span) -> Option<String> {
-        let shortest = self.schedule.shortest().max(SHORTEST);
+        let shortest = self.schedule.shortest().max(MIN_FAULT_DURATION);
         let length = self.length.unwrap_or(shortest).max(shortest);
         let needed = Span::from(self.at.duration().saturating_add(length.duration()));
         (needed > phase).then(|| {
@@ -133,7 +133,7 @@ impl FaultSpec {
 }
 
 /// The minimum duration of a fault, which leaves time to probe it.
-const SHORTEST: Span = Span::seconds(1);
+const MIN_FAULT_DURATION: Span = Span::seconds(1);
 
 fn fault_phase() -> Phase {
     Phase::Fault
@@ -167,10 +167,10 @@ impl Validate for FaultSpec {
                 );
             }
         }
-        if let Some(length) = self.length.filter(|length| *length < SHORTEST) {
+        if let Some(length) = self.length.filter(|length| *length < MIN_FAULT_DURATION) {
             problems.add(
                 at.key("for"),
-                format!("{length} is too short to have a measurable effect, expected at least {SHORTEST}"),
+                format!("{length} is too short to have a measurable effect, expected at least {MIN_FAULT_DURATION}"),
             );
         }
         if matches!(self.during, Phase::Warmup | Phase::Baseline) {

@@ -13,7 +13,7 @@ use crate::reading::{Probe, Reading};
 /// message. Readings are numbers in the order of `probes`, with `-` for a missing one.
 #[track_caller]
 pub(crate) fn assert_effects<const N: usize>(fault: &str, probes: [Probe; N], table: &str) {
-    assert_said(table, probes, |before, during| {
+    assert_messages(table, probes, |before, during| {
         effect(&kind(fault), before, during).to_string()
     });
 }
@@ -21,13 +21,13 @@ pub(crate) fn assert_effects<const N: usize>(fault: &str, probes: [Probe; N], ta
 /// Like `assert_effects`, but checks the residue after the fault. The expected message is `nothing` if there is none.
 #[track_caller]
 pub(crate) fn assert_residues<const N: usize>(fault: &str, probes: [Probe; N], table: &str) {
-    assert_said(table, probes, |before, after| {
+    assert_messages(table, probes, |before, after| {
         residue(&kind(fault), before, after).unwrap_or_else(|| "nothing".to_owned())
     });
 }
 
 #[track_caller]
-fn assert_said<const N: usize>(
+fn assert_messages<const N: usize>(
     table: &str,
     probes: [Probe; N],
     judge: impl Fn(&[Reading], &[Reading]) -> String,

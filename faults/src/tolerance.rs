@@ -15,7 +15,7 @@ pub enum Tolerance {
 }
 
 /// Chance exceeds this many standard deviations once in two million samples, whereas it exceeds three once in 370.
-const NO_CHANCE: f64 = 5.0;
+const MAX_CHANCE_DEVIATIONS: f64 = 5.0;
 
 impl Tolerance {
     /// Returns the permitted deviation in the unit of `asked`, for a sample size of `draws`.
@@ -30,7 +30,7 @@ impl Tolerance {
 
     /// Returns whether chance produces this deviation too often for it to invalidate a trial.
     pub fn may_be_chance(self, asked: f64, got: f64, draws: f64) -> bool {
-        (got - asked).abs() <= self.width_of(asked, draws, NO_CHANCE)
+        (got - asked).abs() <= self.width_of(asked, draws, MAX_CHANCE_DEVIATIONS)
     }
 
     fn width_of(self, asked: f64, draws: f64, deviations: f64) -> f64 {

@@ -204,7 +204,7 @@ process.pause: {} | {node: s1}, schedule: {intermittent: {on: 2s, off: 3s}} | s1
 cpu.quota: {share: 5%} | {node: s1}, schedule: {ramp: {from: {cpu.quota: {share: 50%}}, steps: 4}} | s1 at 5 % of its CPU (reached in 4 steps from 50 %)";
 
     #[test]
-    fn every_type_place_and_schedule_has_words() {
+    fn describes_every_type_scope_and_schedule() {
         let mut types = BTreeSet::new();
         for line in PHRASES.lines() {
             let [kind, rest, words] = line.split(" | ").collect::<Vec<_>>()[..] else {
@@ -218,7 +218,7 @@ cpu.quota: {share: 5%} | {node: s1}, schedule: {ramp: {from: {cpu.quota: {share:
     }
 
     #[test]
-    fn several_faults_are_one_list() {
+    fn joins_several_faults_into_a_list() {
         let faults =
             ["s1", "s2", "s3"].map(|node| fault("process.pause: {}", &format!("{{node: {node}}}")));
         assert_eq!(

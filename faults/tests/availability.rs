@@ -58,14 +58,14 @@ fn means(availability: &Availability) -> String {
 }
 
 /// Checks the backend that each fault uses in a cluster with a hub.
-fn assert_means(facts: &Facts, table: &str) {
+fn assert_backends(facts: &Facts, table: &str) {
     for [fault, expected] in rows(table) {
         assert_eq!(means(&row(facts, fault).availability), expected, "{fault}");
     }
 }
 
 /// Checks the availability message of each fault in a cluster with a hub.
-fn assert_said(facts: &Facts, table: &str) {
+fn assert_messages(facts: &Facts, table: &str) {
     for [fault, expected] in rows(table) {
         let said = row(facts, fault).availability.to_string();
         assert!(said.contains(expected), "{fault}: {said}");
@@ -83,7 +83,7 @@ fn at_the_hub(facts: &Facts) -> Vec<&'static str> {
 }
 
 #[test]
-fn a_machine_with_everything_uses_the_kernels_own_means() {
+fn a_fully_capable_machine_uses_kernel_backends() {
     let facts = machine(v2(), Capability::Yes, Capability::Yes);
     let table = "
         cpu.quota       | cgroup quota
@@ -97,7 +97,7 @@ fn a_machine_with_everything_uses_the_kernels_own_means() {
         net.rate        | tbf
         process.pause   | signals
     ";
-    assert_means(&facts, table);
+    assert_backends(&facts, table);
     // A partition is injected in the hub, where the sender cannot notice it.
     assert_eq!(at_the_hub(&facts), ["net.partition"]);
 }
@@ -117,12 +117,12 @@ fn a_minimal_kernel_uses_version_1_and_the_delay_line() {
         net.partition   | packet filter
         process.pause   | signals
     ";
-    assert_means(&facts, table);
+    assert_backends(&facts, table);
     let table = "
         memory.limit    | swaps to the machine's disk
         disk.throughput | buffered writes that the server never syncs
     ";
-    assert_said(&facts, table);
+    assert_messages(&facts, table);
     let at_the_hub = at_the_hub(&facts);
     let is_there = |fault| at_the_hub.contains(&fault);
     assert!(is_there("net.delay") && is_there("net.partition"));
@@ -130,7 +130,7 @@ fn a_minimal_kernel_uses_version_1_and_the_delay_line() {
 }
 
 #[test]
-fn a_network_that_is_not_ours_is_delayed_on_the_node() {
+fn without_a_hub_packets_are_delayed_on_the_node() {
     let facts = Facts {
         tap: Capability::Yes,
         programs: vec![(Tool::Tc, "/sbin/tc".into())],
@@ -149,7 +149,7 @@ fn a_network_that_is_not_ours_is_delayed_on_the_node() {
 }
 
 #[test]
-fn a_machine_without_privilege_stops_and_continues_and_says_what_is_missing() {
+fn an_unprivileged_machine_uses_signals_and_reports_missing_features() {
     let facts = Facts {
         tbf: no("no tbf"),
         packet_filter: no("no iptables"),
@@ -168,7 +168,7 @@ fn a_machine_without_privilege_stops_and_continues_and_says_what_is_missing() {
         net.delay       | none
         process.pause   | signals
     ";
-    assert_means(&facts, table);
+    assert_backends(&facts, table);
     // The server gets one part of the CPU, and the competing program gets fifteen.
     let table = "
         cpu.quota      | without cgroups
@@ -183,11 +183,11 @@ fn a_machine_without_privilege_stops_and_continues_and_says_what_is_missing() {
         net.partition  | no iptables
         net.delay      | nearest: process.pause
     ";
-    assert_said(&facts, table);
+    assert_messages(&facts, table);
 }
 
 #[test]
-fn a_writer_on_a_shared_disk_is_said_to_need_a_budget() {
+fn contention_on_a_shared_disk_recommends_a_budget() {
     let facts = machine(v2(), Capability::Yes, Capability::Yes);
     let writer = kind("{disk.contention: {}}");
     let said = |topology| available(&writer, &facts, topology).to_string();
@@ -203,7 +203,7 @@ fn a_writer_on_a_shared_disk_is_said_to_need_a_budget() {
 }
 
 #[test]
-fn availability_does_not_hang_on_parameters() {
+fn availability_does_not_depend_on_parameters() {
     let facts = machine(v1(), no("none"), Capability::Yes);
     let long = kind("{net.delay: {delay: 400ms, jitter: 1ms}}");
     let long = available(&long, &facts, Topology::Hub);
@@ -211,7 +211,7 @@ fn availability_does_not_hang_on_parameters() {
 }
 
 #[test]
-fn every_means_is_listed_with_what_it_lacks_and_the_first_without_is_taken() {
+fn lists_all_backends_and_chooses_the_first_available() {
     let facts = Facts {
         tap: Capability::Yes,
         programs: vec![(Tool::Tc, "/sbin/tc".into())],
@@ -231,9 +231,13 @@ fn every_means_is_listed_with_what_it_lacks_and_the_first_without_is_taken() {
     let faults = ["cpu.quota", "memory.limit", "net.delay"].map(|fault| row(&facts, fault));
     let found = faults.iter().flat_map(|row| {
         let candidates = row.candidates.iter();
-        candidates.map(|one| {
-            let obstacle = one.obstacle.clone().unwrap_or_default();
-            [row.fault.to_owned(), one.backend.to_string(), obstacle]
+        candidates.map(|candidate| {
+            let obstacle = candidate.obstacle.clone().unwrap_or_default();
+            [
+                row.fault.to_owned(),
+                candidate.backend.to_string(),
+                obstacle,
+            ]
         })
     });
     let expected: Vec<[&str; 3]> = rows(table).collect();
@@ -241,14 +245,23 @@ fn every_means_is_listed_with_what_it_lacks_and_the_first_without_is_taken() {
 
     for topology in [Topology::Hub, Topology::Direct, Topology::Shared] {
         for row in check_table(&facts, topology) {
-            let first = row.candidates.iter().find(|one| one.obstacle.is_none());
+            let first = row
+                .candidates
+                .iter()
+                .find(|candidate| candidate.obstacle.is_none());
             match (&row.availability, first) {
                 (Availability::Yes { backend, note }, Some(first)) => {
                     assert_eq!((*backend, note), (first.backend, &first.note));
                 }
                 (Availability::No { reason, .. }, None) => {
-                    let mut obstacles = row.candidates.iter().flat_map(|one| &one.obstacle);
-                    assert!(obstacles.all(|one| reason.contains(one)), "{reason}");
+                    let mut obstacles = row
+                        .candidates
+                        .iter()
+                        .flat_map(|candidate| &candidate.obstacle);
+                    assert!(
+                        obstacles.all(|obstacle| reason.contains(obstacle)),
+                        "{reason}"
+                    );
                 }
                 other => panic!("{}: {other:?}", row.fault),
             }
@@ -257,7 +270,7 @@ fn every_means_is_listed_with_what_it_lacks_and_the_first_without_is_taken() {
 }
 
 #[test]
-fn the_kernel_delays_a_disk_where_its_timers_keep_the_delay() {
+fn uses_dm_delay_when_the_timer_tick_is_fine_enough() {
     let facts = |dm_delay, tick| Facts {
         dm_delay,
         fuse: Capability::Yes,

@@ -49,7 +49,10 @@ fn a_quota_holds_a_busy_server_at_its_share_and_is_restored() {
     });
     assert_eq!(value(&during, "server_processes"), 1.0);
 
-    assert!(matches!(fault.inject(), Err(FaultError::AlreadyIn { .. })));
+    assert!(matches!(
+        fault.inject(),
+        Err(FaultError::AlreadyActive { .. })
+    ));
     fault.clear().unwrap();
     fault.clear().unwrap();
     assert_eq!(rig.applied(), applied);
@@ -201,7 +204,7 @@ fn without_cgroups_a_duty_cycle_holds_the_share() {
 }
 
 #[test]
-fn a_duty_cycle_does_not_touch_a_server_that_wants_less() {
+fn a_duty_cycle_spares_a_server_below_its_quota() {
     let mut rig = Rig::bare();
     let server = rig.serve(idle());
     let mut fault = rig.prepare(TENTH);
@@ -251,7 +254,7 @@ fn a_spinner_takes_the_cpu_by_its_weight() {
 
 /// Two limits that are undone in the wrong order would leave one of them in force.
 #[test]
-fn a_server_has_one_limit_of_its_cpu_at_a_time() {
+fn rejects_a_second_concurrent_cpu_limit() {
     if !has_cgroups("two limits at once") {
         return;
     }
@@ -260,7 +263,7 @@ fn a_server_has_one_limit_of_its_cpu_at_a_time() {
     let applied = rig.applied();
     let kinds = ["{cpu.quota: {share: 5%}}", "{cpu.contention: {weight: 1x}}"];
     for (first, second) in [(0, 1), (1, 0)] {
-        let [mut first, mut second] = [first, second].map(|one| rig.prepare(kinds[one]));
+        let [mut first, mut second] = [first, second].map(|index| rig.prepare(kinds[index]));
         first.inject().unwrap();
         let in_force = rig.applied();
         assert_not_injected(&mut second, "has a CPU quota already");
@@ -274,7 +277,7 @@ fn a_server_has_one_limit_of_its_cpu_at_a_time() {
 }
 
 #[test]
-fn a_server_that_is_not_there_is_a_clear_error() {
+fn reports_a_missing_server() {
     let mut rig = Rig::bare();
     let error = refusal(TENTH, &rig.context());
     assert!(error.contains("no server process runs here"), "{error}");
@@ -289,7 +292,7 @@ fn a_server_that_is_not_there_is_a_clear_error() {
 }
 
 #[test]
-fn a_group_that_was_removed_underneath_is_a_clear_error() {
+fn reports_an_externally_removed_cgroup() {
     if !has_cgroups("removed group") {
         return;
     }
@@ -327,7 +330,7 @@ fn a_helper_that_cannot_start_leaves_nothing() {
 }
 
 #[test]
-fn a_server_of_somebody_else_is_left_alone_and_said_so() {
+fn refuses_to_stop_another_users_server() {
     let test = "a server of somebody else";
     if !common::is_root(test) {
         return;

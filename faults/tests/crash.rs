@@ -66,7 +66,7 @@ fn assert_healed(journal: &Path) {
 }
 
 #[test]
-fn a_paused_server_goes_on_after_a_heal() {
+fn a_heal_resumes_a_paused_server() {
     let journal = tempfile::tempdir().unwrap();
     let server = Server(busy().spawn().unwrap());
     let order = order(
@@ -83,7 +83,7 @@ fn a_paused_server_goes_on_after_a_heal() {
 }
 
 #[test]
-fn a_duty_cycle_ends_with_whoever_started_it() {
+fn a_duty_cycle_ends_with_its_parent() {
     let journal = tempfile::tempdir().unwrap();
     let server = Server(busy().spawn().unwrap());
     let kind = json!({"process.pause": {"for": "900ms", "period": "1s"}});

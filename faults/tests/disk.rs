@@ -53,7 +53,7 @@ fn limited(text: &str, bytes: u64) -> Vec<Reading> {
 }
 
 #[test]
-fn limits_are_kept_and_lifted() {
+fn limits_are_enforced_and_lifted() {
     with_disks("disk limits", || {
         // The kernel's limit is an upper bound, however busy the machine is.
         let during = limited("{disk.throughput: {rate: 128KB/s}}", 384 << 10);
@@ -84,7 +84,7 @@ fn a_limit_never_reached_is_without_effect() {
 }
 
 #[test]
-fn in_version_1_buffered_writes_are_told_to_escape() {
+fn reports_that_buffered_writes_escape_cgroup_v1_limits() {
     let test = "buffered writes";
     with_disks(test, || {
         let mut rig = Rig::with_disk(1.0);
@@ -106,7 +106,7 @@ fn in_version_1_buffered_writes_are_told_to_escape() {
 }
 
 #[test]
-fn a_disk_that_is_not_there_is_refused_before_anything_is_changed() {
+fn rejects_a_missing_disk_before_any_change() {
     if !has_disks("no disk") {
         return;
     }
@@ -134,7 +134,7 @@ fn a_disk_that_is_not_there_is_refused_before_anything_is_changed() {
 }
 
 #[test]
-fn a_cgroup_removed_underneath_is_told_and_nothing_is_left() {
+fn reports_a_removed_cgroup_and_cleans_up() {
     with_disks("cgroup removed", || {
         let mut rig = Rig::with_disk(1.0);
         rig.serve(common::idle());

@@ -63,7 +63,7 @@ fn is_mounted(dir: &Path) -> bool {
 }
 
 #[test]
-fn files_are_as_they_would_be_without_it() {
+fn file_operations_pass_through_the_layer_unchanged() {
     with_fuse("files through the layer", || {
         let rig = Rig::bare();
         let (layer, dir) = layered(&rig);
@@ -342,7 +342,7 @@ fn files_outnumber_the_descriptors_of_the_layer() {
 }
 
 #[test]
-fn a_sync_is_delayed_while_the_fault_is_in() {
+fn delays_syncs_while_the_fault_is_active() {
     with_fuse("disk.latency", || {
         let mut rig = Rig::bare();
         let (layer, dir) = layered(&rig);
@@ -432,7 +432,7 @@ fn only_every_third_sync_is_delayed() {
 }
 
 #[test]
-fn a_delay_of_seconds_is_measured_and_slows_who_came_later() {
+fn a_delay_of_seconds_is_measured_and_affects_new_processes() {
     with_fuse("disk.latency of seconds", || {
         let mut rig = Rig::bare();
         let (layer, dir) = layered(&rig);
@@ -458,7 +458,7 @@ fn a_delay_of_seconds_is_measured_and_slows_who_came_later() {
 }
 
 #[test]
-fn reads_and_writes_are_delayed_only_if_all_are() {
+fn delays_reads_and_writes_only_when_all_operations_are_selected() {
     with_fuse("disk.latency on all", || {
         let mut rig = Rig::bare();
         let (layer, dir) = layered(&rig);
@@ -488,7 +488,7 @@ fn reads_and_writes_are_delayed_only_if_all_are() {
 }
 
 #[test]
-fn what_goes_through_the_layer_is_charged_to_the_server() {
+fn io_through_the_layer_is_charged_to_the_server() {
     let test = "charged through the layer";
     if !has_fuse(test) {
         return;
@@ -513,7 +513,7 @@ fn what_goes_through_the_layer_is_charged_to_the_server() {
 }
 
 #[test]
-fn a_layer_whose_program_was_killed_comes_off() {
+fn unmounts_a_layer_whose_helper_was_killed() {
     if !has_fuse("killed layer") || !has_cgroups("killed layer") {
         return;
     }
@@ -579,7 +579,7 @@ fn median_sync(dir: &Path) -> Duration {
 
 #[test]
 #[ignore = "a measurement: prints what the layer costs at zero delay"]
-fn what_the_layer_costs_at_zero_delay() {
+fn measures_the_layers_overhead_at_zero_delay() {
     with_disks("cost of the layer", || {
         let rig = Rig::with_disk(1.0);
         let (layer, dir) = layered(&rig);

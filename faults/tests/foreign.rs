@@ -63,7 +63,7 @@ fn rules_set_with_nft_stay_as_they_are() {
 
 /// This matters on a real machine, which outlives the fault.
 #[test]
-fn a_table_that_came_with_a_cut_goes_with_it_unless_somebody_uses_it() {
+fn removes_a_table_created_for_a_partition_unless_it_is_in_use() {
     let test = "tables of the packet filter";
     if !is_root(test) {
         return;

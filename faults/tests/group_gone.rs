@@ -37,7 +37,7 @@ fn is_removed(dir: &Path, base: &Path) -> bool {
 }
 
 #[test]
-fn a_group_removed_underneath_a_limit_is_told_and_everything_is_undone() {
+fn reports_a_cgroup_removed_during_a_limit_and_undoes_everything() {
     let _swap = MachineLock::swap();
     if !has_disks("a group that is removed") {
         return;

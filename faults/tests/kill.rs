@@ -77,7 +77,7 @@ fn a_killed_server_runs_again_when_the_fault_is_cleared() {
 }
 
 #[test]
-fn a_terminated_server_runs_again_after_its_time() {
+fn a_terminated_server_restarts_after_its_delay() {
     let mut rig = Rig::bare();
     rig.serve(common::idle());
     let starter = Starter::default();
@@ -89,7 +89,7 @@ fn a_terminated_server_runs_again_after_its_time() {
 }
 
 #[test]
-fn without_anybody_to_start_it_again_a_server_is_not_killed() {
+fn refuses_to_kill_a_server_without_a_restarter() {
     let mut rig = Rig::bare();
     let server = rig.serve(common::idle());
     let error = refusal("{process.kill: {}}", &rig.context());

@@ -133,7 +133,7 @@ fn in_version_2_a_server_that_grows_is_throttled_and_lives() {
 }
 
 #[test]
-fn a_limit_below_what_is_in_use_is_refused_and_nothing_changed() {
+fn rejects_a_limit_below_current_usage_without_changes() {
     // cgroup v2 accepts such a limit.
     if !has_version("memory limit below use", CgroupMode::V1) {
         return;
@@ -175,7 +175,7 @@ fn a_program_beside_the_server_holds_and_touches_memory_and_ends() {
 }
 
 #[test]
-fn more_memory_than_there_is_is_refused() {
+fn rejects_more_memory_than_is_available() {
     let mut rig = Rig::bare();
     rig.serve(idle());
     let mut fault = rig.prepare("{memory.contention: {bytes: 900000GB}}");
@@ -184,7 +184,7 @@ fn more_memory_than_there_is_is_refused() {
 }
 
 #[test]
-fn a_share_is_of_what_the_server_uses_however_often_it_is_injected() {
+fn a_share_refers_to_server_usage_across_repeated_injections() {
     if !is_root_with("memory share", |facts| &facts.loop_devices) || !has_cgroups("memory share") {
         return;
     }

@@ -125,7 +125,7 @@ fn assert_cut_each_way(
 }
 
 #[test]
-fn a_connection_that_stands_is_cut_as_asked_for_and_comes_back() {
+fn an_established_connection_is_cut_and_recovers() {
     if !is_root_with("partition", |facts| &facts.packet_filter) {
         return;
     }
@@ -153,7 +153,7 @@ fn without_iptables(test: impl FnOnce() + Send) {
 }
 
 #[test]
-fn where_there_is_only_nft_connections_are_cut_by_it() {
+fn partitions_with_nft_when_iptables_is_missing() {
     let test = "partition by nft";
     if !is_root(test) {
         return;
@@ -190,7 +190,7 @@ fn where_there_is_only_nft_connections_are_cut_by_it() {
 }
 
 #[test]
-fn a_pair_is_cut_and_others_are_not_and_control_never() {
+fn a_partition_spares_other_peers_and_the_control_connection() {
     if !is_root_with("partition of a pair", |facts| &facts.packet_filter) {
         return;
     }
@@ -221,7 +221,7 @@ fn a_pair_is_cut_and_others_are_not_and_control_never() {
 }
 
 #[test]
-fn rules_of_others_survive_and_cannot_let_through_what_is_cut() {
+fn foreign_rules_survive_and_cannot_bypass_a_partition() {
     if !is_root_with("foreign rules", |facts| &facts.packet_filter) {
         return;
     }
@@ -254,7 +254,7 @@ fn rules_of_others_survive_and_cannot_let_through_what_is_cut() {
 }
 
 #[test]
-fn a_chain_that_was_removed_underneath_is_no_obstacle() {
+fn tolerates_an_externally_removed_chain() {
     if !is_root_with("chain removed underneath", |facts| &facts.packet_filter) {
         return;
     }

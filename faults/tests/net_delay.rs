@@ -175,8 +175,8 @@ fn two_delays_on_one_link_add_up() {
         let mut third = prepare("{net.delay: {delay: 1ms}}");
         assert_not_injected(&mut third, "no room for a third");
         first.clear().unwrap();
-        let one = network.round_trip(node_address(1).into());
-        assert!(one >= 49.9, "{one}");
+        let single_delay = network.round_trip(node_address(1).into());
+        assert!(single_delay >= 49.9, "{single_delay}");
         second.clear().unwrap();
     });
     assert_no_chains(&network.hub);

@@ -106,7 +106,7 @@ fn assert_share(arrived: usize, expected: f64) {
 const SPACING: Duration = Duration::from_micros(100);
 
 #[test]
-fn losses_are_as_many_as_asked_for() {
+fn drops_the_requested_share() {
     for_each_backend("net.loss", "netem", |case| {
         let arrivals = case.send("{net.loss: {share: 20%}}", 100, SPACING);
         assert_share(arrivals.distinct, 0.8);
@@ -115,7 +115,7 @@ fn losses_are_as_many_as_asked_for() {
 }
 
 #[test]
-fn duplicates_are_as_many_as_asked_for() {
+fn duplicates_the_requested_share() {
     for_each_backend("net.duplicate", "netem", |case| {
         let arrivals = case.send("{net.duplicate: {share: 30%}}", 100, SPACING);
         assert_eq!(arrivals.distinct, COUNT as usize);
@@ -174,7 +174,7 @@ fn a_rate_lets_the_largest_packets_of_a_link_through() {
 }
 
 #[test]
-fn what_waits_arrives_when_a_fault_changes_or_ends() {
+fn queued_packets_arrive_when_a_fault_changes_or_ends() {
     for (own, [first, then]) in [
         (
             "netem",
@@ -218,7 +218,7 @@ fn what_waits_arrives_when_a_fault_changes_or_ends() {
 }
 
 #[test]
-fn what_a_rate_has_no_room_for_is_dropped() {
+fn a_rate_limit_drops_packets_when_its_queue_is_full() {
     for_each_backend("net.rate with a short queue", "tbf", |case| {
         let text = "{net.rate: {rate: 100KB/s, queue: 50ms}}";
         let arrivals = case.send(text, 958, Duration::ZERO);

@@ -16,7 +16,7 @@ use nix::sys::signal::{Signal, kill};
 const FLOOD: u32 = 40_000;
 
 #[test]
-fn a_delay_whose_queue_overflows_is_told_from_one_that_bit() {
+fn reports_a_delay_whose_queue_overflows() {
     if !is_root_with("a queue that overflows", |facts| &facts.nfqueue) {
         return;
     }

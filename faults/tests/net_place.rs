@@ -71,7 +71,7 @@ fn a_link_to_one_peer_leaves_the_others_alone() {
 }
 
 #[test]
-fn the_way_that_control_travels_on_is_never_touched() {
+fn the_control_connection_is_always_exempt() {
     if !is_root_with("control", |facts| &facts.tbf) {
         return;
     }
@@ -118,7 +118,7 @@ fn the_way_that_control_travels_on_is_never_touched() {
 }
 
 #[test]
-fn a_chosen_root_qdisc_and_filters_of_others_stay_in_place() {
+fn preserves_a_configured_root_qdisc_and_foreign_filters() {
     if !is_root_with("foreign qdisc", |facts| &facts.tbf) {
         return;
     }
@@ -159,10 +159,10 @@ fn two_runs_on_one_node_do_not_disturb_each_other() {
     if !is_root_with("two runs", |facts| &facts.tbf) {
         return;
     }
-    let (network, one, other) = (Network::new(), Rig::bare(), Rig::bare());
+    let (network, first_rig, other) = (Network::new(), Rig::bare(), Rig::bare());
     let node = &network.nodes[1];
     let qdiscs = tc(node, "qdisc show dev eth0");
-    let context = on_node_1(&network, &one, Flow::default());
+    let context = on_node_1(&network, &first_rig, Flow::default());
     let (mut first, _) = inject(node, RATE, &context);
     let context = on_node_1(&network, &other, only(node_address(0)));
     let (mut second, _) = inject(node, "{net.rate: {rate: 1MB/s, queue: 10s}}", &context);
@@ -171,7 +171,7 @@ fn two_runs_on_one_node_do_not_disturb_each_other() {
     assert!(hit(&network, &mut second) >= 100.0);
     clear(node, &mut third);
     clear(node, &mut first);
-    assert_eq!(one.applied(), 0);
+    assert_eq!(first_rig.applied(), 0);
     assert!(hit(&network, &mut second) >= 100.0, "it outlives the other");
     clear(node, &mut second);
     assert_eq!(other.applied(), 0);

@@ -102,7 +102,7 @@ fn a_server_that_is_restarted_during_a_pause_is_paused() {
 }
 
 #[test]
-fn what_a_server_forks_between_two_pauses_is_paused_with_it() {
+fn children_forked_between_pauses_are_paused_too() {
     for fault in [
         "{process.pause: {for: 150ms, period: 200ms}}",
         // Without cgroups, signals enforce the quota.
@@ -122,8 +122,9 @@ fn what_a_server_forks_between_two_pauses_is_paused_with_it() {
         std::fs::write(&go, "").unwrap();
         let children = || {
             let tree = ProcessTree::under(server.pid).unwrap();
-            let tree = tree.processes.into_iter().map(|one| one.process);
-            tree.filter(|one| *one != server).collect::<Vec<_>>()
+            let tree = tree.processes.into_iter().map(|sample| sample.process);
+            tree.filter(|process| *process != server)
+                .collect::<Vec<_>>()
         };
         wait_for("a child", || !children().is_empty());
         let child = children()[0];
@@ -175,7 +176,7 @@ fn limits_hold_a_server_that_is_started_under_them() {
 }
 
 #[test]
-fn a_kill_takes_along_what_is_forked_until_the_end() {
+fn a_kill_includes_children_forked_meanwhile() {
     if !has_cgroups("forks during a kill") {
         return;
     }

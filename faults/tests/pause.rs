@@ -9,7 +9,7 @@ use nix::sys::signal::Signal;
 use node::procfs::ProcessTree;
 
 #[test]
-fn a_paused_server_is_stopped_with_its_children_and_goes_on() {
+fn pauses_and_resumes_a_server_with_its_children() {
     let mut rig = Rig::bare();
     let server = rig.serve(shell("sleep 300 & while :; do :; done"));
     let tree = || ProcessTree::under(server.pid).unwrap().processes;

@@ -21,7 +21,7 @@ const FAULTS: [&str; 8] = [
 ];
 
 #[test]
-fn a_server_that_is_not_there_is_told() {
+fn reports_a_missing_server() {
     if !has_cgroups("no server") {
         return;
     }
@@ -43,7 +43,7 @@ fn a_server_that_is_not_there_is_told() {
 }
 
 #[test]
-fn a_server_that_ends_before_the_fault_is_told_and_nothing_is_changed() {
+fn reports_a_server_that_ended_before_the_fault_without_changes() {
     if !has_disks("server gone") {
         return;
     }

@@ -17,7 +17,7 @@ fn is_right(spec: &FaultSpec) -> bool {
 }
 
 #[test]
-fn the_shape_of_the_design_is_read() {
+fn parses_a_complete_fault_spec() {
     let spec = read(
         "{name: slow, type: {cpu.quota: {share: 5%}}, on: {role: follower, count: 1}, during: fault}",
     );
@@ -80,7 +80,7 @@ fn offsets_are_within_the_phase() {
     let found = spec.active_periods(Span::seconds(20), 1);
     let times: Vec<_> = found
         .iter()
-        .map(|one| (one.begin.as_secs(), one.end.as_secs()))
+        .map(|period| (period.begin.as_secs(), period.end.as_secs()))
         .collect();
     assert_eq!(times, [(2, 7)]);
     assert_eq!(spec.exceeds(Span::seconds(7)), None);

@@ -22,7 +22,7 @@ fn assert_refused(rest: &str, field: &str, message: &str) {
 }
 
 #[test]
-fn a_schedule_that_makes_no_sense_is_refused_at_its_field() {
+fn rejects_an_invalid_schedule_at_its_field() {
     let table = "
         {ramp: {from: {cpu.quota: {share: 50%}}, steps: 1}}           | ramp.steps          | from 2
         {ramp: {from: {net.delay: {delay: 1ms}}, steps: 3}}           | ramp.from           | a ramp cannot go
@@ -38,7 +38,7 @@ fn a_schedule_that_makes_no_sense_is_refused_at_its_field() {
 }
 
 #[test]
-fn a_parameter_that_makes_no_sense_is_refused_at_its_field() {
+fn rejects_an_invalid_parameter_at_its_field() {
     let table = "
         cpu.quota: {share: 0%}                                  | share       | process.pause
         cpu.quota: {share: 100%}                                | share       | below 100%
@@ -86,7 +86,7 @@ fn a_parameter_that_makes_no_sense_is_refused_at_its_field() {
 }
 
 #[test]
-fn what_does_not_go_together_is_refused_at_its_field() {
+fn rejects_incompatible_settings_at_their_field() {
     let table = "
         process.pause: {for: 1s} | {node: s1}                 | type.process.pause | both
         process.pause: {}        | {}                         | on                 | either
@@ -109,7 +109,7 @@ fn what_does_not_go_together_is_refused_at_its_field() {
 }
 
 #[test]
-fn what_cannot_be_read_is_refused_with_what_was_expected() {
+fn parse_errors_name_the_expected_value() {
     let table = "
         cpu.quoota: {share: 5%}                   | node: s1                  | cpu.quota
         cpu.quota: {share: 5}                     | node: s1                  | such as 5%

@@ -45,14 +45,14 @@ impl LatencyNeeds {
     /// backends, which is a [`contradiction`](LatencyNeeds::contradiction), the device is chosen.
     pub fn of<'a>(kinds: impl IntoIterator<Item = &'a FaultType>) -> Option<LatencyNeeds> {
         let wishes = kinds.into_iter().filter_map(LatencyNeeds::of_one);
-        wishes.reduce(|one, other| LatencyNeeds {
-            by: match (one.by, other.by) {
+        wishes.reduce(|combined, other| LatencyNeeds {
+            by: match (combined.by, other.by) {
                 (DelayedBy::DmDelay, _) | (_, DelayedBy::DmDelay) => DelayedBy::DmDelay,
                 (DelayedBy::Fuse, _) | (_, DelayedBy::Fuse) => DelayedBy::Fuse,
                 (DelayedBy::Auto, DelayedBy::Auto) => DelayedBy::Auto,
             },
-            shortest: one.shortest.min(other.shortest),
-            longest: one.longest.max(other.longest),
+            shortest: combined.shortest.min(other.shortest),
+            longest: combined.longest.max(other.longest),
         })
     }
 
@@ -86,7 +86,7 @@ impl LatencyNeeds {
             DelayedBy::DmDelay => true,
             DelayedBy::Fuse => false,
             DelayedBy::Auto => {
-                is_kept_well(tick, self.shortest) && is_kept_well(tick, self.longest)
+                is_accurate_at_tick(tick, self.shortest) && is_accurate_at_tick(tick, self.longest)
             }
         }
     }
@@ -94,7 +94,7 @@ impl LatencyNeeds {
 
 /// Returns whether a delay stays within 1 ms or 5 % of the request when it is rounded to the kernel's timer tick. If
 /// this holds for two delays, it holds for all delays between them.
-pub(crate) fn is_kept_well(tick: Span, delay: Span) -> bool {
+pub(crate) fn is_accurate_at_tick(tick: Span, delay: Span) -> bool {
     let (tick, delay) = (tick.duration(), delay.duration());
     let fine = tick <= Duration::from_millis(1) || tick * 20 <= delay;
     // From 63 ticks on, the timer wheel rounds to multiples of eight ticks.
@@ -211,14 +211,14 @@ mod tests {
     }
 
     #[test]
-    fn faults_wish_for_what_all_of_them_can_have() {
+    fn combines_the_requirements_of_several_faults() {
         assert_eq!(wish(&["process.pause"]), None);
         let both = wish(&["disk.latency=50ms", "disk.latency=delay=5ms,by=fuse"]).unwrap();
         assert_eq!((both.by, both.shortest), (DelayedBy::Fuse, Span::millis(5)));
     }
 
     #[test]
-    fn two_means_in_one_run_are_a_contradiction() {
+    fn detects_conflicting_backends() {
         let said = |faults: &[&str]| {
             let kinds: Vec<FaultType> = faults.iter().map(|text| text.parse().unwrap()).collect();
             LatencyNeeds::contradiction(&kinds)
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn a_coarse_tick_is_for_long_delays() {
+    fn a_coarse_tick_suits_only_long_delays() {
         let tick = Span::millis(4);
         assert!(!wish(&["disk.latency=50ms"]).unwrap().is_for_a_device(tick));
         assert!(wish(&["disk.latency=80ms"]).unwrap().is_for_a_device(tick));

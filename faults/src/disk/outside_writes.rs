@@ -17,7 +17,11 @@ use crate::servers::Servers;
 pub(crate) fn bytes(servers: &Servers, layer: &LatencyLayer) -> Option<f64> {
     let processes = servers.all();
     let listeners = Listener::all();
-    let listens = |process: &&ProcessId| listeners.iter().any(|one| one.is_held_by(process.pid));
+    let listens = |process: &&ProcessId| {
+        listeners
+            .iter()
+            .any(|listener| listener.is_held_by(process.pid))
+    };
     processes.iter().find(listens)?;
     let written = |process: &ProcessId| ProcessSample::of(process.pid).ok()??.disk_write_bytes;
     let charged: u64 = processes.iter().map(written).sum::<Option<_>>()?;

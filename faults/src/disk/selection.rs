@@ -18,7 +18,7 @@ use crate::probes::{
 };
 use crate::seeded_rng::SeededRng;
 
-const LONGEST_PATTERN: usize = 200;
+const MAX_PATTERN_LENGTH: usize = 200;
 
 /// The parameters of a fault that choose its operations.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -100,9 +100,12 @@ pub(crate) fn undelayed_syncs(readings: &BeforeAndAfter<'_>) -> Option<String> {
 }
 
 fn pattern_problem(pattern: &str) -> Option<String> {
-    if pattern.is_empty() || pattern.len() > LONGEST_PATTERN || pattern.contains(char::is_control) {
+    if pattern.is_empty()
+        || pattern.len() > MAX_PATTERN_LENGTH
+        || pattern.contains(char::is_control)
+    {
         return Some(format!(
-            "the pattern must be one line of 1 to {LONGEST_PATTERN} bytes"
+            "the pattern must be one line of 1 to {MAX_PATTERN_LENGTH} bytes"
         ));
     }
     if pattern.starts_with('/') || pattern.starts_with("./") || pattern.ends_with('/') {
@@ -254,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn a_share_is_drawn_for_each_operation_by_itself() {
+    fn samples_each_operation_independently() {
         let mut selector = selector("share: 10%");
         let picks = Vec::from_iter((0..100_000).map(|_| selector.picks(Some("log"))));
         assert!((9_700..10_300).contains(&selector.counts.delayed));
@@ -263,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn a_selection_that_hit_nothing_says_why() {
+    fn explains_why_no_operation_was_delayed() {
         let table = "
             0 0 0 | 0 0 0  | made no sync
             0 0 0 | 0 0 70 | none of the server's 70 syncs was on a file that matches `*.wal`

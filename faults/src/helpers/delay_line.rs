@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 pub use job::{LineJob, LineOrder, LineState, Medium, PacketCounts};
 
-use super::parent_link::{ParentLink, Wake, sharpen_timers};
+use super::parent_link::{ParentLink, Wake, minimize_timer_slack};
 use super::{HelperError, Priority};
 use crate::kinds::FaultType;
 use crate::net::impairment::{PacketFate, PacketHistory};
@@ -26,8 +26,8 @@ use waiting::DelayQueue;
 /// Fails if no job arrives, privileges are missing, or the kernel lacks packet queues or tap devices.
 pub fn main() -> Result<(), HelperError> {
     let (parent_link, job) = ParentLink::job::<LineJob>()?;
-    sharpen_timers();
-    stay_on_this_cpu();
+    minimize_timer_slack();
+    pin_to_current_cpu();
     match &job.medium {
         Medium::Queue => {
             let packets = QueuePackets::open(&job);
@@ -45,7 +45,7 @@ pub fn main() -> Result<(), HelperError> {
 
 /// Pins this thread to its current CPU. Each CPU has its own receive queue, so packets that are released on different
 /// CPUs could be reordered.
-fn stay_on_this_cpu() {
+fn pin_to_current_cpu() {
     let mut here = nix::sched::CpuSet::new();
     // If pinning fails, accept the risk of reordering.
     let _ = nix::sched::sched_getcpu()
@@ -60,7 +60,7 @@ fn run<P: Packets>(
     queue: Option<u16>,
 ) -> Result<(), HelperError> {
     let mut line = DelayedPackets::new(job, packets);
-    let priority = Priority::take_best();
+    let priority = Priority::raise_to_highest();
     let state = |line: &DelayedPackets<P>| LineState {
         queue,
         priority,
@@ -92,7 +92,7 @@ fn run<P: Packets>(
     ended
 }
 
-const LARGEST_BATCH: usize = 256;
+const MAX_BATCH_PACKETS: usize = 256;
 
 /// The packets that have been received but not yet released.
 struct DelayedPackets<P: Packets> {
@@ -136,7 +136,7 @@ impl<P: Packets> DelayedPackets<P> {
     /// Receives new packets and releases those that are due.
     fn step(&mut self) -> io::Result<()> {
         // Bounded, so that a flood cannot keep due packets waiting.
-        for _ in 0..LARGEST_BATCH {
+        for _ in 0..MAX_BATCH_PACKETS {
             let Some((packet, length)) = self.packets.next()? else {
                 break;
             };

@@ -46,10 +46,10 @@ const BLOCK: usize = 4 << 10;
 const BLOCKS: u64 = 16;
 
 /// The maximum number of writes in one measurement.
-const MOST: usize = 9;
+const MAX_WRITES: usize = 9;
 
 /// The time limit of a measurement in which at least one write has completed.
-pub(crate) const LONGEST: Duration = Duration::from_millis(1500);
+pub(crate) const MAX_MEASUREMENT_TIME: Duration = Duration::from_millis(1500);
 
 /// Runs a probe until its stdin ends.
 ///
@@ -69,8 +69,8 @@ pub fn main() -> Result<(), HelperError> {
     let mut writer = Writer::start(file, block).map_err(HelperError::system("start a thread"))?;
     while let Some(line) = parent_link.next_line()? {
         let order = serde_json::from_str(&line).ok();
-        let patience = order.map_or(LONGEST, |order: DiskProbeOrder| order.patience);
-        parent_link.answer(&writer.measure(patience.max(LONGEST))?);
+        let patience = order.map_or(MAX_MEASUREMENT_TIME, |order: DiskProbeOrder| order.patience);
+        parent_link.answer(&writer.measure(patience.max(MAX_MEASUREMENT_TIME))?);
     }
     Ok(())
 }
@@ -120,8 +120,12 @@ impl Writer {
         let start = Instant::now();
         let mut times = Vec::new();
         let mut so_far = None;
-        while times.len() < MOST {
-            let longest = if times.is_empty() { patience } else { LONGEST };
+        while times.len() < MAX_WRITES {
+            let longest = if times.is_empty() {
+                patience
+            } else {
+                MAX_MEASUREMENT_TIME
+            };
             let left = longest.saturating_sub(start.elapsed());
             if left.is_zero() && !times.is_empty() {
                 break;
@@ -162,7 +166,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_write_that_has_not_ended_is_told_from_one_that_has() {
+    fn distinguishes_pending_from_completed_writes() {
         // The test plays the role of the disk.
         let (orders, ordered) = mpsc::channel();
         let (done, times) = mpsc::channel();

@@ -34,7 +34,7 @@ pub struct DiskWriterJob {
 }
 
 /// The largest file of one writer.
-const LARGEST_FILE: u64 = 256 << 20;
+const MAX_FILE_BYTES: u64 = 256 << 20;
 
 /// Runs a writer until its stdin ends.
 ///
@@ -55,7 +55,7 @@ pub fn main() -> Result<(), HelperError> {
         let block = PageBuffer::new(job.block.as_usize());
         thread::Builder::new()
             .name("disk-writer".to_owned())
-            .spawn(move || write_for_ever(&file, &block, blocks, sync, &written))
+            .spawn(move || write_forever(&file, &block, blocks, sync, &written))
             .map_err(HelperError::system("start a thread"))?;
     }
     parent_link.serve(|| ContentionProgress {
@@ -67,7 +67,7 @@ pub fn main() -> Result<(), HelperError> {
 /// server does not run out of it.
 fn blocks(job: &DiskWriterJob) -> io::Result<u64> {
     let each = free(&job.dir)? / 4 / u64::from(job.writers.get());
-    match each.min(LARGEST_FILE) / job.block.0 {
+    match each.min(MAX_FILE_BYTES) / job.block.0 {
         0 => Err(io::Error::other(format!(
             "a quarter of the free space is too small for {} blocks of {}",
             job.writers, job.block
@@ -81,7 +81,7 @@ fn free(dir: &Path) -> io::Result<u64> {
     Ok(disk.blocks_available() * disk.fragment_size())
 }
 
-fn write_for_ever(
+fn write_forever(
     file: &File,
     block: &PageBuffer,
     blocks: u64,

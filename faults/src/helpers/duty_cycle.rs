@@ -7,7 +7,7 @@ use nix::sys::signal::Signal;
 use node::identity::{Delivery, ProcessId};
 use serde::{Deserialize, Serialize};
 
-use super::parent_link::{ParentLink, Wake, sharpen_timers};
+use super::parent_link::{ParentLink, Wake, minimize_timer_slack};
 use super::{HelperError, Priority};
 use crate::servers::cpu_time;
 
@@ -53,7 +53,7 @@ pub struct DutyState {
 }
 
 /// The minimum interval between two checks of the CPU usage.
-const GRAIN: Duration = Duration::from_micros(200);
+const MIN_CHECK_INTERVAL: Duration = Duration::from_micros(200);
 
 /// The kernel rounds the user and the system time of ended children down to 10 ms each. A drop of the total by this much is made
 /// up later, and must not be charged a second time then.
@@ -65,8 +65,8 @@ const CHILDREN_ROUNDING: Duration = Duration::from_millis(20);
 /// Fails if no job arrives or the processes may not be signalled.
 pub fn main() -> Result<(), HelperError> {
     let (parent_link, job) = ParentLink::job::<DutyJob>()?;
-    sharpen_timers();
-    Priority::take_best();
+    minimize_timer_slack();
+    Priority::raise_to_highest();
     let mut cycle = Cycle {
         parent_link,
         slowed: ThrottledProcesses {
@@ -132,7 +132,7 @@ impl Cycle {
                         self.slowed.resume();
                         // The budget cannot run out sooner, even if the processes use all CPUs.
                         let soonest = Duration::from_nanos(nanos) / cpus;
-                        (Instant::now() + soonest.max(GRAIN)).min(end)
+                        (Instant::now() + soonest.max(MIN_CHECK_INTERVAL)).min(end)
                     }
                     _ => {
                         self.slowed.stop()?;
@@ -177,7 +177,11 @@ impl ThrottledProcesses {
     /// Checks that the processes may be signalled.
     fn check(&self) -> Result<(), HelperError> {
         let mut tried = self.processes.iter().map(ProcessId::can_be_signalled);
-        tried.try_for_each(|one| one.map(drop).map_err(HelperError::system("stop a process")))
+        tried.try_for_each(|result| {
+            result
+                .map(drop)
+                .map_err(HelperError::system("stop a process"))
+        })
     }
 
     /// Adds processes, and stops them if the others are currently stopped.

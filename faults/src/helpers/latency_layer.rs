@@ -24,7 +24,7 @@ use node::tag;
 use serde::{Deserialize, Serialize};
 use vocab::units::Span;
 
-use super::parent_link::{ParentLink, sharpen_timers};
+use super::parent_link::{ParentLink, minimize_timer_slack};
 use super::{HelperError, Priority};
 use crate::disk::file_kinds::FileKinds;
 use crate::disk::latency::Hold;
@@ -74,7 +74,7 @@ pub fn main() -> Result<(), HelperError> {
     let (parent_link, job) = ParentLink::job::<LatencyLayerJob>()?;
     // Only the caller's umask applies to new files.
     umask(Mode::empty());
-    sharpen_timers();
+    minimize_timer_slack();
     // The layer has a descriptor for each file that any server has open.
     getrlimit(Resource::RLIMIT_NOFILE)
         .and_then(|(_, hard)| setrlimit(Resource::RLIMIT_NOFILE, hard, hard))
@@ -100,7 +100,7 @@ pub fn main() -> Result<(), HelperError> {
     );
     let session = Session::new(passthrough, &job.dir, &config)
         .map_err(HelperError::system("mount a layer on the directory"))?;
-    let priority = Priority::take_best();
+    let priority = Priority::raise_to_highest();
     let serving = session
         .spawn()
         .map_err(HelperError::system("start a thread"))?;

@@ -23,7 +23,7 @@ pub struct MemoryToucherJob {
 }
 
 /// The maximum number of bytes touched in one step.
-const LARGEST_CHUNK: usize = 1 << 20;
+const MAX_CHUNK_BYTES: usize = 1 << 20;
 
 /// The number of pacing steps per second. One step must be small compared with a probe interval.
 const CHUNKS_PER_SECOND: u64 = 100;
@@ -43,17 +43,17 @@ pub fn main() -> Result<(), HelperError> {
     let counter = Arc::clone(&touched);
     thread::Builder::new()
         .name("memory-toucher".to_owned())
-        .spawn(move || touch_for_ever(&mut memory, job.rate, &counter))
+        .spawn(move || touch_forever(&mut memory, job.rate, &counter))
         .map_err(HelperError::system("start a thread"))?;
     parent_link.serve(|| ContentionProgress {
         bytes: touched.load(Ordering::Relaxed),
     })
 }
 
-fn touch_for_ever(memory: &mut [u8], rate: Option<ByteRate>, counter: &AtomicU64) {
+fn touch_forever(memory: &mut [u8], rate: Option<ByteRate>, counter: &AtomicU64) {
     let start = Instant::now();
     let mut touched = 0_u64;
-    let length = rate.map_or(LARGEST_CHUNK, chunk_size);
+    let length = rate.map_or(MAX_CHUNK_BYTES, chunk_size);
     for value in (0..=u8::MAX).cycle() {
         for chunk in memory.chunks_mut(length) {
             chunk.fill(value);
@@ -71,7 +71,7 @@ fn touch_for_ever(memory: &mut [u8], rate: Option<ByteRate>, counter: &AtomicU64
 
 /// Returns the number of bytes to touch in each step at `rate`.
 fn chunk_size(rate: ByteRate) -> usize {
-    let most = LARGEST_CHUNK as u64;
+    let most = MAX_CHUNK_BYTES as u64;
     (rate.per_second().0 / CHUNKS_PER_SECOND).clamp(1, most) as usize
 }
 
@@ -80,9 +80,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_low_rate_is_kept_in_small_chunks() {
+    fn a_low_rate_uses_small_chunks() {
         for (rate, bytes) in [
-            ("1GB/s", LARGEST_CHUNK),
+            ("1GB/s", MAX_CHUNK_BYTES),
             ("50MB/s", 500_000),
             ("100KB/s", 1_000),
             ("50B/s", 1),

@@ -31,7 +31,7 @@ pub(super) enum Wake {
 }
 
 /// Signals that ask a program to end.
-const ENDING: [Signal; 4] = [
+const TERMINATION_SIGNALS: [Signal; 4] = [
     Signal::SIGTERM,
     Signal::SIGINT,
     Signal::SIGHUP,
@@ -44,7 +44,7 @@ impl ParentLink {
     /// # Errors
     /// Fails if stdin closes first or the line is not a valid job.
     pub(super) fn job<Job: DeserializeOwned>() -> Result<(ParentLink, Job), HelperError> {
-        let set: SigSet = ENDING.into_iter().collect();
+        let set: SigSet = TERMINATION_SIGNALS.into_iter().collect();
         set.thread_block()
             .map_err(HelperError::system("block signals"))?;
         let signals = SignalFd::with_flags(&set, SfdFlags::SFD_CLOEXEC)
@@ -130,7 +130,7 @@ fn read_line() -> Result<Option<String>, HelperError> {
 }
 
 /// Makes timers fire when they are due, not up to 50 microseconds later.
-pub(super) fn sharpen_timers() {
+pub(super) fn minimize_timer_slack() {
     // If this fails, the default timer slack applies.
     let _ = nix::sys::prctl::set_timerslack(Duration::from_nanos(1).as_nanos() as u64);
 }

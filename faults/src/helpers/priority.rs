@@ -27,7 +27,7 @@ impl fmt::Display for Priority {
 impl Priority {
     /// Raises this thread to the highest permitted priority. Real-time priority is refused without privileges, and
     /// inside a v1 cpu cgroup.
-    pub(crate) fn take_best() -> Priority {
+    pub(crate) fn raise_to_highest() -> Priority {
         let parameters = libc::sched_param { sched_priority: 10 };
         // SAFETY: both calls change only this thread's scheduling and are given valid arguments.
         unsafe {

@@ -60,7 +60,7 @@ impl Competitor {
                     .admit(&mut command);
             }
         }
-        let mut helper = HelperProcess::start_noted(self.verb, command, &mut self.applied)?;
+        let mut helper = HelperProcess::start_journaled(self.verb, command, &mut self.applied)?;
         let _: ContentionProgress = helper.send_order_within(job, patience)?;
         self.running = Some(helper);
         Ok(())

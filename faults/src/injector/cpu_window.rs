@@ -8,10 +8,10 @@ use crate::reading::Reading;
 use crate::servers::Servers;
 
 /// Shorter windows measure the scheduler's slices rather than shares.
-const SHORTEST: Duration = Duration::from_millis(300);
+const MIN_WINDOW: Duration = Duration::from_millis(300);
 
 /// How often a probe checks whether the servers were throttled.
-const POLL: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Measures the servers' CPU usage from the moment that the window is opened.
 pub(crate) struct CpuWindow {
@@ -31,7 +31,7 @@ pub(crate) struct CpuMeasurement {
 impl CpuMeasurement {
     /// Whether the first period of a quota is over. Until then, servers that were not throttled may still be.
     pub(crate) fn covers(&self, period: Duration) -> bool {
-        self.length > period + 2 * POLL
+        self.length > period + 2 * POLL_INTERVAL
     }
 }
 
@@ -49,7 +49,7 @@ impl CpuWindow {
 
     /// Returns the usage so far. If the window is still too short to be meaningful, it sleeps first.
     pub(crate) fn measure(&self) -> CpuMeasurement {
-        std::thread::sleep(SHORTEST.saturating_sub(self.start.elapsed()));
+        std::thread::sleep(MIN_WINDOW.saturating_sub(self.start.elapsed()));
         let now = CpuWindow::open(&self.servers, self.machine);
         let length = now.start - self.start;
         let waited = now.waited.saturating_sub(self.waited).as_secs_f64() / length.as_secs_f64();
@@ -71,10 +71,10 @@ impl CpuWindow {
         patience: Duration,
         mut is_throttled: impl FnMut() -> bool,
     ) {
-        let latest = Instant::now() + patience.saturating_sub(5 * POLL);
+        let latest = Instant::now() + patience.saturating_sub(5 * POLL_INTERVAL);
         let until = latest.min(self.start + 2 * period);
         while Instant::now() < until && !is_throttled() {
-            std::thread::sleep(POLL);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 

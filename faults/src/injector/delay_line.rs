@@ -54,7 +54,7 @@ enum Ingress {
 }
 
 /// The maximum packet size in bytes. The measured traffic may exceed the rate by one such packet.
-pub(super) const LARGEST_PACKET: f64 = 9_000.0;
+pub(super) const MAX_PACKET_BYTES: f64 = 9_000.0;
 
 impl DelayLine {
     pub(crate) fn new(
@@ -106,7 +106,7 @@ impl DelayLine {
 impl Injector for DelayLine {
     fn inject(&mut self) -> Result<String, FaultError> {
         let command = self.program.command(VERB);
-        let mut helper = HelperProcess::start_noted(VERB, command, &mut self.line)?;
+        let mut helper = HelperProcess::start_journaled(VERB, command, &mut self.line)?;
         let process = helper.id()?;
         let (tap, device) = (detour_name(), self.link.device.clone());
         let state: LineState = helper.send_order(&LineJob {
@@ -208,7 +208,7 @@ impl Injector for DelayLine {
                 let seconds = seconds_since(running.since);
                 let bytes = counts.bytes.saturating_sub(running.counted) as f64;
                 // The byte count includes packets that are still queued.
-                let ahead = rate.queued_bytes() + LARGEST_PACKET;
+                let ahead = rate.queued_bytes() + MAX_PACKET_BYTES;
                 readings.extend([
                     probes.paced.reading(counts.hit as f64),
                     probes.rate.reading(bytes / seconds),

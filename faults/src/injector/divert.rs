@@ -86,7 +86,7 @@ impl Diversion<'_> {
     ) -> Result<(), FaultError> {
         let (version, table) = (chain.version(), chain.table());
         // The tables of a hub disappear with it.
-        if self.site == Site::Node && chain.brings_its_table() {
+        if self.site == Site::Node && chain.creates_table() {
             applied.note(Undo::DeleteTable { version, table })?;
         }
         let undo = Undo::DeleteChain {
@@ -122,7 +122,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_link_that_has_a_line_is_told_from_others() {
+    fn detects_which_links_are_already_diverted() {
         let rules = "-P PREROUTING ACCEPT\n-N DEPBENCH-29000\n-A PREROUTING -j DEPBENCH-29000\n\
              -A PREROUTING -i n3 -j NFQUEUE --queue-num 1\n\
              -A DEPBENCH-29000 -i n1 -j NFQUEUE --queue-num 29000 --queue-bypass\n";

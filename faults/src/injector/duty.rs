@@ -62,7 +62,7 @@ impl Duty {
         note(&processes, &mut self.applied)?;
         // The helper is journaled last and so killed first. Otherwise it would stop the resumed processes again.
         let command = self.program.command(VERB);
-        let mut helper = HelperProcess::start_noted(VERB, command, &mut self.applied)?;
+        let mut helper = HelperProcess::start_journaled(VERB, command, &mut self.applied)?;
         let process = helper.id()?;
         let job = DutyJob {
             processes: processes.clone(),
@@ -140,7 +140,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pause_that_has_begun_counts_as_far_as_it_has_come() {
+    fn counts_the_elapsed_part_of_the_current_pause() {
         let ms = Duration::from_millis;
         for (elapsed, expected) in [(10, 10), (30, 30), (99, 30), (110, 40), (250, 90)] {
             let paused = pauses(ms(30), ms(100), ms(elapsed));

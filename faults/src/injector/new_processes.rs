@@ -22,10 +22,10 @@ struct ProcessWatch {
 }
 
 /// The minimum interval between two scans.
-const LEAST: Duration = Duration::from_millis(10);
+const MIN_SCAN_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The interval between two scans, as a multiple of the CPU time that a scan takes.
-const SPARING: u32 = 50;
+const SCAN_INTERVAL_FACTOR: u32 = 50;
 
 impl NewProcesses {
     /// Calls `hold` for new processes that are not in `held`, as they appear. The changes that it adds to `applied` are
@@ -43,22 +43,23 @@ impl NewProcesses {
         let (end, ended) = mpsc::channel::<()>();
         let thread = thread::spawn(move || {
             let mut seen = Vec::new();
-            let mut pause = LEAST;
+            let mut pause = MIN_SCAN_INTERVAL;
             while ended.recv_timeout(pause) == Err(RecvTimeoutError::Timeout) {
                 let before = used();
                 let all = servers.all();
                 // Wait for a second scan, so that short-lived processes need no journal entry.
-                let is_new = |one: &&ProcessId| seen.contains(*one) && !held.contains(*one);
+                let is_new =
+                    |process: &&ProcessId| seen.contains(*process) && !held.contains(*process);
                 let new: Vec<ProcessId> = all.iter().filter(is_new).copied().collect();
                 if !new.is_empty()
                     && let Err(error) = hold(&new, &mut applied)
                 {
                     return (applied, Err(error));
                 }
-                held.retain(|one| all.contains(one));
+                held.retain(|process| all.contains(process));
                 held.extend(new);
                 seen = all;
-                pause = LEAST.max(used().saturating_sub(before) * SPARING);
+                pause = MIN_SCAN_INTERVAL.max(used().saturating_sub(before) * SCAN_INTERVAL_FACTOR);
             }
             (applied, Ok(()))
         });

@@ -76,7 +76,7 @@ pub(super) fn place(
     qdisc: &Qdisc,
     applied: &mut AppliedChanges,
 ) -> Result<QdiscLocation, FaultError> {
-    if chosen_root(&tc::show(device).run()?) {
+    if has_configured_root(&tc::show(device).run()?) {
         return detour(device, flow, qdisc, applied);
     }
     let mut add = |handle, qdisc: &Qdisc| {
@@ -95,14 +95,14 @@ pub(super) fn place(
     add(CLASSES, &Qdisc::Htb)?;
     tc::add_class(device, CLASSES, HIT).run()?;
     tc::add(device, HIT_CLASS, HANDLE, qdisc).run()?;
-    for filter in flow.filters(PLACES, &FilterAction::Class(HIT_CLASS)) {
+    for filter in flow.filters(FILTER_PREFERENCES, &FilterAction::Class(HIT_CLASS)) {
         tc::add_filter(device, Attach::Qdisc(CLASSES), &filter).run()?;
     }
     Ok(QdiscLocation::Class(device.clone()))
 }
 
 /// The filter preferences within our own qdisc, where they cannot collide with other filters.
-const PLACES: [Preference; 2] = [Preference::ours(4), Preference::ours(6)];
+const FILTER_PREFERENCES: [Preference; 2] = [Preference::ours(4), Preference::ours(6)];
 
 fn detour(
     device: &LinkName,
@@ -129,7 +129,7 @@ pub(super) fn detour_name() -> LinkName {
 }
 
 /// Returns whether the link has an explicitly configured root qdisc. The kernel's default qdisc has no handle.
-fn chosen_root(shown: &str) -> bool {
+fn has_configured_root(shown: &str) -> bool {
     let qdiscs: Vec<serde_json::Value> = serde_json::from_str(shown).unwrap_or_default();
     qdiscs.iter().any(|qdisc| {
         let handle = qdisc["handle"].as_str().unwrap_or("0:");
@@ -148,15 +148,15 @@ mod tests {
     const CLSACT: &str = r#"[{"kind":"noqueue","handle":"0:","root":true},{"kind":"clsact","handle":"ffff:","parent":"ffff:fff1"}]"#;
 
     #[test]
-    fn a_chosen_root_is_told_from_the_default() {
-        assert!(!chosen_root(DEFAULT) && !chosen_root(CLSACT));
-        assert!(chosen_root(CHOSEN));
-        assert!(!chosen_root("[{}]") && !chosen_root("nonsense"));
+    fn distinguishes_a_configured_root_qdisc_from_the_default() {
+        assert!(!has_configured_root(DEFAULT) && !has_configured_root(CLSACT));
+        assert!(has_configured_root(CHOSEN));
+        assert!(!has_configured_root("[{}]") && !has_configured_root("nonsense"));
     }
 
     #[test]
     fn every_detour_has_its_own_name() {
-        let (one, other) = (detour_name(), detour_name());
-        assert!(one.is_ours() && one != other, "{one} {other}");
+        let (first, other) = (detour_name(), detour_name());
+        assert!(first.is_ours() && first != other, "{first} {other}");
     }
 }

@@ -4,7 +4,7 @@ use node::tool::tc::{self, Netem, Qdisc, QdiscHandle, Tbf};
 use vocab::units::Share;
 
 use super::Injector;
-use super::delay_line::LARGEST_PACKET;
+use super::delay_line::MAX_PACKET_BYTES;
 use super::link_probe::LinkProbe;
 use super::placement::{HANDLE, QdiscLocation, place};
 use crate::applied::AppliedChanges;
@@ -37,7 +37,7 @@ pub(crate) struct QdiscImpairment {
 }
 
 /// Packets that wait for longer than this are dropped when the fault is cleared.
-const LONGEST_REST: Duration = Duration::from_secs(1);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl QdiscImpairment {
     pub(crate) fn new(
@@ -89,7 +89,7 @@ impl QdiscImpairment {
         if longest.is_zero() || change.run().is_err() {
             return;
         }
-        let end = Instant::now() + longest.min(LONGEST_REST);
+        let end = Instant::now() + longest.min(DRAIN_TIMEOUT);
         while Instant::now() < end {
             let shown = tc::show(placed.device()).run().unwrap_or_default();
             let waiting =
@@ -112,7 +112,7 @@ impl QdiscImpairment {
 
     /// Returns the bytes that may pass in excess of the rate: a full token bucket and one packet in flight.
     fn ahead(&self) -> f64 {
-        LARGEST_PACKET
+        MAX_PACKET_BYTES
             + match &self.qdisc {
                 Qdisc::Tbf(tbf) => f64::from(tbf.burst),
                 Qdisc::Netem(_) | Qdisc::Htb => 0.0,
@@ -273,7 +273,7 @@ mod tests {
         {"kind":"netem","handle":"db01:","parent":"db10:1","bytes":1200,"packets":12,"drops":3,"overlimits":4,"qlen":2}]"#;
 
     #[test]
-    fn counters_are_those_of_our_handle() {
+    fn reads_the_counters_of_our_qdisc() {
         let found = QdiscCounters::find(SHOWN, HANDLE).unwrap();
         let expected = QdiscCounters {
             bytes: 1200.0,
@@ -288,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn losses_on_purpose_are_no_accident() {
+    fn intentional_losses_do_not_count_as_overflow() {
         let counters = QdiscCounters::find(SHOWN, HANDLE).unwrap();
         let of = |fault: &str| counters.readings(&fault.parse().unwrap(), 2.0);
         assert_eq!(of("net.loss=20%")[1], HIT_PACKETS.reading(20.0));

@@ -26,7 +26,7 @@ pub(super) fn redirect(
         made => made?,
     }
     let [egress, _] = tc::show_filters(device);
-    let places = free_places(&egress.run()?).ok_or_else(|| {
+    let places = free_preferences(&egress.run()?).ok_or_else(|| {
         let reason = format!("all of depbench's filter slots on link {device} are taken");
         FaultError::unavailable("a detour", reason)
     })?;
@@ -43,7 +43,7 @@ pub(super) fn redirect(
 }
 
 /// Finds two unused filter preferences in the output of `tc`.
-fn free_places(shown: &str) -> Option<[Preference; 2]> {
+fn free_preferences(shown: &str) -> Option<[Preference; 2]> {
     let is_free = |place: &Preference| {
         let mark = format!("pref {place} ");
         !shown.contains(&mark)
@@ -58,9 +58,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_of_others_are_passed_over() {
-        assert_eq!(free_places(""), Some([0, 1].map(Preference::ours)));
+    fn skips_filter_preferences_that_are_in_use() {
+        assert_eq!(free_preferences(""), Some([0, 1].map(Preference::ours)));
         let shown = "filter protocol ip pref 56065 u32 chain 0\nfilter protocol ip pref 56066 u32 chain 0\n";
-        assert_eq!(free_places(shown), Some([4, 5].map(Preference::ours)));
+        assert_eq!(free_preferences(shown), Some([4, 5].map(Preference::ours)));
     }
 }

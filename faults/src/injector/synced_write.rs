@@ -14,7 +14,7 @@ const VERB: &str = "disk-probe";
 
 /// Allows for a write and its sync at the maximum configurable delay, plus a few seconds. A helper that stays silent
 /// for longer is considered dead.
-const LONGEST: Duration = Duration::from_secs(25);
+const MAX_WRITE_TIMEOUT: Duration = Duration::from_secs(25);
 
 /// Measures synced writes in a directory, under the disk limits of the server's group.
 pub(crate) struct SyncedWrites(HelperProcess);
@@ -44,7 +44,7 @@ impl SyncedWrites {
 
     /// Like `measure`, but waits up to `patience` for one whole write.
     pub(crate) fn measure_whole(&mut self, patience: Duration) -> Option<Reading> {
-        let patience = patience.min(LONGEST);
+        let patience = patience.min(MAX_WRITE_TIMEOUT);
         let state: DiskProbeState = self.0.send_order(&DiskProbeOrder { patience }).ok()?;
         let median = state.median_us? as f64 / 1e3;
         let probe = match state.writes {

@@ -10,7 +10,7 @@ use crate::backend::lacks_cpu;
 use crate::helpers::spinner::SpinnerJob;
 use crate::injector::competitor::Competitor;
 use crate::injector::cpu_window::CpuWindow;
-use crate::process::PATIENCE;
+use crate::process::REPLY_TIMEOUT;
 use crate::servers::Servers;
 
 /// Parameters of `cpu.contention`.
@@ -52,6 +52,15 @@ const PRESETS: &str = "
     atc22-cpu-contention-leader   | ATC'22 table 2, leader     | {cpu.contention: {weight: 1x}}
     hotos21-cpu-contention        | HotOS'21 table 1, follower | {cpu.contention: {weight: 16x}}
 ";
+
+/// An unaffected server keeps at least this fraction of its baseline CPU share.
+const MIN_UNAFFECTED_SHARE_RATIO: f64 = 0.9;
+/// An unaffected server's CPU wait grows by at most this factor, plus the margin below.
+const MAX_UNAFFECTED_WAIT_RATIO: f64 = 1.1;
+/// The margin for the CPU wait, in percentage points.
+const WAIT_MARGIN_POINTS: f64 = 0.1;
+/// A competing program that uses more of the node than this after the fault counts as a residue.
+const MAX_RESIDUAL_SHARE_PERCENT: f64 = 5.0;
 
 impl FaultKind for CpuContention {
     fn about() -> FaultInfo {
@@ -104,7 +113,8 @@ impl FaultKind for CpuContention {
         let waits = (readings.before(CPU_WAIT), readings.now(CPU_WAIT));
         match (shares, waits) {
             ((Some(share), Some(now)), (Some(wait), Some(waits)))
-                if now >= 0.9 * share && waits <= 1.1 * wait + 0.1 =>
+                if now >= MIN_UNAFFECTED_SHARE_RATIO * share
+                    && waits <= MAX_UNAFFECTED_WAIT_RATIO * wait + WAIT_MARGIN_POINTS =>
             {
                 Effect::none(format!(
                     "the server got {now:.1}% of its machine ({share:.1}% before) and waited for a CPU no longer than before"
@@ -116,7 +126,8 @@ impl FaultKind for CpuContention {
 
     fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         let share = readings.now(CONTENTION_SHARE)?;
-        (share > 5.0).then(|| format!("a competing program still gets {share:.1}% of the machine"))
+        (share > MAX_RESIDUAL_SHARE_PERCENT)
+            .then(|| format!("a competing program still gets {share:.1}% of the machine"))
     }
 }
 
@@ -132,7 +143,7 @@ const CONTENTION: Scope = Scope::Child(Child::Contention);
 const SERVER: Scope = Scope::Child(Child::Server);
 
 /// The largest weight that both cgroup versions can give the spinner; beyond it the server's is lowered.
-const LARGEST: f64 = 100.0;
+const MAX_SPINNER_WEIGHT: f64 = 100.0;
 
 /// Busy threads beside the server, in a cgroup with a weight of its own inside the node's budget.
 struct Spinners {
@@ -172,7 +183,7 @@ impl Spinners {
     /// weight. With weights alone, 15x within a sixth of two CPUs left the server 32% in periods of 10 ms and 9.7% in
     /// periods of 250 ms (kernel 6.18), instead of 6.25%. A node without a budget is never throttled, so weights are
     /// enough there.
-    fn hold_to_weight(&mut self, due: cgroup::CpuBandwidth) -> Result<(), FaultError> {
+    fn cap_at_weighted_share(&mut self, due: cgroup::CpuBandwidth) -> Result<(), FaultError> {
         if self.group.budget().is_some() {
             self.applied.add(self.group.set_quota(SERVER, due)?);
         }
@@ -197,9 +208,9 @@ fn used(group: &NodeCgroup) -> Duration {
 fn weights(ratio: Weight) -> (Weight, Weight) {
     let weight = |ratio: f64| format!("{ratio}x").parse().ok();
     let scaled = |most: f64| Some((weight(most)?, weight(most / ratio.ratio())?));
-    let plain = weight(1.0).map(|one| (ratio, one));
-    match ratio.ratio() > LARGEST {
-        true => scaled(LARGEST).or(plain),
+    let plain = weight(1.0).map(|unit_weight| (ratio, unit_weight));
+    match ratio.ratio() > MAX_SPINNER_WEIGHT {
+        true => scaled(MAX_SPINNER_WEIGHT).or(plain),
         false => plain,
     }
     .unwrap_or((ratio, ratio))
@@ -214,7 +225,7 @@ impl Injector for Spinners {
         // The server is not limited on a CPU without a spinner.
         if threads >= each {
             let due = due(self.machine.min(f64::from(each.get())), self.spec.weight);
-            self.hold_to_weight(due.map_err(|error| {
+            self.cap_at_weighted_share(due.map_err(|error| {
                 FaultError::unavailable(CpuContention::NAME, error.to_string())
             })?)?;
         }
@@ -228,7 +239,7 @@ impl Injector for Spinners {
             self.spec.weight
         );
         self.spinner
-            .start(&SpinnerJob { threads, cpus }, PATIENCE)?;
+            .start(&SpinnerJob { threads, cpus }, REPLY_TIMEOUT)?;
         Ok(detail)
     }
 
@@ -279,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn the_server_is_due_what_its_weight_leaves_it() {
+    fn computes_the_servers_weighted_share() {
         let due = |cpus, ratio: &str| due(cpus, ratio.parse().unwrap()).unwrap();
         assert_eq!(due(1.0, "1x").to_string(), "0.5 CPUs in periods of 100ms");
         assert_eq!(
@@ -292,11 +303,11 @@ mod tests {
     }
 
     #[test]
-    fn the_ratio_of_weights_is_the_one_asked_for() {
+    fn weights_have_the_requested_ratio() {
         for text in ["0.5x", "1x", "15x", "100x", "400x", "1000x"] {
             let asked: Weight = text.parse().unwrap();
             let (spinner, server) = weights(asked);
-            assert!(spinner.ratio() <= LARGEST);
+            assert!(spinner.ratio() <= MAX_SPINNER_WEIGHT);
             let ratio = spinner.ratio() / server.ratio();
             assert!(
                 (ratio / asked.ratio() - 1.0).abs() < 0.01,

@@ -84,6 +84,9 @@ const PRESETS: &str = "
     hotos21-slow-cpu        | HotOS'21 table 1, follower (there with `period: 1s`) | {cpu.quota: {share: 5%}}
 ";
 
+/// New throttling in a larger share of the periods after the fault counts as a residue.
+const MAX_RESIDUAL_THROTTLED_PERCENT: f64 = 50.0;
+
 impl FaultKind for CpuQuota {
     fn about() -> FaultInfo {
         FaultInfo {
@@ -210,7 +213,7 @@ impl FaultKind for CpuQuota {
     fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         let throttled = readings.now(THROTTLED_PERIODS)?;
         let is_new = readings.before(THROTTLED_PERIODS)? == 0.0;
-        (is_new && throttled > 50.0)
+        (is_new && throttled > MAX_RESIDUAL_THROTTLED_PERCENT)
             .then(|| format!("the server is still throttled in {throttled:.0}% of all periods"))
     }
 }

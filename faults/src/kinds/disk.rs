@@ -3,10 +3,10 @@
 use super::prelude::*;
 
 /// The smallest slowdown of a write, in milliseconds, that is attributed to the fault rather than to noise.
-pub(super) const FELT_MS: f64 = 1.0;
+pub(super) const MIN_SLOWDOWN_MS: f64 = 1.0;
 
 /// A server that uses this fraction of its limit is considered to be limited by it.
-pub(super) const USED_UP: f64 = 0.7;
+pub(super) const SATURATED_FRACTION: f64 = 0.7;
 
 /// The nearest fault on machines without cgroups.
 pub(super) fn nearest_to_limit() -> Option<super::FaultType> {
@@ -21,7 +21,7 @@ pub(super) fn limit_slack(
     demand: f64,
     describe: impl Fn(f64) -> String,
 ) -> Option<Slack> {
-    (demand < limit * USED_UP).then(|| Slack {
+    (demand < limit * SATURATED_FRACTION).then(|| Slack {
         reason: format!(
             "the server asks for {}, and the limit is {}; {REMEDY}",
             describe(demand),
@@ -60,7 +60,7 @@ pub(super) fn limit_effect(
     let unseen = readings.now(UNSEEN_WRITES).unwrap_or_default();
     let charged = readings.now(DISK_WRITE_RATE).unwrap_or_default();
     let felt = write_is_slower(readings, 2.0);
-    let used_up = most.map(|most| most >= limit * USED_UP);
+    let used_up = most.map(|most| most >= limit * SATURATED_FRACTION);
     if unseen > charged && unseen > 64e3 && felt != Some(true) {
         return Effect::impure(format!(
             "the server wrote {:.1} KB/s past the limit: buffered writes that it does not sync, which cgroup v1 does not see",
@@ -85,11 +85,16 @@ fn write_is_slower(readings: &BeforeAndAfter<'_>, factor: f64) -> Option<bool> {
     let before = readings.before(SYNCED_WRITE)?;
     let now = readings.now(SYNCED_WRITE);
     match now.or(readings.now(PENDING_WRITE))? {
-        slower if slower > before * factor + FELT_MS => Some(true),
+        slower if slower > before * factor + MIN_SLOWDOWN_MS => Some(true),
         // An unfinished write may still turn out to be slow.
         _ => now.map(|_| false),
     }
 }
+
+/// After the fault, a synced write may take this multiple of its baseline latency, plus the margin below.
+const MAX_RESIDUAL_LATENCY_RATIO: f64 = 10.0;
+/// The margin for that latency, in milliseconds.
+const RESIDUAL_LATENCY_MARGIN_MS: f64 = 20.0;
 
 /// Checks whether a cleared limit still slows synced writes. A busy disk alone may double their latency. The write rate
 /// proves nothing, because the backlog is now written at full speed.
@@ -97,7 +102,7 @@ pub(super) fn limit_residue(readings: &BeforeAndAfter<'_>) -> Option<String> {
     let now = readings.now(SYNCED_WRITE);
     let now = now.or(readings.now(PENDING_WRITE))?;
     let then = readings.before(SYNCED_WRITE)?;
-    (now > 10.0 * then + 20.0).then(|| {
+    (now > MAX_RESIDUAL_LATENCY_RATIO * then + RESIDUAL_LATENCY_MARGIN_MS).then(|| {
         format!("a synced write still takes {now:.1} ms, compared with {then:.1} ms before")
     })
 }

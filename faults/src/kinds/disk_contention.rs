@@ -2,14 +2,14 @@ use std::num::NonZeroU32;
 
 use vocab::units::Bytes;
 
-use super::disk::{FELT_MS, USED_UP};
+use super::disk::{MIN_SLOWDOWN_MS, SATURATED_FRACTION};
 use super::prelude::*;
 use crate::context::FaultDisk;
 use crate::helpers::disk_writer::DiskWriterJob;
 use crate::injector::competitor::Competitor;
 use crate::injector::flooded_budget::FloodedBudget;
 use crate::injector::synced_write::SyncedWrites;
-use crate::process::PATIENCE;
+use crate::process::REPLY_TIMEOUT;
 
 /// Parameters of `disk.contention`; all may be left out.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -77,13 +77,16 @@ const PRESETS: &str = "
 ";
 
 /// More writers than this only wait for each other.
-const MOST_WRITERS: u32 = 64;
+const MAX_WRITERS: u32 = 64;
 
 /// The block alignment that `O_DIRECT` accepts on every disk.
-const BLOCK_GRAIN: Bytes = Bytes(4 << 10);
+const BLOCK_ALIGNMENT: Bytes = Bytes(4 << 10);
 
 /// The largest block: each writer holds one in memory.
-const LARGEST_BLOCK: Bytes = Bytes(16 << 20);
+const MAX_BLOCK_SIZE: Bytes = Bytes(16 << 20);
+
+/// A fast synced write counts as unaffected if its latency grows by at most this factor.
+const MAX_UNAFFECTED_LATENCY_RATIO: f64 = 1.1;
 
 impl FaultKind for DiskContention {
     fn about() -> FaultInfo {
@@ -103,17 +106,17 @@ impl FaultKind for DiskContention {
     }
 
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
-        if self.writers.get() > MOST_WRITERS {
+        if self.writers.get() > MAX_WRITERS {
             let message = format!(
-                "{} is too many, expected at most {MOST_WRITERS}",
+                "{} is too many, expected at most {MAX_WRITERS}",
                 self.writers
             );
             problems.add(at.key("writers"), message);
         }
-        let whole = self.block.0 > 0 && self.block.0.is_multiple_of(BLOCK_GRAIN.0);
-        if !whole || self.block > LARGEST_BLOCK {
+        let whole = self.block.0 > 0 && self.block.0.is_multiple_of(BLOCK_ALIGNMENT.0);
+        if !whole || self.block > MAX_BLOCK_SIZE {
             let message = format!(
-                "{} is not a valid block size for direct I/O, expected a multiple of {BLOCK_GRAIN} up to {LARGEST_BLOCK}",
+                "{} is not a valid block size for direct I/O, expected a multiple of {BLOCK_ALIGNMENT} up to {MAX_BLOCK_SIZE}",
                 self.block
             );
             problems.add(at.key("block"), message);
@@ -122,7 +125,7 @@ impl FaultKind for DiskContention {
 
     /// Rounds the block size up to one that direct I/O accepts.
     fn possible(self) -> DiskContention {
-        let block = Bytes(self.block.0.next_multiple_of(BLOCK_GRAIN.0));
+        let block = Bytes(self.block.0.next_multiple_of(BLOCK_ALIGNMENT.0));
         DiskContention { block, ..self }
     }
 
@@ -154,7 +157,7 @@ impl FaultKind for DiskContention {
 
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         // The kernel hands out a budget in slices: most writes pass at once, and the one that ends a slice waits for the next.
-        if readings.now(DISK_BUDGET_USED) >= Some(100.0 * USED_UP) {
+        if readings.now(DISK_BUDGET_USED) >= Some(100.0 * SATURATED_FRACTION) {
             return Effect::Confirmed;
         }
         let rate = readings.now(CONTENTION_WRITE_RATE);
@@ -164,7 +167,9 @@ impl FaultKind for DiskContention {
         match (readings.before(SYNCED_WRITE), readings.now(SYNCED_WRITE)) {
             // The latency of a synced write stays the same only if the disk has capacity for both programs. The size of
             // any increase also depends on other machines that share the disk.
-            (Some(before), Some(now)) if now <= before * 1.1 && now < FELT_MS => {
+            (Some(before), Some(now))
+                if now <= before * MAX_UNAFFECTED_LATENCY_RATIO && now < MIN_SLOWDOWN_MS =>
+            {
                 Effect::none(format!(
                     "a synced write took {now:.2} ms, compared with {before:.2} ms before: the disk is fast enough for both \
                      the server and the competing program; raise `writers`, or use `disk.latency`"
@@ -220,7 +225,7 @@ impl Injector for DiskWriters {
             sync,
         };
         self.budget.iter_mut().try_for_each(FloodedBudget::begin)?;
-        self.writer.start(&job, PATIENCE)?;
+        self.writer.start(&job, REPLY_TIMEOUT)?;
         let shared = self.budget.as_ref().map_or(String::new(), |budget| {
             format!(", and share {} with the server", budget.rates())
         });

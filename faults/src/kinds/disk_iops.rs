@@ -29,7 +29,7 @@ const fn case(fault: &'static str, asked: f64) -> FidelityCase {
 }
 
 /// Beyond this rate no disk needs a limit.
-const FASTEST: f64 = 10_000_000.0;
+const MAX_IOPS: f64 = 10_000_000.0;
 
 impl FaultKind for DiskIops {
     fn about() -> FaultInfo {
@@ -49,9 +49,9 @@ impl FaultKind for DiskIops {
 
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         let rate = self.rate.per_second();
-        if !(1.0..=FASTEST).contains(&rate) || rate.fract() != 0.0 {
+        if !(1.0..=MAX_IOPS).contains(&rate) || rate.fract() != 0.0 {
             let message = format!(
-                "{} cannot be enforced by the kernel, expected a whole number from 1/s to {FASTEST}/s",
+                "{} cannot be enforced by the kernel, expected a whole number from 1/s to {MAX_IOPS}/s",
                 self.rate
             );
             problems.add(at.key("rate"), message);

@@ -5,7 +5,7 @@ use vocab::units::{Share, Span};
 use super::prelude::*;
 use super::{DiskThroughput, FaultType};
 use crate::backend::lacks;
-use crate::disk::latency::{DiskDelay, Hold, LatencyNeeds, is_kept_well};
+use crate::disk::latency::{DiskDelay, Hold, LatencyNeeds, is_accurate_at_tick};
 use crate::disk::selection::{Selection, undelayed_syncs};
 use crate::injector::delayed_disk::DelayedDisk;
 
@@ -116,10 +116,13 @@ const fn by_device(fault: &'static str, asked: f64) -> FidelityCase {
 }
 
 /// The longest delay: a server that waits longer for its disk looks dead.
-const LONGEST: Span = Span::seconds(10);
+const MAX_DISK_DELAY: Span = Span::seconds(10);
 
 /// The longest timer tick in milliseconds. The delay of a device is only accurate to one tick.
 const TICK_MS: f64 = 10.0;
+
+/// The fault has no effect if a synced write shows less than this fraction of the requested delay.
+const MIN_DELAY_FRACTION: f64 = 0.5;
 
 impl FaultKind for DiskLatency {
     fn about() -> FaultInfo {
@@ -146,9 +149,9 @@ impl FaultKind for DiskLatency {
     }
 
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
-        if self.delay == Span::ZERO || self.delay > LONGEST {
+        if self.delay == Span::ZERO || self.delay > MAX_DISK_DELAY {
             let message = format!(
-                "{} is out of range, expected above 0s and at most {LONGEST}",
+                "{} is out of range, expected above 0s and at most {MAX_DISK_DELAY}",
                 self.delay
             );
             problems.add_with_help(
@@ -176,7 +179,7 @@ impl FaultKind for DiskLatency {
         }
         let too_coarse = by == DelayedBy::DmDelay
             && self.by == DelayedBy::Auto
-            && !is_kept_well(facts.tick, self.delay);
+            && !is_accurate_at_tick(facts.tick, self.delay);
         let missing = (backend.missing)(facts, topology);
         missing.or_else(|| {
             too_coarse.then(|| {
@@ -261,10 +264,12 @@ impl FaultKind for DiskLatency {
         let before = readings.before(SYNCED_WRITE);
         let base = readings.now(BASE_LATENCY).unwrap_or_default();
         match (before, readings.now(SYNCED_WRITE)) {
-            (Some(before), Some(now)) if now - base < 0.5 * asked => Effect::none(format!(
-                "a synced write took {now:.2} ms, {before:.2} ms before, with a delay of {}",
-                self.delay
-            )),
+            (Some(before), Some(now)) if now - base < MIN_DELAY_FRACTION * asked => {
+                Effect::none(format!(
+                    "a synced write took {now:.2} ms, {before:.2} ms before, with a delay of {}",
+                    self.delay
+                ))
+            }
             (_, Some(now)) if now - base < least => Effect::outside(format!(
                 "a synced write took {:.2} ms, which is less than the delay of {}",
                 now - base,

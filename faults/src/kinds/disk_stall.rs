@@ -60,7 +60,7 @@ impl FaultKind for DiskStall {
     }
 
     fn delays_answers(&self) -> Option<Duration> {
-        Some(disk_probe::LONGEST)
+        Some(disk_probe::MAX_MEASUREMENT_TIME)
     }
 
     fn injector(&self, _: Backend, context: &FaultContext) -> InjectorResult {

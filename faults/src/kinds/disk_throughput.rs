@@ -29,10 +29,10 @@ const PRESETS: &str = "
 ";
 
 /// Below this rate a single block of a file system takes more than a second.
-const SLOWEST: Bytes = Bytes(4 << 10);
+const MIN_RATE: Bytes = Bytes(4 << 10);
 
 /// Beyond this rate no disk needs a limit.
-const FASTEST: Bytes = Bytes(100_000_000_000);
+const MAX_RATE: Bytes = Bytes(100_000_000_000);
 
 impl FaultKind for DiskThroughput {
     fn about() -> FaultInfo {
@@ -56,9 +56,9 @@ impl FaultKind for DiskThroughput {
 
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         let rate = self.rate.per_second();
-        if rate < SLOWEST || rate > FASTEST {
+        if rate < MIN_RATE || rate > MAX_RATE {
             let message = format!(
-                "{} is out of range, expected {SLOWEST}/s to {FASTEST}/s",
+                "{} is out of range, expected {MIN_RATE}/s to {MAX_RATE}/s",
                 self.rate
             );
             problems.add(at.key("rate"), message);

@@ -37,7 +37,12 @@ const CASES: &[FidelityCase] = &[FidelityCase::new(
 )];
 
 /// Less than this stays in the caches of a CPU.
-const LEAST_TOUCHED: Bytes = Bytes(1 << 20);
+const MIN_TOUCHED_BYTES: Bytes = Bytes(1 << 20);
+
+/// The fault has no effect if the program holds less than this fraction of the requested memory.
+const MIN_HELD_FRACTION: f64 = 0.9;
+/// The fault has no effect if the program reaches less than this fraction of the requested rate.
+const MIN_RATE_FRACTION: f64 = 0.5;
 
 impl FaultKind for MemoryContention {
     fn about() -> FaultInfo {
@@ -56,9 +61,9 @@ impl FaultKind for MemoryContention {
     }
 
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
-        if self.bytes < LEAST_TOUCHED {
+        if self.bytes < MIN_TOUCHED_BYTES {
             let message = format!(
-                "{} is too little to cause contention, expected at least {LEAST_TOUCHED}",
+                "{} is too little to cause contention, expected at least {MIN_TOUCHED_BYTES}",
                 self.bytes
             );
             problems.add(at.key("bytes"), message);
@@ -89,7 +94,7 @@ impl FaultKind for MemoryContention {
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let bytes = self.bytes.0 as f64;
         let held = readings.now(CONTENTION_MEMORY);
-        if let Some(held) = held.filter(|held| *held < 0.9 * bytes) {
+        if let Some(held) = held.filter(|held| *held < MIN_HELD_FRACTION * bytes) {
             return Effect::none(format!(
                 "the competing program held {:.1} MB of {:.1} MB",
                 held / 1e6,
@@ -106,7 +111,7 @@ impl FaultKind for MemoryContention {
             wanted / 1e6
         );
         match rate {
-            rate if rate < 0.5 * wanted => Effect::none(reason),
+            rate if rate < MIN_RATE_FRACTION * wanted => Effect::none(reason),
             // A rate that is too low is due to the machine's load, not to the fault.
             rate if rate < wanted - readings.tolerance.width(wanted, 1.0) => {
                 Effect::Unproven { reason }
@@ -134,7 +139,7 @@ impl fmt::Display for MemoryContention {
 const RESERVE: Bytes = Bytes(256 << 20);
 
 /// The lowest expected allocation rate under a small CPU budget, in bytes per second.
-const SLOWEST_FILL: f64 = 50e6;
+const MIN_FILL_RATE: f64 = 50e6;
 
 /// A program that holds memory and keeps writing to it.
 struct MemoryToucher {
@@ -163,7 +168,7 @@ impl Injector for MemoryToucher {
         self.check_room()?;
         let MemoryContention { bytes, rate } = self.spec;
         let job = MemoryToucherJob { bytes, rate };
-        let patience = Duration::from_secs_f64(60.0 + bytes.0 as f64 / SLOWEST_FILL);
+        let patience = Duration::from_secs_f64(60.0 + bytes.0 as f64 / MIN_FILL_RATE);
         self.toucher.start(&job, patience)?;
         let bytes = bytes.0;
         Ok(match rate {

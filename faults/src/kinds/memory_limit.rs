@@ -95,7 +95,7 @@ const PRESETS: &str = "
 ";
 
 /// The smallest memory limit that makes sense: less does not hold a process's page tables and stacks.
-const SMALLEST: Bytes = Bytes(1_000_000);
+const MIN_LIMIT: Bytes = Bytes(1_000_000);
 
 impl FaultKind for MemoryLimit {
     fn about() -> FaultInfo {
@@ -133,9 +133,9 @@ impl FaultKind for MemoryLimit {
                 "write `{bytes: 50MB}`, or `{share: 50%}` for half of what the server uses",
             );
         }
-        if let Some(bytes) = self.bytes.filter(|bytes| *bytes < SMALLEST) {
+        if let Some(bytes) = self.bytes.filter(|bytes| *bytes < MIN_LIMIT) {
             let message =
-                format!("{bytes} is too little memory for a server, expected at least {SMALLEST}");
+                format!("{bytes} is too little memory for a server, expected at least {MIN_LIMIT}");
             problems.add(at.key("bytes"), message);
         }
         if self.share == Some(Share::NONE) {
@@ -155,7 +155,7 @@ impl FaultKind for MemoryLimit {
 
     fn obstacle(&self, backend: Backend, facts: &Facts, topology: Topology) -> Option<String> {
         (backend.missing)(facts, topology).or_else(|| match brings_swap(backend) {
-            true => self.no_swap_of_ours(facts),
+            true => self.temporary_swap_obstacle(facts),
             false => (self.share.is_some() && facts.swap.0 == 0)
                 .then(|| "a `share` needs swap space, and the machine has none".to_owned()),
         })
@@ -258,7 +258,7 @@ impl MemoryLimit {
     }
 
     /// Returns the reason why no temporary swap space is added, if there is one.
-    fn no_swap_of_ours(&self, facts: &Facts) -> Option<String> {
+    fn temporary_swap_obstacle(&self, facts: &Facts) -> Option<String> {
         if self.swap == Swap::None {
             return Some("the fault asks for no swap".to_owned());
         }

@@ -84,7 +84,7 @@ pub(super) fn queue(fault: FaultType, backend: Backend, context: &FaultContext) 
 }
 
 /// The longest delay: packets in flight are kept by the kernel, and no protocol waits longer.
-const LONGEST_DELAY: Span = Span::seconds(30);
+const MAX_PACKET_DELAY: Span = Span::seconds(30);
 
 /// The default of correlations.
 pub(super) fn nothing() -> Share {
@@ -95,10 +95,10 @@ pub(super) fn check_delay(delay: Span, at: &FieldPath, problems: &mut Problems) 
     if delay == Span::ZERO {
         problems.add(at.clone(), "0s has no effect, expected above 0s");
     }
-    if delay > LONGEST_DELAY {
+    if delay > MAX_PACKET_DELAY {
         problems.add(
             at.clone(),
-            format!("{delay} is too long, expected at most {LONGEST_DELAY}"),
+            format!("{delay} is too long, expected at most {MAX_PACKET_DELAY}"),
         );
     }
 }
@@ -155,7 +155,7 @@ pub(super) struct PacketFault {
 }
 
 /// The minimum expected number of affected packets. A smaller sample proves nothing, even if no packet was affected.
-const PROOF: f64 = 8.0;
+const MIN_EXPECTED_HITS: f64 = 8.0;
 
 impl PacketFault {
     /// Creates a fault that affects each outgoing packet independently.
@@ -187,7 +187,7 @@ impl PacketFault {
             .filter(|_| self.direction != Direction::Both);
         match readings.now(probes.hit) {
             Some(0.0) if echoes.is_none_or(|more| more <= 0.0) => {
-                match through * self.share.fraction() >= PROOF {
+                match through * self.share.fraction() >= MIN_EXPECTED_HITS {
                     true => Effect::none(format!("none of {through} {packet}s was {}", self.done)),
                     false => Effect::Confirmed,
                 }
@@ -204,7 +204,7 @@ impl PacketFault {
         let alike = self.correlation.fraction();
         let fair = through * (1.0 - alike) / (1.0 + alike);
         let asked = 100.0 * self.share.fraction();
-        if fair * self.share.fraction() < PROOF || tolerance.holds(asked, hit, fair) {
+        if fair * self.share.fraction() < MIN_EXPECTED_HITS || tolerance.holds(asked, hit, fair) {
             return Effect::Confirmed;
         }
         let reason = format!(
@@ -218,6 +218,9 @@ impl PacketFault {
     }
 }
 
+/// The network alone may explain a smaller increase in affected echoes, in percentage points.
+const MIN_RESIDUE_POINTS: f64 = 5.0;
+
 /// Reports a residue if the share of affected echoes exceeds the baseline by at least half of the fault's share, and by
 /// more than the network alone could explain.
 pub(super) fn echo_residue(
@@ -227,7 +230,7 @@ pub(super) fn echo_residue(
     readings: &BeforeAndAfter<'_>,
 ) -> Option<String> {
     let more = readings.gained(echoes)?;
-    let much = (50.0 * share.fraction()).max(5.0);
+    let much = (50.0 * share.fraction()).max(MIN_RESIDUE_POINTS);
     (more >= much)
         .then(|| format!("{more:.1}% more of the probe packets are still {done} than before"))
 }

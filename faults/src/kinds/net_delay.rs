@@ -7,7 +7,7 @@ use super::net::{NODE_LINE, QUEUES, check_correlation, check_delay, nothing, que
 use super::prelude::*;
 use crate::net::impairment::{AffectedPackets, Decision, PacketHistory};
 use crate::net::nfqueue::PacketAttributes;
-use crate::seeded_rng::normal_share;
+use crate::seeded_rng::normal_cdf;
 
 /// Parameters of `net.delay`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -84,6 +84,9 @@ const PRESETS: &str = "
     atc22-slow-network   | ATC'22 table 2, follower and leader | {net.delay: {delay: 40ms}}
     hotos21-slow-network | HotOS'21 table 1, follower          | {net.delay: {delay: 400ms}}
 ";
+
+/// The fault has no effect if the round trip grows by less than this fraction of the requested delay.
+const MIN_DELAY_FRACTION: f64 = 0.5;
 
 impl FaultKind for NetDelay {
     fn about() -> FaultInfo {
@@ -177,7 +180,7 @@ impl FaultKind for NetDelay {
         };
         let one_way = self.delay.as_secs_f64() * 1e3;
         let asked = one_way * ways.len() as f64;
-        if now - before < 0.5 * asked {
+        if now - before < MIN_DELAY_FRACTION * asked {
             return Effect::none(format!(
                 "the round trip took {now:.2} ms, compared with {before:.2} ms before, with a delay of {delay}"
             ));
@@ -281,9 +284,9 @@ impl NetDelay {
         let fresh = (1.0 - alike * alike).sqrt() * past.seeded_rng.normal();
         past.deviation = alike * past.deviation + fresh;
         let jitters = match self.distribution {
-            Distribution::Uniform => 2.0 * normal_share(past.deviation) - 1.0,
+            Distribution::Uniform => 2.0 * normal_cdf(past.deviation) - 1.0,
             Distribution::Normal => past.deviation.clamp(-TABLE_END, TABLE_END),
-            Distribution::Pareto => pareto(1.0 - normal_share(past.deviation)),
+            Distribution::Pareto => pareto(1.0 - normal_cdf(past.deviation)),
         };
         let seconds = middle.as_secs_f64() + jitters * self.jitter.as_secs_f64();
         Duration::from_secs_f64(seconds.max(0.0))

@@ -184,7 +184,7 @@ impl Partition {
     ) -> Result<(), FaultError> {
         let version = chain.version();
         // A hub's tables disappear with the run, and other faults create chains in them concurrently.
-        if self.site == Site::Node && chain.brings_its_table() {
+        if self.site == Site::Node && chain.creates_table() {
             let table = chain.table();
             self.applied.note(Undo::DeleteTable { version, table })?;
         }

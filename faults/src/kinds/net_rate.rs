@@ -38,7 +38,7 @@ const fn case(fault: &'static str, asked: f64) -> FidelityCase {
 }
 
 /// Below this a single full-size packet takes a second and a half.
-const SLOWEST: Bytes = Bytes(1_000);
+const MIN_RATE: Bytes = Bytes(1_000);
 
 impl FaultKind for NetRate {
     fn about() -> FaultInfo {
@@ -57,11 +57,11 @@ impl FaultKind for NetRate {
     }
 
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
-        if self.rate.per_second() < SLOWEST {
+        if self.rate.per_second() < MIN_RATE {
             problems.add(
                 at.key("rate"),
                 format!(
-                    "{} is below a packet per second, expected at least {SLOWEST}/s",
+                    "{} is below a packet per second, expected at least {MIN_RATE}/s",
                     self.rate
                 ),
             );
@@ -166,12 +166,12 @@ impl Impairment for NetRate {
     }
 
     fn queue_length(&self) -> u32 {
-        ((self.queued_bytes() / SMALLEST_PACKET).ceil() as u32).max(10_000)
+        ((self.queued_bytes() / MIN_PACKET_BYTES).ceil() as u32).max(10_000)
     }
 }
 
 /// The minimum packet size in bytes.
-const SMALLEST_PACKET: f64 = 40.0;
+const MIN_PACKET_BYTES: f64 = 40.0;
 
 impl NetRate {
     fn effect_on(&self, way: TrafficDirection, readings: &BeforeAndAfter<'_>) -> Effect {

@@ -118,7 +118,7 @@ impl fmt::Display for ProcessKill {
 }
 
 /// How long a server may take to exit after the signal.
-const PATIENCE: Duration = Duration::from_secs(10);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Kills the servers, and has the program that started them restart them.
 struct Kill {
@@ -163,11 +163,11 @@ impl Kill {
         }
         let signal = self.spec.signal.signal();
         let mut asked: Vec<ProcessId> = Vec::new();
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + EXIT_TIMEOUT;
         loop {
             // Check for survivors before listing the processes. If there are none, nothing can fork, so the list is
             // complete.
-            let left = asked.iter().find(|one| !one.has_ended()).copied();
+            let left = asked.iter().find(|process| !process.has_ended()).copied();
             let mut all = [servers, &self.servers.all()].concat();
             all.retain(|process| !asked.contains(process));
             if left.is_none() && all.is_empty() {
@@ -183,7 +183,7 @@ impl Kill {
             if let Some(left) = left
                 && Instant::now() > deadline
             {
-                let seconds = PATIENCE.as_secs();
+                let seconds = EXIT_TIMEOUT.as_secs();
                 return Err(failed(format!(
                     "{left} did not exit within {seconds} s of {signal}"
                 )));

@@ -33,7 +33,7 @@ const fn case(fault: &'static str, asked: f64) -> FidelityCase {
 }
 
 /// The shortest pause and the shortest run between two pauses.
-const SHORTEST: Span = Span::millis(1);
+const MIN_INTERVAL: Span = Span::millis(1);
 
 impl FaultKind for ProcessPause {
     fn about() -> FaultInfo {
@@ -67,16 +67,18 @@ impl FaultKind for ProcessPause {
                 );
             }
         };
-        if length < SHORTEST {
+        if length < MIN_INTERVAL {
             problems.add(
                 at.key("for"),
-                format!("{length} is too short to time with signals, expected at least {SHORTEST}"),
+                format!(
+                    "{length} is too short to time with signals, expected at least {MIN_INTERVAL}"
+                ),
             );
         }
-        if length.duration() + SHORTEST.duration() > period.duration() {
+        if length.duration() + MIN_INTERVAL.duration() > period.duration() {
             problems.add(
                 at.key("for"),
-                format!("expected at least {SHORTEST} shorter than the period, {period}"),
+                format!("expected at least {MIN_INTERVAL} shorter than the period, {period}"),
             );
         }
     }

@@ -97,7 +97,7 @@ const HEADER: usize = 8;
 pub(crate) fn echo(target: IpAddr, volley: EchoBurst, patience: Duration) -> io::Result<Echoes> {
     std::thread::scope(|scope| {
         let prompt = scope.spawn(|| {
-            Priority::take_best();
+            Priority::raise_to_highest();
             send_and_listen(target, volley, patience)
         });
         prompt.join().unwrap_or_else(|panic| resume_unwind(panic))
@@ -239,7 +239,7 @@ mod tests {
     use crate::testing::{Reason, skip};
 
     #[test]
-    fn answers_are_told_from_others() {
+    fn recognises_replies_to_our_echoes() {
         let mut packet = vec![0x45; 20];
         packet.extend_from_slice(&request(7, 3, false));
         assert_eq!(reply(&packet, 7, false), None, "a request is no answer");
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn what_became_of_echoes_is_counted() {
+    fn counts_echo_outcomes() {
         let ms = Duration::from_millis;
         let echoes = Echoes {
             answers: vec![(0, ms(1)), (2, ms(1)), (1, ms(9)), (2, ms(2)), (4, ms(3))],

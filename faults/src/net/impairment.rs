@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn without_jitter_all_wait_equally_long() {
+    fn delay_is_constant_without_jitter() {
         assert_eq!(delays("net.delay=40ms", 3), [40.0; 3]);
     }
 
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn pareto_is_that_of_netem() {
+    fn pareto_distribution_matches_netem() {
         let drawn = delays("net.delay=100ms,jitter=10ms,distribution=pareto", 40_000);
         let least = drawn.iter().copied().fold(f64::MAX, f64::min);
         let most = drawn.iter().copied().fold(0.0, f64::max);
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn jitter_lets_packets_overtake_only_when_told() {
+    fn jitter_reorders_packets_only_when_allowed() {
         let is_ordered = |fault: &str| {
             let decisions = decisions(fault, 1000, Duration::from_micros(10));
             decisions.is_sorted_by_key(|(_, decision)| decision.due)
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn losses_have_their_share_alone_or_in_bursts() {
+    fn loss_share_holds_with_and_without_correlation() {
         for (alike, correlated) in [("0%", 0.0), ("60%", 0.6)] {
             let fault = format!("net.loss=10%,correlation={alike}");
             let lost = outcomes(&fault, |outcome| outcome == PacketFate::Lost);
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn some_are_doubled_or_damaged() {
+    fn duplicates_or_corrupts_a_share_of_packets() {
         let twice = outcomes("net.duplicate=2%", |outcome| outcome == PacketFate::Twice);
         near(mean(&twice), 0.02, 0.002);
         let damaged = |outcome: PacketFate| matches!(outcome, PacketFate::Damaged(_));
@@ -265,15 +265,17 @@ mod tests {
     }
 
     #[test]
-    fn a_rate_makes_packets_wait_for_their_turn_until_there_is_no_room() {
+    fn a_rate_limit_paces_packets_until_the_queue_is_full() {
         let fault: FaultType = "net.rate=1MB/s,queue=5ms".parse().unwrap();
         let (mut past, now) = (PacketHistory::new(42), Instant::now());
         let mut decide = |now, length| fault.impairment().decide(&mut past, now, length);
         let decisions: Vec<Decision> = (0..10).map(|_| decide(now, 1000)).collect();
         let passed = decisions
             .iter()
-            .filter(|one| one.outcome == PacketFate::Plain);
-        let waits: Vec<u128> = passed.map(|one| (one.due - now).as_micros()).collect();
+            .filter(|decision| decision.outcome == PacketFate::Plain);
+        let waits: Vec<u128> = passed
+            .map(|decision| (decision.due - now).as_micros())
+            .collect();
         assert_eq!(waits, [1000, 2000, 3000, 4000, 5000, 6000]);
         assert_eq!(decisions[9].outcome, PacketFate::NoRoom);
         assert!(!decisions[0].is_hit && decisions[1].is_hit);
@@ -300,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rate_queues_no_more_than_it_is_told() {
+    fn a_rate_limit_respects_its_queue_size() {
         let rate: FaultType = "net.rate=1.5MB/s,queue=100ms".parse().unwrap();
         assert_eq!(rate.impairment().netem(Netem::idle(7)).limit, 100);
     }

@@ -31,7 +31,7 @@ impl LinkLatency {
         program: &HelperProgram,
     ) -> Result<LinkLatency, FaultError> {
         let mut applied = AppliedChanges::new(journal);
-        let mut line = HelperProcess::start_noted(VERB, program.command(VERB), &mut applied)?;
+        let mut line = HelperProcess::start_journaled(VERB, program.command(VERB), &mut applied)?;
         let state: LineState = line.send_order(&LineJob {
             fault: NetDelay::constant(delay).into(),
             medium: Medium::Queue,

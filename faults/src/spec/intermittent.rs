@@ -3,7 +3,7 @@ use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems};
 use vocab::units::{Share, Span};
 
-use super::schedule::{ActivePeriod, SHORTEST};
+use super::schedule::{ActivePeriod, MIN_PERIOD};
 use crate::seeded_rng::SeededRng;
 
 /// Parameters of `intermittent`.
@@ -44,17 +44,17 @@ impl Intermittent {
         }
         // Drop periods that are too short to have an effect or to be probed.
         if active_periods.len() > 1 {
-            active_periods.retain(|one| one.end - one.begin >= SHORTEST.duration() / 2);
+            active_periods.retain(|period| period.end - period.begin >= MIN_PERIOD.duration() / 2);
         }
         active_periods
     }
 
     pub(super) fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         for (field, span) in [("on", self.on), ("off", self.off)] {
-            if span < SHORTEST {
+            if span < MIN_PERIOD {
                 problems.add_with_help(
                     at.key(field),
-                    format!("{span} is too short, expected at least {SHORTEST}"),
+                    format!("{span} is too short, expected at least {MIN_PERIOD}"),
                     "`process.pause` has a `period` of its own for shorter times",
                 );
             }

@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn every_quantity_goes_evenly() {
+    fn interpolates_every_quantity_linearly() {
         let table = "
             cpu.quota: {share: 100%}                | cpu.quota: {share: 5%}                  | cpu.quota 52.5%
             cpu.quota: {cpus: 0.3cpu}               | cpu.quota: {cpus: 0.1cpu}               | cpu.quota 0.2cpu
@@ -168,18 +168,18 @@ mod tests {
             cpu.quota: {share: 50%}     | cpu.quota: {share: 5%, period: 1s}
             memory.limit: {bytes: 50MB} | memory.limit: {share: 50%}
         ";
-        for [one, other] in rows(table) {
-            for mixed in [halfway(one, other), halfway(other, one)] {
+        for [first, other] in rows(table) {
+            for mixed in [halfway(first, other), halfway(other, first)] {
                 assert!(
                     mixed.unwrap_err().contains("only one end of the ramp has"),
-                    "{one}"
+                    "{first}"
                 );
             }
         }
     }
 
     #[test]
-    fn what_has_nothing_between_is_refused() {
+    fn rejects_faults_that_cannot_be_interpolated() {
         let table = "
             cpu.quota: {share: 50%} | net.delay: {delay: 4ms}               | a ramp cannot go
             cpu.quota: {share: 5%}  | cpu.quota: {share: 5%}                | another value

@@ -49,10 +49,10 @@ pub struct ActivePeriod {
 }
 
 /// Injecting and clearing take some milliseconds, a probe about a second.
-pub(super) const SHORTEST: Span = Span::seconds(1);
+pub(super) const MIN_PERIOD: Span = Span::seconds(1);
 
 /// The limit on the steps of a ramp. More would be too fine to tell apart.
-const MOST_STEPS: u32 = 100;
+const MAX_RAMP_STEPS: u32 = 100;
 
 impl Schedule {
     /// Returns the active periods between `begin` and `end` for a fault whose final severity is `kind`. They are
@@ -80,7 +80,9 @@ impl Schedule {
         match self {
             Schedule::Step => {}
             Schedule::Ramp(ramp) => ramp.validate(kind, &at.key("ramp"), problems),
-            Schedule::Intermittent(one) => one.validate(&at.key("intermittent"), problems),
+            Schedule::Intermittent(intermittent) => {
+                intermittent.validate(&at.key("intermittent"), problems)
+            }
         }
     }
 
@@ -97,9 +99,9 @@ impl Schedule {
         match self {
             Schedule::Step => Span::ZERO,
             Schedule::Ramp(ramp) => ramp.over.unwrap_or_else(|| {
-                Span::from(SHORTEST.duration().saturating_mul(ramp.steps.get()))
+                Span::from(MIN_PERIOD.duration().saturating_mul(ramp.steps.get()))
             }),
-            Schedule::Intermittent(one) => one.on,
+            Schedule::Intermittent(intermittent) => intermittent.on,
         }
     }
 }
@@ -132,21 +134,21 @@ impl Ramp {
 
     fn validate(&self, kind: &FaultType, at: &FieldPath, problems: &mut Problems) {
         self.from.validate(&at.key("from"), problems);
-        if !(2..=MOST_STEPS).contains(&self.steps.get()) {
+        if !(2..=MAX_RAMP_STEPS).contains(&self.steps.get()) {
             problems.add(
                 at.key("steps"),
-                format!("{} steps, expected from 2 to {MOST_STEPS}", self.steps),
+                format!("{} steps, expected from 2 to {MAX_RAMP_STEPS}", self.steps),
             );
         }
         if let Err(reason) = between(&self.from, kind, 0.5) {
             problems.add(at.key("from"), reason);
         }
-        let shortest = SHORTEST.duration().saturating_mul(self.steps.get());
+        let shortest = MIN_PERIOD.duration().saturating_mul(self.steps.get());
         if let Some(over) = self.over.filter(|over| over.duration() < shortest) {
             problems.add(
                 at.key("over"),
                 format!(
-                    "{} steps within {over}, expected at least {SHORTEST} each",
+                    "{} steps within {over}, expected at least {MIN_PERIOD} each",
                     self.steps
                 ),
             );
@@ -164,11 +166,11 @@ impl fmt::Display for Schedule {
                     .iter()
                     .try_for_each(|over| write!(f, " over {over}"))
             }
-            Schedule::Intermittent(one) => {
-                write!(f, "{} on, {} off", one.on, one.off)?;
-                match one.jitter == Share::NONE {
+            Schedule::Intermittent(intermittent) => {
+                write!(f, "{} on, {} off", intermittent.on, intermittent.off)?;
+                match intermittent.jitter == Share::NONE {
                     true => Ok(()),
-                    false => write!(f, " (± {})", one.jitter),
+                    false => write!(f, " (± {})", intermittent.jitter),
                 }
             }
         }
@@ -186,15 +188,15 @@ mod tests {
         schedule
             .active_periods(&kind, Duration::ZERO, Duration::from_secs(seconds), seed)
             .into_iter()
-            .map(|one| {
-                let (begin, end) = (one.begin.as_secs_f64(), one.end.as_secs_f64());
-                (begin, end, one.kind.to_string())
+            .map(|period| {
+                let (begin, end) = (period.begin.as_secs_f64(), period.end.as_secs_f64());
+                (begin, end, period.kind.to_string())
             })
             .collect()
     }
 
     #[test]
-    fn a_ramp_goes_evenly_from_one_severity_to_the_other_and_stays() {
+    fn a_ramp_changes_linearly_and_holds_its_final_severity() {
         let found = active_periods(
             "{ramp: {from: {cpu.quota: {share: 95%}}, steps: 4, over: 8s}}",
             20,
@@ -213,21 +215,24 @@ mod tests {
     }
 
     #[test]
-    fn an_intermittent_fault_comes_and_goes_the_same_way_for_the_same_seed() {
+    fn an_intermittent_schedule_is_reproducible_from_its_seed() {
         let even = active_periods("{intermittent: {on: 2s, off: 3s}}", 12, 1);
         let times: Vec<_> = even.iter().map(|(a, b, _)| (*a, *b)).collect();
         assert_eq!(times, [(0.0, 2.0), (5.0, 7.0), (10.0, 12.0)]);
         let text = "{intermittent: {on: 2s, off: 2s, jitter: 50%}}";
-        let (one, same, other) = (
+        let (first, same, other) = (
             active_periods(text, 60, 7),
             active_periods(text, 60, 7),
             active_periods(text, 60, 8),
         );
-        assert_eq!(one, same);
-        assert_ne!(one, other);
-        let inner = &one[..one.len() - 1];
+        assert_eq!(first, same);
+        assert_ne!(first, other);
+        let inner = &first[..first.len() - 1];
         assert!(inner.iter().all(|(a, b, _)| (1.0..=3.0).contains(&(b - a))));
-        assert!(one.windows(2).all(|pair| pair[0].1 < pair[1].0), "{one:?}");
+        assert!(
+            first.windows(2).all(|pair| pair[0].1 < pair[1].0),
+            "{first:?}"
+        );
     }
 
     /// Returns the delay in milliseconds that a ramp specifies at `moment`, or `None` outside the fault.
@@ -240,7 +245,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn a_ramp_is_what_the_file_says_at_every_moment(
+        fn a_ramp_matches_its_specification_at_every_moment(
             ramp in [1_u64..30_000, 1_u64..30_000],
             steps in 2_u64..20,
             at in 0_u64..20,
@@ -259,11 +264,11 @@ mod tests {
             let active_periods = fault.active_periods(Span::seconds(phase), 1);
             let times = [at, over, phase].map(|seconds| seconds * 1000);
             // Also check the start of each step, where the severity changes.
-            let steps_begin = active_periods.iter().map(|one| one.begin.as_millis() as u64 + 1);
+            let steps_begin = active_periods.iter().map(|period| period.begin.as_millis() as u64 + 1);
             for moment in moments.into_iter().chain(steps_begin) {
                 let now = Duration::from_millis(moment);
-                let is_in = |one: &&ActivePeriod| one.begin <= now && now < one.end;
-                let found = active_periods.iter().find(is_in).map(|one| match &one.kind {
+                let is_in = |period: &&ActivePeriod| period.begin <= now && now < period.end;
+                let found = active_periods.iter().find(is_in).map(|period| match &period.kind {
                     FaultType::NetDelay(delay) => delay.delay.as_secs_f64() * 1e3,
                     other => panic!("{other}"),
                 });

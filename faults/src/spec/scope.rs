@@ -362,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flow_is_a_link_or_all_but_the_clients() {
+    fn a_flow_selects_a_link_or_exempts_the_clients() {
         let address = |node: &NodeName| match node.as_str() {
             "s2" => Some("10.0.0.2".parse().unwrap()),
             _ => None,
@@ -384,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn a_scope_that_fits_no_node_says_what_there_is() {
+    fn an_unmatched_scope_reports_the_available_nodes() {
         let error = pick("{node: s9}", &[F, L]).unwrap_err();
         assert!(error.to_string().contains("s1, s2"), "{error}");
         let error = pick("{role: leader}", &[F, F, F]).unwrap_err();

@@ -115,7 +115,12 @@ fn find(name: &str) -> Result<&'static CatalogEntry, SpellingError> {
 }
 
 fn known(fault: &CatalogEntry, parameter: &str) -> Result<String, SpellingError> {
-    let names = || fault.parameters.iter().map(|one| one.name.as_str());
+    let names = || {
+        fault
+            .parameters
+            .iter()
+            .map(|parameter| parameter.name.as_str())
+    };
     if names().any(|name| name == parameter) {
         return Ok(parameter.to_owned());
     }
@@ -138,14 +143,17 @@ fn main_parameter(fault: &CatalogEntry, value: &str) -> Result<String, SpellingE
     if let Some(name) = (fault.parameter_for)(value) {
         return Ok(name.to_owned());
     }
-    let mut required = fault.parameters.iter().filter(|one| !one.optional);
+    let mut required = fault
+        .parameters
+        .iter()
+        .filter(|parameter| !parameter.optional);
     match (required.next(), required.next()) {
-        (Some(one), None) => Ok(one.name.clone()),
+        (Some(parameter), None) => Ok(parameter.name.clone()),
         _ => {
             let names: Vec<String> = fault
                 .parameters
                 .iter()
-                .map(|one| format!("{}=…", one.name))
+                .map(|parameter| format!("{}=…", parameter.name))
                 .collect();
             Err(SpellingError(format!(
                 "{} requires named parameters: {}={}",
@@ -172,7 +180,7 @@ mod tests {
     use crate::testing::rows;
 
     #[test]
-    fn faults_are_spelt_short() {
+    fn parses_the_short_syntax() {
         let table = r#"
             cpu.quota=5%                            | cpu.quota 5%
             cpu.quota=share=5%                      | cpu.quota 5%
@@ -194,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn every_type_is_spelt_as_the_json_of_files_too() {
+    fn parses_every_type_from_json() {
         for fault in crate::catalog::typical() {
             let text = serde_json::to_string(&fault).unwrap();
             assert_eq!(text.parse::<FaultType>().unwrap(), fault);
@@ -202,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_said_with_the_nearest_right_thing() {
+    fn errors_suggest_the_closest_valid_spelling() {
         for (text, message) in [
             ("cpu.qouta=5%", "did you mean `cpu.quota`"),
             ("", "there is no fault ``"),

@@ -50,7 +50,7 @@ pub(crate) fn assert_not_injected(fault: &mut Fault, reason: &str) {
 
 /// Returns the value of the named probe, which must be among the readings.
 pub(crate) fn value(readings: &[Reading], name: &str) -> f64 {
-    let found = readings.iter().find(|one| one.probe.name() == name);
+    let found = readings.iter().find(|reading| reading.probe.name() == name);
     found
         .unwrap_or_else(|| panic!("no {name} in {readings:?}"))
         .value
@@ -341,11 +341,11 @@ pub(crate) fn writing(file: &Path, options: &str) -> Command {
 }
 
 /// A timeout that is generous even on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(120);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Waits until `condition` holds, and panics on timeout.
 pub(crate) fn wait_for(what: &str, mut condition: impl FnMut() -> bool) {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     while !condition() {
         assert!(Instant::now() < deadline, "{what} did not happen");
         std::thread::sleep(Duration::from_millis(20));

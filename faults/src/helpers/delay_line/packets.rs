@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn damage_is_one_bit_beyond_the_header() {
+    fn corruption_flips_one_payload_bit() {
         let mut whole = vec![0x45; 20];
         whole.extend([0; 12]);
         for choice in 0..500 {

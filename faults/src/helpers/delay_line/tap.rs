@@ -26,7 +26,7 @@ pub(super) struct TapPackets {
 /// The length of the header before each packet, which describes checksum and segmentation offload.
 const OFFLOAD_HEADER: usize = 10;
 const ETHERNET_HEADER: usize = 14;
-const LARGEST: usize = 68 << 10;
+const MAX_FRAME_BYTES: usize = 68 << 10;
 /// The queue lengths to try for the tap device. That queue only buffers packets until this process runs, because
 /// delayed packets wait in user space.
 const QUEUE_LENGTHS: [u32; 3] = [50_000, 10_000, 4_000];
@@ -52,7 +52,7 @@ impl TapPackets {
             tap,
             out: bypass_socket(out)?,
             own,
-            buffer: vec![0; LARGEST].into(),
+            buffer: vec![0; MAX_FRAME_BYTES].into(),
             lost: 0,
         })
     }

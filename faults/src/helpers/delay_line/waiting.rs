@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn things_leave_when_due_and_not_before() {
+    fn releases_items_only_when_due() {
         let mut waiting = DelayQueue::new();
         let start = Instant::now() - Duration::from_secs(60);
         let after = |millis| start + Duration::from_millis(millis);

@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fault_adds_to_the_latency_of_the_machine_and_returns_to_it() {
+    fn a_fault_adds_to_the_base_latency_until_cleared() {
         let delay = Delay::default();
         delay.set_base(Span::millis(5));
         for (fault, least) in [(0, 5), (7, 12), (0, 5)] {
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn what_waits_goes_on_when_the_fault_is_cleared() {
+    fn clearing_the_fault_releases_waiting_operations() {
         let delay = Delay::default();
         delay.wait(DelayClass::Sync, String::new);
         assert_eq!(delay.counts().delayed, 0);

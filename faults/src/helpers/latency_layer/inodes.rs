@@ -80,7 +80,7 @@ impl Inodes {
     /// The caller must hold the file's descriptor, which is kept if this was the last name.
     pub(super) fn remove_name(&mut self, inode: INodeNo, name: &Name) {
         if let Some(known) = self.0.get_mut(&inode)
-            && let Some(index) = known.names.iter().position(|one| one == name)
+            && let Some(index) = known.names.iter().position(|known_name| known_name == name)
         {
             known.names.swap_remove(index);
             if known.names.is_empty() {

@@ -51,7 +51,7 @@ impl Deref for StablePath {
     }
 }
 
-const LOOK: OFlag = OFlag::O_PATH
+const PATH_FLAGS: OFlag = OFlag::O_PATH
     .union(OFlag::O_NOFOLLOW)
     .union(OFlag::O_CLOEXEC);
 
@@ -61,7 +61,7 @@ const MAX_OPEN_ATTEMPTS: usize = 100;
 impl Tree {
     /// Opens the root, before anything is mounted on it.
     pub(super) fn of(dir: &Path) -> io::Result<Tree> {
-        let root = open(dir, LOOK | OFlag::O_DIRECTORY, Mode::empty())?;
+        let root = open(dir, PATH_FLAGS | OFlag::O_DIRECTORY, Mode::empty())?;
         Ok(Tree {
             root: std::fs::read_link(path_of(&root))?,
             nodes: Mutex::new(Inodes::with_root(root.into())),
@@ -81,7 +81,12 @@ impl Tree {
                 }
                 known.names.last().cloned().ok_or(Errno::ESTALE)?
             };
-            let opened = match openat(self.node(parent)?, name.as_os_str(), LOOK, Mode::empty()) {
+            let opened = match openat(
+                self.node(parent)?,
+                name.as_os_str(),
+                PATH_FLAGS,
+                Mode::empty(),
+            ) {
                 Ok(opened) if fstat(&opened)?.st_ino == inode.0 => Arc::new(File::from(opened)),
                 Ok(_) | Err(Errno::ENOENT) => continue,
                 Err(errno) => return Err(errno.into()),

@@ -8,7 +8,7 @@ use node::swapdisk::SwapDisk;
 use vocab::units::Bytes;
 
 use super::{
-    MAJOR_FAULTS, MEMORY_LIMIT, MEMORY_LIMIT_HITS, MemoryLimit, SMALLEST, Swap, brings_swap,
+    MAJOR_FAULTS, MEMORY_LIMIT, MEMORY_LIMIT_HITS, MIN_LIMIT, MemoryLimit, Swap, brings_swap,
     throttles,
 };
 use crate::applied::AppliedChanges;
@@ -20,7 +20,7 @@ use crate::servers::Servers;
 const SWAP_SIZE: Bytes = Bytes(512 << 20);
 
 /// The number of attempts to set a limit that is below the current usage.
-const TRIES: u32 = 50;
+const MAX_ATTEMPTS: u32 = 50;
 
 const SERVER: Scope = Scope::Child(Child::Server);
 
@@ -97,9 +97,9 @@ impl MemoryLimitInjector {
             used.ok_or_else(|| unknown("/proc does not report the server's memory usage"))?;
         let bytes = Bytes((used as f64 * share.fraction()) as u64);
         let origin = format!("{share} of the {used} that it used");
-        Ok(match bytes < SMALLEST {
+        Ok(match bytes < MIN_LIMIT {
             true => (
-                SMALLEST,
+                MIN_LIMIT,
                 format!(" (the smallest possible limit, above {origin})"),
             ),
             false => (bytes, format!(" ({origin})")),
@@ -114,7 +114,7 @@ impl MemoryLimitInjector {
             false => cgroup::MemoryPolicy::Hard(bytes),
         };
         let mut tries = match self.spec.swap {
-            Swap::Auto => TRIES,
+            Swap::Auto => MAX_ATTEMPTS,
             Swap::None => 1,
         };
         loop {
@@ -136,7 +136,7 @@ impl Injector for MemoryLimitInjector {
         if let Some(disk) = &self.swap_disk
             && self.swap.is_empty()
         {
-            self.swap.add(disk.put_to_use(&self.journal)?);
+            self.swap.add(disk.enable_swap(&self.journal)?);
         }
         // A share is always below what the server needs, and is meant to slow it.
         let is_spared = self.spec.share.is_some() && !self.throttles;

@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_spared_comes_before_what_is_hit() {
+    fn exemptions_precede_the_fault_rule() {
         let rules = |version, way| flow().iptables(version, way, "-i n1", "-j DROP");
         assert_eq!(
             rules(IpVersion::V4, TrafficDirection::Out),
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn filters_keep_the_versions_apart() {
+    fn filters_separate_ip_versions() {
         let both = [Preference::ours(4), Preference::ours(6)];
         let [first, second] = both;
         let filters = flow().filters(both, &FilterAction::Redirect("db-x".parse().unwrap()));

@@ -14,7 +14,7 @@ use super::wire::{KernelMessage, NfqueueMessage, PacketAttributes, answers};
 const BUFFER: usize = 64 << 20;
 
 /// An upper bound on the size of a message, whose packet has at most 64 KiB.
-const LONGEST_MESSAGE: usize = 68 << 10;
+const MAX_MESSAGE_BYTES: usize = 68 << 10;
 
 /// The queue numbers to try, so that several delay lines and other programs can coexist.
 const NUMBERS: std::ops::Range<u16> = 29_000..29_256;
@@ -185,7 +185,7 @@ impl Nfqueue {
     /// Sends a request and waits until the kernel has done it.
     fn request(&self, message: &NfqueueMessage) -> io::Result<()> {
         self.send(message.bytes())?;
-        let mut buffer = vec![0; LONGEST_MESSAGE];
+        let mut buffer = vec![0; MAX_MESSAGE_BYTES];
         loop {
             let length = recv(self.socket.as_raw_fd(), &mut buffer, MsgFlags::empty())?;
             for answer in answers(&buffer[..length]) {
@@ -224,7 +224,7 @@ pub(crate) struct PacketBuffer(Box<[u8]>);
 
 impl PacketBuffer {
     pub(crate) fn new() -> PacketBuffer {
-        PacketBuffer(vec![0; LONGEST_MESSAGE].into())
+        PacketBuffer(vec![0; MAX_MESSAGE_BYTES].into())
     }
 }
 
@@ -256,7 +256,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_right_row_is_read() {
+    fn reads_the_drop_count_of_the_given_queue() {
         let text = "28999  12345     0 1     0     7     8       99  1\n29000  23456     3 1     0     1     2     4711  1\n";
         assert_eq!(find(text, 29_000), Some(3));
         assert_eq!(find(text, 29_001), None);

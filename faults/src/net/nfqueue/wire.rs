@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn packets_are_recognised_one_after_the_other() {
+    fn parses_consecutive_packets() {
         let bytes = [notice(1), notice(70_000)].concat();
         let found: Vec<KernelMessage> = answers(&bytes).collect();
         let bare = |id| KernelMessage::Packet(id, 0, Vec::new());
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn length_and_content_come_with_a_packet() {
+    fn parses_packet_length_and_content() {
         let notice =
             |content: &[u8]| NfqueueMessage(notice(9)).attribute(libc::NFQA_PAYLOAD, content);
         let whole = notice(b"abcde");
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn no_cut_of_a_message_is_misread() {
+    fn truncated_messages_are_not_misread() {
         let whole = notice(5);
         for end in 0..whole.len() {
             assert_eq!(answers(&whole[..end]).count(), 0, "{end}");

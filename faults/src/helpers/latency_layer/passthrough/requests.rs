@@ -23,7 +23,7 @@ use super::super::tree::OpenHandle;
 use super::{AttributeChange, Passthrough, Writer, xattr};
 
 /// How long the kernel may cache a reply. Nothing else modifies the underlying directory.
-const VALID: Duration = Duration::from_secs(3600);
+const CACHE_TTL: Duration = Duration::from_secs(3600);
 
 const OPENED: FopenFlags = FopenFlags::FOPEN_KEEP_CACHE;
 const FIRST: Generation = Generation(0);
@@ -54,7 +54,7 @@ impl Filesystem for Passthrough {
 
     fn lookup(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
         answer!(reply, self.tree.look_up(parent, name), |found| {
-            reply.entry(&VALID, &found, FIRST);
+            reply.entry(&CACHE_TTL, &found, FIRST);
         });
     }
 
@@ -64,7 +64,7 @@ impl Filesystem for Passthrough {
 
     fn getattr(&self, _: &Request, inode: INodeNo, _: Option<FileHandle>, reply: ReplyAttr) {
         answer!(reply, self.tree.attributes(inode), |attributes| {
-            reply.attr(&VALID, &attributes);
+            reply.attr(&CACHE_TTL, &attributes);
         });
     }
 
@@ -98,7 +98,7 @@ impl Filesystem for Passthrough {
         answer!(
             reply,
             set.and_then(|()| self.tree.attributes(inode)),
-            |attributes| reply.attr(&VALID, &attributes)
+            |attributes| reply.attr(&CACHE_TTL, &attributes)
         );
     }
 
@@ -130,7 +130,7 @@ impl Filesystem for Passthrough {
                 u64::from(device),
             )
         });
-        answer!(reply, made, |made| reply.entry(&VALID, &made, FIRST));
+        answer!(reply, made, |made| reply.entry(&CACHE_TTL, &made, FIRST));
     }
 
     fn mkdir(
@@ -145,7 +145,7 @@ impl Filesystem for Passthrough {
         let made = self.make(request, parent, name, |dir| {
             stat::mkdirat(dir, name, self.permissions(parent, mode, umask))
         });
-        answer!(reply, made, |made| reply.entry(&VALID, &made, FIRST));
+        answer!(reply, made, |made| reply.entry(&CACHE_TTL, &made, FIRST));
     }
 
     fn symlink(
@@ -159,7 +159,7 @@ impl Filesystem for Passthrough {
         let made = self.make(request, parent, name, |dir| {
             unistd::symlinkat(target, dir, name)
         });
-        answer!(reply, made, |made| reply.entry(&VALID, &made, FIRST));
+        answer!(reply, made, |made| reply.entry(&CACHE_TTL, &made, FIRST));
     }
 
     fn link(
@@ -175,7 +175,7 @@ impl Filesystem for Passthrough {
                 unistd::linkat(AT_FDCWD, &*path, dir, name, LinkatFlags::AT_SYMLINK_FOLLOW)
             })
         });
-        answer!(reply, made, |made| reply.entry(&VALID, &made, FIRST));
+        answer!(reply, made, |made| reply.entry(&CACHE_TTL, &made, FIRST));
     }
 
     fn unlink(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
@@ -243,7 +243,7 @@ impl Filesystem for Passthrough {
         });
         let opened = made.and_then(|made| Ok((made, self.open_file(made.ino, flags)?)));
         answer!(reply, opened, |(made, handle)| {
-            reply.created(&VALID, &made, FIRST, handle, OPENED);
+            reply.created(&CACHE_TTL, &made, FIRST, handle, OPENED);
         });
     }
 
