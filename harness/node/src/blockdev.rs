@@ -194,7 +194,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_on_no_disk_is_told() {
+    fn reports_a_directory_without_a_disk() {
         let error = WholeDisk::under(Path::new("/proc")).unwrap_err();
         assert!(
             error.to_string().contains("not on a single disk"),
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_device_that_is_not_there_is_told() {
+    fn reports_a_missing_device() {
         let error = WholeDisk::named(Path::new("/dev/null")).unwrap_err();
         assert!(
             error
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_disk_has_done_is_read() {
+    fn parses_disk_counters() {
         let text = "  9 1 16 5 20 3 64 7 0 8 12 0 0 0 0 2 1\n";
         let expected = DeviceStat {
             reads: 10,
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_read() {
+    fn parses_device_numbers() {
         let number = DeviceNumber::parse("7:12\n").unwrap();
         assert_eq!(number.to_string(), "7:12");
         assert_eq!(DeviceNumber::parse("7"), None);

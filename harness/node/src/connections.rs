@@ -174,12 +174,15 @@ mod tests {
         let all = connections.all().unwrap();
         let [sender, receiver] = [&writer, &reader].map(|stream| {
             let inode = nix::sys::stat::fstat(stream).unwrap().st_ino;
-            *all.iter().find(|one| one.inode == inode).unwrap()
+            *all.iter()
+                .find(|connection| connection.inode == inode)
+                .unwrap()
         });
         assert!(sender.peer.is_loopback() && !sender.is_full);
         writer.set_nonblocking(true).unwrap();
         let written: usize = std::iter::from_fn(|| writer.write(&[1; 4096]).ok()).sum();
-        let [full, unread] = [sender, receiver].map(|one| connections.one(one.id).unwrap());
+        let [full, unread] =
+            [sender, receiver].map(|connection| connections.one(connection.id).unwrap());
         assert!(
             full.is_full && (1..=written as u64).contains(&full.undelivered),
             "{full:?}"
@@ -193,7 +196,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn no_answer_panics(bytes in proptest::collection::vec(0..9_u8, 0..400)) {
+        fn arbitrary_replies_do_not_panic(bytes in proptest::collection::vec(0..9_u8, 0..400)) {
             parse(&bytes);
         }
     }

@@ -153,8 +153,8 @@ mod tests {
         let ended = descendants.poll(&roots);
         let code = ended
             .iter()
-            .find(|one| one.pid == pid)
-            .and_then(|one| one.status.code());
+            .find(|termination| termination.pid == pid)
+            .and_then(|termination| termination.status.code());
         assert!(code == Some(7) || !descendants.sees_all(), "{ended:?}");
         assert_eq!(descendants.pids().count(), 0);
     }

@@ -24,7 +24,7 @@ use control::{DmCommand, DmControl, DmMessage, LEAVE_FILE_SYSTEM, TABLE, WHEN_CL
 const TARGET: &str = "delay";
 
 /// How long to wait for the last user to close a device.
-const PATIENCE: Duration = Duration::from_secs(10);
+const REMOVAL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The delays of a device. The kernel takes whole milliseconds, and applies them with the accuracy of its timer tick.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -224,7 +224,7 @@ pub(crate) fn remove(name: &str) -> io::Result<()> {
             _ => {}
         }
     }
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + REMOVAL_TIMEOUT;
     loop {
         match control.ask(DmCommand::Remove, DmMessage::about(name, WHEN_CLOSED)) {
             Err(error) if gone(&error) => return Ok(()),
@@ -244,8 +244,8 @@ pub(crate) fn is_ours(name: &str) -> bool {
 
 /// Device names are short. The end of an owner's name is kept, because it is unique.
 fn name_for(owner: &str) -> String {
-    const LONGEST: usize = 127 - tag::PREFIX.len();
-    let start = owner.len().saturating_sub(LONGEST);
+    const MAX_OWNER_LENGTH: usize = 127 - tag::PREFIX.len();
+    let start = owner.len().saturating_sub(MAX_OWNER_LENGTH);
     let start = (start..owner.len()).find(|start| owner.is_char_boundary(*start));
     format!("{}{}", tag::PREFIX, &owner[start.unwrap_or_default()..])
 }
@@ -298,7 +298,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_table_says_what_it_was_told() {
+    fn delays_round_trip_through_a_table() {
         let delays = Delays {
             read: Span::ZERO,
             write: Span::ZERO,
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_is_ours_and_fits() {
+    fn device_names_are_tagged_and_fit_the_length_limit() {
         let name = name_for(&format!("{}-n1-17-4711", "é".repeat(90)));
         assert!(name.len() <= 127 && is_ours(&name), "{name}");
         assert!(name.ends_with("-17-4711"));

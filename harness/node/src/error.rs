@@ -35,7 +35,7 @@ pub(crate) fn is_gone(error: &io::Error) -> bool {
 }
 
 /// Treats a removal as successful if the object was already gone.
-pub(crate) fn gone_is_fine(result: io::Result<()>) -> io::Result<()> {
+pub(crate) fn ignore_missing(result: io::Result<()>) -> io::Result<()> {
     match result {
         Err(error) if is_gone(&error) => Ok(()),
         result => result,

@@ -18,7 +18,7 @@ pub struct SpareDevice {
     _claim: File,
 }
 
-/// A mounted disk. Dropping it leaves it mounted, until the mount namespace ends. To unmount it earlier, call
+/// A mounted disk. Dropping it leaves it mounted until the mount namespace ends. To unmount it earlier, call
 /// [`ExtraDisk::unmount`].
 #[derive(Debug)]
 pub struct ExtraDisk {
@@ -158,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_was_made_here_is_ours() {
+    fn recognises_only_our_own_file_systems() {
         let ours = signatures_in(
             "DEVNAME=/dev/vdb\nLABEL=depbench\nUUID=1\nTYPE=ext4\nUSAGE=filesystem\n",
         );
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_device_is_refused() {
+    fn rejects_a_path_that_is_not_a_block_device() {
         for path in ["/dev/null", "/nowhere/at/all", "/etc/hostname"] {
             let error = SpareDevice::look(Path::new(path)).unwrap_err().to_string();
             assert!(

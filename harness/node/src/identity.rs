@@ -94,7 +94,7 @@ impl ProcessId {
             Ok(handle) => handle,
             Err(Errno::ESRCH) => return Ok(Delivery::Gone),
             // pidfds are unavailable before Linux 5.3, and under a seccomp filter that does not know the call.
-            Err(Errno::ENOSYS | Errno::EPERM) => return self.send_by_number(signal),
+            Err(Errno::ENOSYS | Errno::EPERM) => return self.send_by_pid(signal),
             Err(error) => return Err(error.into()),
         };
         // The pidfd pins the process, so the signal goes to the process whose identity is checked here.
@@ -114,7 +114,7 @@ impl ProcessId {
 
     /// The fallback without pidfds. It could signal the wrong process only if this one ended and its ID was reused
     /// between two system calls.
-    fn send_by_number(&self, signal: i32) -> io::Result<Delivery> {
+    fn send_by_pid(&self, signal: i32) -> io::Result<Delivery> {
         // SAFETY: a system call with plain numbers.
         self.send_by(|| unsafe { libc::kill(self.pid, signal) }.into())
     }
@@ -162,7 +162,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_is_told_from_another_with_its_number() {
+    fn distinguishes_processes_with_the_same_pid() {
         let me = ProcessId::current().unwrap();
         assert!(me.is_alive());
         assert_eq!(ProcessId::of(me.pid).unwrap(), Some(me));
@@ -177,7 +177,7 @@ mod tests {
     #[test]
     fn a_signal_reaches_a_child_and_no_other_on_every_kernel() {
         type SendSignal = fn(&ProcessId, i32) -> io::Result<Delivery>;
-        let ways: [SendSignal; 2] = [ProcessId::send, ProcessId::send_by_number];
+        let ways: [SendSignal; 2] = [ProcessId::send, ProcessId::send_by_pid];
         for send in ways {
             let mut child = std::process::Command::new("sleep")
                 .arg("60")

@@ -17,7 +17,7 @@ use crate::error::SystemError;
 use crate::journal::{Journal, JournalError};
 use crate::mount;
 use crate::tool::{Tool, ToolCall, ToolError};
-pub(crate) use device::{LoopDevice, image_of_ours};
+pub(crate) use device::{LoopDevice, owned_image_inode};
 pub(crate) use image::reserve;
 
 /// The parameters for creating a loop disk.
@@ -38,7 +38,7 @@ impl LoopDiskSpec {
     pub const LEAST_SIZE: Bytes = Bytes(64 << 20);
 }
 
-/// A mounted disk. Dropping it leaves it mounted, until the mount namespace ends. To unmount it earlier, call
+/// A mounted disk. Dropping it leaves it mounted until the mount namespace ends. To unmount it earlier, call
 /// [`LoopDisk::unmount`].
 #[derive(Debug)]
 pub struct LoopDisk {

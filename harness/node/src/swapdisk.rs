@@ -63,7 +63,7 @@ impl SwapDisk {
     }
 
     /// Enables the swap space until the returned entry is undone.
-    pub fn put_to_use(&self, journal: &Journal) -> Result<JournalEntry, LoopDiskError> {
+    pub fn enable_swap(&self, journal: &Journal) -> Result<JournalEntry, LoopDiskError> {
         let undo = Undo::SwapOff {
             device: self.device().to_owned(),
             image: self.image,
@@ -80,14 +80,14 @@ impl SwapDisk {
     }
 }
 
-/// Disables swap space that [`SwapDisk::put_to_use`] enabled, if it is still in use.
+/// Disables swap space that [`SwapDisk::enable_swap`] enabled, if it is still in use.
 pub(crate) fn swap_off(device: &Path, image: u64) -> io::Result<()> {
     // The loop device may serve another program's file by now.
-    if loopdisk::image_of_ours(device)? != Some(image) {
+    if loopdisk::owned_image_inode(device)? != Some(image) {
         return Ok(());
     }
     let path = CString::new(device.as_os_str().as_bytes())?;
-    let deadline = Instant::now() + ROOM_WITHIN;
+    let deadline = Instant::now() + SWAPOFF_TIMEOUT;
     loop {
         // SAFETY: the path is a string that outlives the call.
         match Errno::result(unsafe { libc::swapoff(path.as_ptr()) }) {
@@ -99,7 +99,7 @@ pub(crate) fn swap_off(device: &Path, image: u64) -> io::Result<()> {
 }
 
 /// Swap space serves the whole machine. Another program's pages come back only when its own memory limit leaves room for them.
-const ROOM_WITHIN: Duration = Duration::from_secs(5);
+const SWAPOFF_TIMEOUT: Duration = Duration::from_secs(5);
 
 fn swapon(device: &Path) -> io::Result<()> {
     let path = CString::new(device.as_os_str().as_bytes())?;

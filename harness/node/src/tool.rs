@@ -211,7 +211,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failing_program_is_reported_with_what_it_said() {
+    fn reports_the_stderr_of_a_failing_program() {
         let error = ToolCall::new(Tool::Tc)
             .args(["qdisc", "show", "dev", "no-such-link"])
             .run()
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_program_comes_with_its_package() {
+    fn names_the_package_of_a_missing_program() {
         let text = ToolError::Missing {
             program: Tool::MkfsExt4,
         }

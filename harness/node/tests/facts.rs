@@ -3,7 +3,7 @@
 use node::facts::{Facts, IsolationSupport};
 
 #[test]
-fn facts_are_gathered_and_travel() {
+fn facts_round_trip_through_json() {
     let facts = Facts::gather().unwrap();
     println!("{}", serde_json::to_string_pretty(&facts).unwrap());
     assert!(facts.cpus > 0 && facts.memory.0 > 0 && !facts.kernel.is_empty());
@@ -16,7 +16,7 @@ fn facts_are_gathered_and_travel() {
 }
 
 #[test]
-fn how_tcp_reacts_is_told_and_may_be_missing() {
+fn congestion_control_is_reported_and_optional() {
     let facts = Facts::gather().unwrap();
     let here = std::fs::read_to_string("/proc/sys/net/ipv4/tcp_congestion_control").unwrap();
     assert_eq!(facts.congestion_control.as_deref(), Some(here.trim()));

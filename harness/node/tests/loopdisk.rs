@@ -102,7 +102,7 @@ fn a_disk_goes_with_its_mount_namespace() {
 }
 
 #[test]
-fn what_cannot_be_is_said_before_anything_is_made() {
+fn rejects_an_impossible_disk_before_creating_anything() {
     let dir = tempfile::tempdir().unwrap();
     let mut too_small = spec(&dir);
     too_small.size = Bytes(1 << 20);

@@ -118,7 +118,7 @@ fn a_link_goes_with_the_namespace_of_its_peer() {
 }
 
 #[test]
-fn the_kernels_own_words_are_in_the_error() {
+fn errors_include_the_kernels_message() {
     let Some(namespace) = namespace() else { return };
     let links = Links::open_in(&namespace).unwrap();
     let (a, b) = (name("a"), name("b"));
@@ -183,7 +183,7 @@ fn our_qdisc_is_deleted_and_only_ours() {
         let shown = star.hub.run(|| tc::show(&link).run().unwrap()).unwrap();
         let qdiscs: serde_json::Value = serde_json::from_str(&shown).unwrap();
         let list = qdiscs.as_array().unwrap().iter();
-        list.map(|one| one["kind"].as_str().unwrap().to_owned())
+        list.map(|qdisc| qdisc["kind"].as_str().unwrap().to_owned())
             .collect::<Vec<_>>()
     };
     let record = |handle| {
@@ -245,7 +245,7 @@ fn our_chain_is_deleted_with_its_jumps() {
 }
 
 #[test]
-fn a_delay_by_the_kernel_where_it_can() {
+fn netem_delays_packets_where_available() {
     let Some(star) = Star::build() else { return };
     let facts = node::facts::Facts::gather().unwrap();
     if let Some(reason) = facts.netem.reason() {
@@ -262,7 +262,7 @@ fn a_delay_by_the_kernel_where_it_can() {
 }
 
 #[test]
-fn a_network_that_was_given_a_dead_ones_inode_is_left_alone() {
+fn spares_a_namespace_that_reuses_a_dead_ones_inode() {
     if namespace().is_none() || Tool::Tc.find().is_none() {
         println!("skipped: no network namespace of our own, or no tc");
         return;

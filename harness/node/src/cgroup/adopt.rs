@@ -156,7 +156,7 @@ fn adopted(
             }
         };
         let needs_placeholder = mount.version == CgroupVersion::V2
-            && !vacate::is_very_root(&home)
+            && !vacate::is_hierarchy_root(&home)
             && !vacate::is_holding_group(&home);
         let mut placeholder = None;
         if needs_placeholder {
@@ -182,10 +182,9 @@ fn adopted(
 /// Whether adopted processes are moved in this hierarchy. They are not moved in the cpuset hierarchy of version 1, which would
 /// overwrite the CPU affinity of the process.
 pub(super) fn is_used_for_adoption(hierarchies: &Hierarchies, base: &Path) -> bool {
-    !hierarchies
-        .hierarchies_v1()
-        .iter()
-        .any(|one| one.base == base && one.controllers == [CgroupController::Cpuset])
+    !hierarchies.hierarchies_v1().iter().any(|hierarchy| {
+        hierarchy.base == base && hierarchy.controllers == [CgroupController::Cpuset]
+    })
 }
 
 /// Returns the cgroup that `/proc/PID/cgroup` names for a mount, or `None` if it is outside the mounted subtree.
@@ -196,7 +195,7 @@ fn home(text: &str, mount: &CgroupMount) -> Option<PathBuf> {
         let fits = match &mount.version {
             CgroupVersion::V1(ours) => controllers
                 .split(',')
-                .any(|name| ours.iter().any(|one| one.name_v1() == name)),
+                .any(|name| ours.iter().any(|controller| controller.name_v1() == name)),
             CgroupVersion::V2 => controllers.is_empty(),
         };
         fits.then(|| PathBuf::from(path))
@@ -225,7 +224,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn groups_are_found_as_each_version_names_them() {
+    fn finds_the_original_cgroup_in_both_versions() {
         let dir = tempfile::tempdir().unwrap();
         for group in ["a.slice/b.scope", "docker/1f"] {
             fs::create_dir_all(dir.path().join(group)).unwrap();

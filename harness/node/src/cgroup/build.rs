@@ -73,7 +73,9 @@ fn make(dir: &Path) -> Result<(), CgroupError> {
 pub(super) fn enable(dir: &Path, controllers: &[CgroupController]) -> Result<(), CgroupError> {
     let path = dir.join("cgroup.subtree_control");
     let enabled = read(&path)?;
-    let names = controllers.iter().filter_map(|one| one.name_v2());
+    let names = controllers
+        .iter()
+        .filter_map(|controller| controller.name_v2());
     let missing = names.filter(|name| !enabled.split_whitespace().any(|word| word == *name));
     let missing: Vec<&str> = missing.collect();
     if missing.is_empty() {

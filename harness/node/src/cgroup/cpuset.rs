@@ -95,7 +95,7 @@ mod tests {
         }
 
         #[test]
-        fn no_text_panics(text in "[0-9,-]{0,30}") {
+        fn arbitrary_text_does_not_panic(text in "[0-9,-]{0,30}") {
             let _ = text.parse::<CpuSet>();
         }
     }

@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn devices_without_a_key_before_the_one_that_has_them_are_passed_over() {
+    fn skips_idle_devices_at_the_start_of_a_line() {
         // Linux 5.15, on a machine with idle loop devices.
         let text = "7:7 7:6 7:4 rbytes=4096 wbytes=0 rios=1 wios=0 dbytes=0 dios=0\n\
                     7:0 7:1 rbytes=8192 wbytes=512 rios=2 wios=1 dbytes=0 dios=0\n8:0 \n";
@@ -242,7 +242,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn no_text_panics(text in "[0-9 =:\\na-zR]{0,200}") {
+        fn arbitrary_text_does_not_panic(text in "[0-9 =:\\na-zR]{0,200}") {
             of_device(&text, DISK);
             keyed(&text, "rbps");
             blkio(&text, DISK, "Read");

@@ -126,7 +126,11 @@ impl TighterLimit {
         let Some(budgeted) = budgeted.as_mut() else {
             return Ok(());
         };
-        if let Some(at) = budgeted.limits.iter().position(|one| *one == self.limit) {
+        if let Some(at) = budgeted
+            .limits
+            .iter()
+            .position(|limit| *limit == self.limit)
+        {
             budgeted.limits.remove(at);
         }
         let written = self.group.write_limits(budgeted, self.limit.0);
@@ -210,7 +214,7 @@ impl NodeCgroup {
 
     fn write_limits(&self, budgeted: &BudgetedDisk, scope: Scope) -> Result<(), CgroupError> {
         let of_scope = budgeted.limits.iter().filter(|(of, _)| *of == scope);
-        let lowest = of_scope.fold(DiskRates::default(), |all, (_, one)| all.min(*one));
+        let lowest = of_scope.fold(DiskRates::default(), |all, (_, rates)| all.min(*rates));
         let dir = self.dir(CgroupController::Io, scope)?;
         write_all(&lowest.files(self.mode(), &dir, budgeted.disk))
     }
@@ -226,12 +230,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_version_is_told_all_limits_at_once() {
+    fn writes_all_limits_together_in_both_versions() {
         let written = |mode| -> Vec<String> {
             let disk = DeviceNumber { major: 7, minor: 1 };
             let rates = DiskRates::from(DiskLimit::Operations(240));
             let files = rates.files(mode, Path::new(""), disk).into_iter();
-            let line = |one: FileWrite| format!("{}: {}", one.path.display(), one.content);
+            let line = |write: FileWrite| format!("{}: {}", write.path.display(), write.content);
             files.map(line).collect()
         };
         assert_eq!(

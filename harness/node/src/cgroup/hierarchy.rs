@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn every_layout_is_told_from_its_files() {
+    fn detects_every_hierarchy_layout() {
         let dir = tempfile::tempdir().unwrap();
         let at = dir.path().display();
         let v1 = |name: &str, options: &str| {
@@ -314,12 +314,12 @@ mod tests {
                 CgroupController::Io
             ]
             .iter()
-            .all(|one| found.has(*one))
+            .all(|controller| found.has(*controller))
         );
     }
 
     #[test]
-    fn the_version_that_has_the_cpu_controller_serves() {
+    fn uses_the_version_with_the_cpu_controller() {
         let unified = Hierarchies {
             v1: vec![HierarchyV1 {
                 controllers: vec![CgroupController::Freezer],

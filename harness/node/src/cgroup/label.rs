@@ -14,7 +14,7 @@ use crate::journal::lock_if_free;
 const NAME: &CStr = c"user.depbench";
 
 /// The size of the read buffer, which exceeds the length of any path.
-const LONGEST: usize = 8192;
+const MAX_LABEL_BYTES: usize = 8192;
 
 /// Stores a label in an extended attribute of the cgroup. Kernels before 5.7 do not support this.
 pub(super) fn write(group: &Path, text: &[u8]) -> io::Result<()> {
@@ -28,7 +28,7 @@ pub(super) fn write(group: &Path, text: &[u8]) -> io::Result<()> {
 /// Returns the cgroup's label, if it has one.
 pub(super) fn read(group: &Path) -> Option<Vec<u8>> {
     let path = CString::new(group.as_os_str().as_bytes()).ok()?;
-    let mut text = vec![0_u8; LONGEST];
+    let mut text = vec![0_u8; MAX_LABEL_BYTES];
     let (name, value) = (NAME.as_ptr(), text.as_mut_ptr().cast());
     // SAFETY: both strings outlive the call, which writes no more bytes than the buffer has.
     let length = unsafe { libc::getxattr(path.as_ptr(), name, value, text.len()) };

@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn mounts_are_understood() {
+    fn parses_mountinfo_lines() {
         let line = "33 31 0:30 / /sys/fs/cgroup/cpu,cpuacct rw,relatime shared:9 - cgroup cgroup rw,cpu,cpuacct";
         let mount = CgroupMount::parse(line).unwrap();
         assert_eq!(

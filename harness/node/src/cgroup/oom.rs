@@ -20,7 +20,7 @@ use super::stat::Scope;
 use crate::journal::JournalEntry;
 
 const CONTROL: &str = "memory.oom_control";
-const LOOK_EVERY: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The amount by which the limit is raised, which is the largest page size.
 const NUDGE: u64 = 64 << 10;
@@ -52,7 +52,7 @@ impl NodeCgroup {
         let (stop, stopped) = mpsc::channel();
         let thread = thread::spawn(move || {
             let mut is_raised = false;
-            while stopped.recv_timeout(LOOK_EVERY) == Err(RecvTimeoutError::Timeout) {
+            while stopped.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
                 if read(&dir.join(CONTROL)).is_ok_and(|state| state.contains("under_oom 1")) {
                     is_raised |= set_limit(&dir, limit.0 + NUDGE);
                 }

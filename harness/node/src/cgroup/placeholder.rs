@@ -93,7 +93,7 @@ fn keep(listening: RawFd, events: &CStr) -> ! {
         if libc::read(0, (&raw mut said).cast(), 1) == 1 {
             // Block until the other end is closed.
             while libc::read(0, (&raw mut said).cast(), 1) > 0 {}
-            wait_until_left(libc::open(events.as_ptr(), libc::O_RDONLY));
+            wait_until_empty(libc::open(events.as_ptr(), libc::O_RDONLY));
         }
         libc::_exit(0)
     }
@@ -103,7 +103,7 @@ fn keep(listening: RawFd, events: &CStr) -> ! {
 ///
 /// # Safety
 /// `events` must be a descriptor of a `cgroup.events` file, or invalid. The function makes only system calls.
-unsafe fn wait_until_left(events: RawFd) {
+unsafe fn wait_until_empty(events: RawFd) {
     let mut watched = libc::pollfd {
         fd: events,
         events: libc::POLLPRI,

@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quotas_are_what_the_kernel_counts() {
+    fn converts_quotas_to_kernel_units() {
         let budget = CpuBandwidth::new(0.66, CpuBandwidth::BUDGET_PERIOD).unwrap();
         assert_eq!((budget.quota_us(), budget.period_us()), (6600, 10_000));
         let five = "5%".parse().unwrap();
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn the_shortest_period_is_one_that_the_kernel_keeps() {
+    fn the_shortest_period_is_valid_for_the_kernel() {
         for (cpus, millis) in [(4.0, 1), (1.0 / 3.0, 3), (0.33, 4), (0.1, 10)] {
             let period = CpuBandwidth::shortest_period(cpus);
             assert_eq!(period, Span::millis(millis));
@@ -125,10 +125,12 @@ mod tests {
     }
 
     #[test]
-    fn what_the_kernel_cannot_keep_is_refused() {
-        let one = CpuBandwidth::new(1.0, CpuBandwidth::BUDGET_PERIOD).unwrap();
+    fn rejects_quotas_outside_the_kernels_range() {
+        let one_cpu = CpuBandwidth::new(1.0, CpuBandwidth::BUDGET_PERIOD).unwrap();
         let share = "5%".parse().unwrap();
-        let error = one.share(share, CpuBandwidth::BUDGET_PERIOD).unwrap_err();
+        let error = one_cpu
+            .share(share, CpuBandwidth::BUDGET_PERIOD)
+            .unwrap_err();
         assert!(error.to_string().contains("use a longer period"), "{error}");
         assert!(CpuBandwidth::new(f64::NAN, CpuBandwidth::BUDGET_PERIOD).is_err());
         assert!(CpuBandwidth::new(1.0, Span::seconds(2)).is_err());

@@ -14,7 +14,7 @@ use super::{placeholder, vacate};
 use crate::error::is_gone;
 
 /// The number of attempts, 10 ms apart, to move processes that keep forking.
-const TRIES: u32 = 200;
+const MAX_ATTEMPTS: u32 = 200;
 
 /// Moves an adopted process and its children back to their own cgroups, and removes ours. None of them is killed.
 pub(crate) fn release(adopted: &AdoptedProcess) -> io::Result<()> {
@@ -33,7 +33,7 @@ fn empty(adopted: &AdoptedProcess) -> io::Result<Option<String>> {
     let server = adopted.group.join(Child::Server.name());
     let mut strayed = None;
     let mut left = Vec::new();
-    for _ in 0..TRIES {
+    for _ in 0..MAX_ATTEMPTS {
         left = members(&server.join(members_file(adopted)))?;
         if left.is_empty() {
             return Ok(strayed);

@@ -8,23 +8,23 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use super::files::members;
-use crate::error::gone_is_fine;
+use crate::error::ignore_missing;
 
 /// The number of attempts, 10 ms apart. The kernel keeps a group busy for about 100 ms after its last process ended.
-const TRIES: u32 = 500;
+const MAX_ATTEMPTS: u32 = 500;
 
 /// Kills the processes in the cgroup at `path` and its descendants, and removes those cgroups. A missing cgroup is not
 /// an error.
 pub(crate) fn remove_tree(path: &Path) -> io::Result<()> {
     let mut result = Ok(());
-    for _ in 0..TRIES {
+    for _ in 0..MAX_ATTEMPTS {
         let groups = tree(path)?;
         if groups.is_empty() {
             return Ok(());
         }
         groups.iter().try_for_each(|group| kill_members(group))?;
         let mut groups = groups.iter();
-        result = groups.try_for_each(|group| gone_is_fine(fs::remove_dir(group)));
+        result = groups.try_for_each(|group| ignore_missing(fs::remove_dir(group)));
         match &result {
             Ok(()) => return Ok(()),
             Err(error) if error.raw_os_error() == Some(libc::EBUSY) => {}
@@ -57,7 +57,7 @@ fn kill_members(group: &Path) -> io::Result<()> {
     for (file, thawed) in [("freezer.state", "THAWED"), ("cgroup.freeze", "0")] {
         let path = group.join(file);
         if path.exists() {
-            gone_is_fine(fs::write(path, thawed))?;
+            ignore_missing(fs::write(path, thawed))?;
         }
     }
     for pid in members(&group.join("cgroup.procs"))? {

@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_kernel_does_not_count_stays_unknown() {
+    fn missing_counters_stay_unknown() {
         let dir = tempfile::tempdir().unwrap();
         let file = |name: &str, text: &str| fs::write(dir.path().join(name), text).unwrap();
         // A group without the cpu and io controllers, Linux 5.4 without PSI.
@@ -226,7 +226,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn no_text_panics(text in "[0-9 =:\\na-zR]{0,200}") {
+        fn arbitrary_text_does_not_panic(text in "[0-9 =:\\na-zR]{0,200}") {
             keyed(&text, "usage_usec");
             io_stat(&text, "rbytes", |_| true);
             let most = u64::MAX;
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_are_counted_once_however_the_devices_lie_on_each_other() {
+    fn counts_bytes_once_on_stacked_devices() {
         // A loop device on a logical volume on two disks; Linux 5.15 puts idle devices before one that has done something.
         let text = "7:0 rbytes=6 wbytes=60 rios=1\n253:0 rbytes=6 wbytes=60 rios=1\n\
                     7:7 8:0 rbytes=5 wbytes=50 rios=1\n8:16 rbytes=1 wbytes=10 rios=1\n8:32 \n";

@@ -17,7 +17,7 @@ use crate::tag;
 const WAITING: &str = "depbench-waiting";
 
 /// The number of attempts to move processes that keep forking.
-const ROUNDS: u32 = 200;
+const MAX_ATTEMPTS: u32 = 200;
 
 /// A vacated cgroup. It stays vacated while this process or a fork of it runs. The last one to end, or the next heal, moves
 /// the processes back.
@@ -35,7 +35,9 @@ impl VacatedGroup {
         match (hierarchies.mode(), &hierarchies.v2) {
             (CgroupMode::V2, Some(base)) => {
                 let names = hierarchies.v2_controllers.iter();
-                let names: Vec<&str> = names.filter_map(|one| one.name_v2()).collect();
+                let names: Vec<&str> = names
+                    .filter_map(|controller| controller.name_v2())
+                    .collect();
                 VacatedGroup::make_in(base, &names)
             }
             _ => Ok(None),
@@ -44,7 +46,7 @@ impl VacatedGroup {
 
     fn make_in(base: &Path, controllers: &[&str]) -> io::Result<Option<VacatedGroup>> {
         let waiting = base.join(WAITING);
-        if !waiting.exists() && (is_very_root(base) || members(base)?.is_empty()) {
+        if !waiting.exists() && (is_hierarchy_root(base) || members(base)?.is_empty()) {
             return Ok(None);
         }
         let lock = loop {
@@ -112,7 +114,7 @@ fn restore_processes_in(base: &Path) -> io::Result<()> {
         taken => taken?,
     };
     // Leftovers of a dead run must be healed first.
-    if taken.is_none() || holds_groups_of_ours(base)? {
+    if taken.is_none() || contains_our_groups(base)? {
         return Ok(());
     }
     let enabled = label::read(&waiting).unwrap_or_default();
@@ -131,11 +133,11 @@ pub(super) fn is_holding_group(group: &Path) -> bool {
 }
 
 /// Whether it is the root of the hierarchy, the only group without a file for its type.
-pub(super) fn is_very_root(group: &Path) -> bool {
+pub(super) fn is_hierarchy_root(group: &Path) -> bool {
     !group.join("cgroup.type").exists()
 }
 
-fn holds_groups_of_ours(base: &Path) -> io::Result<bool> {
+fn contains_our_groups(base: &Path) -> io::Result<bool> {
     for entry in fs::read_dir(base)? {
         let path = entry?.path();
         if path.is_dir() && tag::is_tagged(&path) && !is_holding_group(&path) {
@@ -160,7 +162,7 @@ fn members(group: &Path) -> io::Result<Vec<i32>> {
 }
 
 fn move_all(from: &Path, to: &Path) -> io::Result<()> {
-    for _ in 0..ROUNDS {
+    for _ in 0..MAX_ATTEMPTS {
         let members = members(from)?;
         if members.is_empty() {
             return Ok(());
@@ -240,20 +242,20 @@ mod tests {
     }
 
     #[test]
-    fn processes_make_room_until_nobody_needs_it() {
+    fn a_cgroup_stays_vacated_until_its_last_user_leaves() {
         let Some(container) = Container::start("room") else {
             println!("skipped: needs root and a controller of cgroup version 2");
             return;
         };
         let process = [container.process.id() as i32];
         let (base, waiting) = (&container.base, container.base.join(WAITING));
-        let (one, other) = (container.room(), container.room());
+        let (first, other) = (container.room(), container.room());
         assert!(members(base).unwrap().is_empty());
         assert_eq!(members(&waiting).unwrap(), process);
         assert_eq!(container.enabled(), container.controller);
 
-        let _copy_of_a_starting_child = one.lock.try_clone().unwrap();
-        one.leave().unwrap();
+        let _copy_of_a_starting_child = first.lock.try_clone().unwrap();
+        first.leave().unwrap();
         assert_eq!(
             container.enabled(),
             container.controller,
@@ -280,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn where_there_is_no_room_the_way_out_is_named() {
+    fn an_occupied_cgroup_reports_a_remedy() {
         let Some(container) = Container::start("no-room") else {
             println!("skipped: needs root and a controller of cgroup version 2");
             return;

@@ -121,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_message_lies_as_the_kernel_expects() {
+    fn message_layout_matches_the_kernel() {
         // This is the size of `struct dm_ioctl` that the request numbers encode, and the offset of the first target.
         assert_eq!(mem::offset_of!(DmMessage, first_sector), 0x138);
         assert_eq!(mem::offset_of!(DmMessage, text), 0x138 + 40);

@@ -66,19 +66,19 @@ fn in_child(work: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
 pub(super) fn netem(isolation: &IsolationSupport) -> Capability {
     let call = ToolCall::new(Tool::Tc).words("qdisc add dev lo root netem delay 1ms");
     let refused = "the kernel refuses netem (does it have the module sch_netem?)";
-    in_network_of_its_own(&call, isolation, refused)
+    try_in_new_netns(&call, isolation, refused)
 }
 
 pub(super) fn nfqueue(isolation: &IsolationSupport) -> Capability {
     let call = ToolCall::new(Tool::Iptables).words("-t mangle -A FORWARD -j NFQUEUE --queue-num 0");
     let refused = "the kernel refuses the NFQUEUE target (does it have the module xt_NFQUEUE?)";
-    in_network_of_its_own(&call, isolation, refused)
+    try_in_new_netns(&call, isolation, refused)
 }
 
 pub(super) fn tbf(isolation: &IsolationSupport) -> Capability {
     let words = "qdisc add dev lo root tbf rate 1mbit burst 10k latency 10ms";
     let refused = "the kernel refuses tbf (does it have the module sch_tbf?)";
-    in_network_of_its_own(&ToolCall::new(Tool::Tc).words(words), isolation, refused)
+    try_in_new_netns(&ToolCall::new(Tool::Tc).words(words), isolation, refused)
 }
 
 pub(super) fn packet_filter(isolation: &IsolationSupport) -> Capability {
@@ -92,7 +92,7 @@ pub(super) fn packet_filter(isolation: &IsolationSupport) -> Capability {
                 Chain::new(Table::Mangle, Hook::Forward, name).load(["drop"])
             }
         };
-        in_network_of_its_own(&call, isolation, "the kernel refuses packet filter rules")
+        try_in_new_netns(&call, isolation, "the kernel refuses packet filter rules")
     };
     let answers: Vec<Capability> = FilterTool::installed().iter().map(attempt).collect();
     let yes = answers.iter().find(|answer| answer.is_yes());
@@ -105,11 +105,7 @@ pub(super) fn packet_filter(isolation: &IsolationSupport) -> Capability {
 }
 
 /// Runs `call` in a network namespace that ends with it.
-fn in_network_of_its_own(
-    call: &ToolCall,
-    isolation: &IsolationSupport,
-    refused: &str,
-) -> Capability {
+fn try_in_new_netns(call: &ToolCall, isolation: &IsolationSupport, refused: &str) -> Capability {
     let user = match isolation {
         IsolationSupport::AsRoot => None,
         IsolationSupport::AsUser => Some(RootMap::of_this_user()),

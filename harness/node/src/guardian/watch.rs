@@ -17,7 +17,7 @@ use crate::journal::Journal;
 use crate::procfs::ProcessTree;
 
 /// How long to wait for killed descendants of the agent to end, before and again after the journal is healed.
-const PATIENCE: Duration = Duration::from_secs(3);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub(super) struct GuardianWatch {
     pub(super) agent: Pid,
@@ -120,7 +120,7 @@ fn kill_descendants(spared: &[ProcessId]) {
     let Ok(me) = ProcessId::current() else {
         return;
     };
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + EXIT_TIMEOUT;
     loop {
         let tree = ProcessTree::under(me.pid).unwrap_or_default();
         let processes = tree.processes.iter().map(|sample| sample.process);

@@ -128,7 +128,7 @@ fn heal_all(dir: &Path) -> Result<HealReport, JournalError> {
     let begun = Instant::now();
     let mut tried = BTreeSet::new();
     loop {
-        let found = look_through(dir)?;
+        let found = scan_owners(dir)?;
         for (owner_dir, lock) in found.stale {
             let owner = OwnerName::of_dir(&owner_dir);
             if tried.insert(owner.clone()) {
@@ -137,7 +137,7 @@ fn heal_all(dir: &Path) -> Result<HealReport, JournalError> {
             }
             drop(lock);
         }
-        if found.dying.is_empty() || begun.elapsed() > DYING {
+        if found.dying.is_empty() || begun.elapsed() > LOCK_RELEASE_TIMEOUT {
             report.live = [found.live, found.dying].concat();
             if let Err(error) = cgroup::restore_processes() {
                 report.unhealed.push(Unhealed {
@@ -153,7 +153,7 @@ fn heal_all(dir: &Path) -> Result<HealReport, JournalError> {
 
 /// How long an owner's lock may stay held after its guardian was killed. The holder may be a child between fork and
 /// exec, or the agent, which undoes its changes before it exits and may be slow on a busy machine.
-const DYING: Duration = Duration::from_secs(30);
+const LOCK_RELEASE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The owners in a journal.
 #[derive(Default)]
@@ -165,7 +165,7 @@ struct Owners {
     live: Vec<OwnerName>,
 }
 
-fn look_through(journal: &Path) -> Result<Owners, JournalError> {
+fn scan_owners(journal: &Path) -> Result<Owners, JournalError> {
     let _gate = enter_gate(journal)?;
     let mut owners = Owners::default();
     for entry in fs::read_dir(journal).map_err(JournalError::file("list", journal))? {

@@ -71,7 +71,7 @@ pub struct OtherJournal {
 /// used `sudo`. Changes nothing.
 pub fn other_journals(healed: &Path) -> Vec<OtherJournal> {
     let found = others(healed).into_iter().filter_map(look);
-    found.filter(|one| one.pending != Some(0)).collect()
+    found.filter(|other| other.pending != Some(0)).collect()
 }
 
 fn look(journal: PathBuf) -> Option<OtherJournal> {
@@ -110,12 +110,12 @@ fn shared_dir(account: Uid) -> PathBuf {
 pub(super) fn refuse_foreign(journal: &Path) -> Result<(), JournalError> {
     let shared = shared_dir(geteuid());
     match journal.starts_with(&shared) {
-        true => refuse_unless_of(geteuid(), &shared),
+        true => require_owner(geteuid(), &shared),
         false => Ok(()),
     }
 }
 
-fn refuse_unless_of(account: Uid, dir: &Path) -> Result<(), JournalError> {
+fn require_owner(account: Uid, dir: &Path) -> Result<(), JournalError> {
     let foreign = match fs::symlink_metadata(dir) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         Err(error) => error,
@@ -137,7 +137,7 @@ fn home_of(account: &str, field: usize) -> Option<PathBuf> {
 fn home_in(accounts: &str, account: &str, field: usize) -> Option<PathBuf> {
     let fields = |line: &'_ str| line.split(':').map(str::to_owned).collect::<Vec<_>>();
     let mut accounts = accounts.lines().map(fields);
-    let found = accounts.find(|fields| fields.get(field).is_some_and(|it| it == account))?;
+    let found = accounts.find(|fields| fields.get(field).is_some_and(|value| value == account))?;
     found
         .get(5)
         .filter(|home| !home.is_empty())
@@ -168,15 +168,15 @@ mod tests {
     }
 
     #[test]
-    fn only_a_directory_of_ones_own_serves_in_a_shared_folder() {
+    fn rejects_another_users_directory_in_the_shared_folder() {
         let folder = tempfile::tempdir().unwrap();
         let me = geteuid();
         let other = Uid::from_raw(me.as_raw() + 1);
         let dir = folder.path().join("depbench-1");
-        refuse_unless_of(me, &dir).unwrap();
+        require_owner(me, &dir).unwrap();
         fs::create_dir(&dir).unwrap();
-        refuse_unless_of(me, &dir).unwrap();
-        let refused = refuse_unless_of(other, &dir).unwrap_err().to_string();
+        require_owner(me, &dir).unwrap();
+        let refused = require_owner(other, &dir).unwrap_err().to_string();
         assert!(
             refused.contains("it belongs to another account"),
             "{refused}"
@@ -184,12 +184,12 @@ mod tests {
         assert!(refused.contains("DEPBENCH_STATE_DIR"), "{refused}");
         let link = folder.path().join("depbench-2");
         std::os::unix::fs::symlink(&dir, &link).unwrap();
-        assert!(refuse_unless_of(me, &link).is_err());
+        assert!(require_owner(me, &link).is_err());
         assert_ne!(shared_dir(me), shared_dir(other));
     }
 
     #[test]
-    fn only_what_dead_owners_noted_counts() {
+    fn counts_only_entries_of_dead_owners() {
         let dir = tempfile::tempdir().unwrap();
         let journal = dir.path().join("journal");
         assert_eq!(look(journal.clone()), None);

@@ -8,12 +8,12 @@ use crate::identity::ProcessId;
 use crate::tag;
 
 /// How long killed processes may take to end; they may keep forking until they do.
-const PATIENCE: Duration = Duration::from_secs(10);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Kills every process that carries `mark`, and waits until none is left.
 pub(super) fn kill_all(mark: &str) -> Result<(), Reason> {
     let variable = format!("{}={mark}", tag::MARK);
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + EXIT_TIMEOUT;
     loop {
         let found = marked_processes(&variable);
         if found.is_empty() {
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_carries_the_mark_is_killed_with_all_it_forked() {
+    fn kills_only_marked_processes_and_their_descendants() {
         let ours = format!("ours-{}", std::process::id());
         let mut child = family(&ours);
         let mut other = family(&format!("{ours}-not"));

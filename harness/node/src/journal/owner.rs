@@ -13,7 +13,7 @@ use super::JournalError;
 use super::entry::NodeRef;
 use super::location::refuse_foreign;
 use super::store;
-use crate::error::gone_is_fine;
+use crate::error::ignore_missing;
 use crate::identity::ProcessId;
 use crate::procfs::Stat;
 
@@ -167,7 +167,7 @@ pub(super) fn remove_if_empty(dir: &Path) -> Result<(), JournalError> {
         return Ok(());
     }
     store::forget(&dir.join(LOCK))?;
-    gone_is_fine(fs::remove_dir(dir)).map_err(JournalError::file("remove", dir))
+    ignore_missing(fs::remove_dir(dir)).map_err(JournalError::file("remove", dir))
 }
 
 #[cfg(test)]
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_tells_whether_its_process_may_live() {
+    fn infers_liveness_from_the_owner_name() {
         let ProcessId { pid, start_ticks } = ProcessId::current().unwrap();
         let gone = start_ticks + 1;
         for node in ["s2", "7", "rack-3"] {

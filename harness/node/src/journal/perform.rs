@@ -15,7 +15,7 @@ use super::marked;
 use super::undo::{FileWrite, Undo};
 use crate::cgroup;
 use crate::devmapper;
-use crate::error::{gone_is_fine, is_gone};
+use crate::error::{ignore_missing, is_gone};
 use crate::identity::ProcessId;
 use crate::links::{LinkName, Links};
 use crate::namespace::{Namespace, NamespaceId, NetworkId};
@@ -25,7 +25,7 @@ use crate::tag;
 use crate::tool::{iptables, tc};
 
 /// How long a namespace may take to disappear after its first process has ended, even on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(10);
+const NAMESPACE_EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) type Reason = Box<dyn Error + Send + Sync>;
 
@@ -101,7 +101,7 @@ fn remove_dir(path: &Path) -> Result<(), Reason> {
         )
         .into());
     }
-    Ok(gone_is_fine(fs::remove_dir_all(&real))?)
+    Ok(ignore_missing(fs::remove_dir_all(&real))?)
 }
 
 /// Unmounts a file system of ours even if files on it are open. If its mount namespace has ended, so has the mount.
@@ -111,7 +111,7 @@ fn unmount(header: &JournalHeader, path: &Path) -> Result<(), Reason> {
             let found = header.mount_namespace.find(Namespace::Mount);
             found.filter(|namespace| may_have_layer(namespace, path))
         };
-        return wait_until_over(holder, path.display());
+        return wait_for_namespace_exit(holder, path.display());
     }
     let mounts = fs::read_to_string("/proc/thread-self/mountinfo")?;
     if !mounts.lines().any(|line| is_layer_at(line, path)) {
@@ -142,11 +142,11 @@ fn may_have_layer(namespace: &Path, path: &Path) -> bool {
 
 /// Waits until nothing holds the namespace of a change any more. The kernel gives the number of a namespace that has ended to
 /// the next new one, so `holder` must not go by the number alone.
-fn wait_until_over(
+fn wait_for_namespace_exit(
     holder: impl Fn() -> Option<PathBuf>,
     what: impl fmt::Display,
 ) -> Result<(), Reason> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + NAMESPACE_EXIT_TIMEOUT;
     while let Some(path) = holder() {
         if Instant::now() > deadline {
             let path = path.display();
@@ -162,7 +162,7 @@ fn wait_until_over(
 
 fn write(write: &FileWrite) -> Result<(), Reason> {
     let FileWrite { path, content } = write;
-    gone_is_fine(fs::write(path, content))
+    ignore_missing(fs::write(path, content))
         .map_err(|error| format!("cannot write {content:?} to {}: {error}", path.display()).into())
 }
 
@@ -178,7 +178,7 @@ fn signal(header: &JournalHeader, process: &ProcessId, signal: Signal) -> Result
         let found = namespace.find(Namespace::Pid);
         found.filter(|_| namespace.has_process_as_old_as(header.process))
     };
-    wait_until_over(holder, process)
+    wait_for_namespace_exit(holder, process)
 }
 
 /// Runs `undo` in network namespace `id`. If that has ended, there is nothing left to undo.

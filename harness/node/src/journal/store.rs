@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::JournalError;
 use super::entry::JournalHeader;
-use crate::error::gone_is_fine;
+use crate::error::ignore_missing;
 
 /// Writes entry number `sequence` and returns its path once it is safe on disk.
 pub(super) fn write(
@@ -34,7 +34,7 @@ pub(super) fn write(
 
 /// Removes an entry. The removal is not synced, because repeating an undo after a power cut is harmless.
 pub(super) fn forget(path: &Path) -> Result<(), JournalError> {
-    gone_is_fine(fs::remove_file(path)).map_err(JournalError::file("remove", path))
+    ignore_missing(fs::remove_file(path)).map_err(JournalError::file("remove", path))
 }
 
 /// Returns the pending entries in an owner's directory, latest first.

@@ -72,7 +72,7 @@ pub(crate) struct LoopDevice {
 type SetUp = fn(RawFd, RawFd) -> nix::Result<()>;
 
 /// The number of attempts, because another process may take a free device before we attach to it.
-const TRIES: u32 = 64;
+const MAX_ATTEMPTS: u32 = 64;
 
 impl LoopDevice {
     /// Makes `image` a block device with direct I/O.
@@ -87,7 +87,7 @@ impl LoopDevice {
             .open("/dev/loop-control")
             .map_err(cannot("open /dev/loop-control (needs root)"))?;
         let mut last = io::Error::from(Errno::EBUSY);
-        for _ in 0..TRIES {
+        for _ in 0..MAX_ATTEMPTS {
             // SAFETY: this request takes no argument.
             let free =
                 Errno::result(unsafe { libc::ioctl(control.as_raw_fd(), LOOP_CTL_GET_FREE) })
@@ -160,7 +160,7 @@ fn set_up_in_steps(device: RawFd, image: RawFd) -> nix::Result<()> {
 }
 
 /// Returns the inode of a loop device's backing file, or `None` if the device is free or not ours.
-pub(crate) fn image_of_ours(path: &Path) -> io::Result<Option<u64>> {
+pub(crate) fn owned_image_inode(path: &Path) -> io::Result<Option<u64>> {
     let file = match File::open(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         file => file?,
@@ -185,7 +185,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn kernels_old_and_new_are_asked_for_the_same_device() {
+    fn both_setup_methods_configure_the_same_device() {
         if File::options()
             .write(true)
             .open("/dev/loop-control")
@@ -207,7 +207,7 @@ mod tests {
             };
             assert_eq!((told("autoclear"), told("dio")), ("1".into(), "1".into()));
             let inode = image.metadata().unwrap().ino();
-            assert_eq!(image_of_ours(device.path()).unwrap(), Some(inode));
+            assert_eq!(owned_image_inode(device.path()).unwrap(), Some(inode));
             let mut read = [0; 4];
             let file = File::open(device.path()).unwrap();
             file.read_exact_at(&mut read, 4096).unwrap();

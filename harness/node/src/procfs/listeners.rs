@@ -54,7 +54,7 @@ impl Listener {
                 .strip_prefix("socket:[")?
                 .strip_suffix(']')?;
             let inode: u64 = inode.parse().ok()?;
-            listeners.iter().find(|one| one.inode == inode)
+            listeners.iter().find(|listener| listener.inode == inode)
         })
     }
 
@@ -63,7 +63,9 @@ impl Listener {
         let stats = numbered(Path::new("/proc")).filter_map(|dir| Stat::read(dir).ok()?);
         let mut processes: Vec<ProcessId> = stats.map(|stat| stat.process).collect();
         processes.sort_by_key(|process| (process.start_ticks, process.pid));
-        processes.into_iter().find(|one| self.is_held_by(one.pid))
+        processes
+            .into_iter()
+            .find(|process| self.is_held_by(process.pid))
     }
 
     /// Reads a row of the kernel's table; `None` if that socket does not listen.
@@ -101,7 +103,7 @@ mod tests {
         let socket = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = socket.local_addr().unwrap();
         let mut all = Listener::all().into_iter();
-        let listener = all.find(|one| one.address == address).unwrap();
+        let listener = all.find(|listener| listener.address == address).unwrap();
         assert!(listener.serves(address));
         assert!(!listener.serves(SocketAddr::new([127, 0, 0, 2].into(), address.port())));
         assert_eq!(listener.owner(), Some(ProcessId::current().unwrap()));

@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn busy_time_leaves_out_idleness_and_what_was_stolen() {
+    fn busy_time_excludes_idle_and_steal_time() {
         let text = "cpu  100 20 30 4000 500 6 7 80 9 1\ncpu0 1 1 1 1\n";
         let expected = CpuTicks {
             busy: 163,
@@ -135,7 +135,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn no_text_panics(text in "[0-9 a-z\n]{0,300}") {
+        fn arbitrary_text_does_not_panic(text in "[0-9 a-z\n]{0,300}") {
             CpuTicks::parse(&format!("cpu {text}"));
             disk_bytes(&text, |_| true);
         }

@@ -42,7 +42,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn no_text_panics(counters in "[0-9 :a-z]{0,400}") {
+        fn arbitrary_text_does_not_panic(counters in "[0-9 :a-z]{0,400}") {
             NetworkSample::parse(&counters);
             NetworkSample::parse(&format!("a: {0} {0} {0} {0}\nb: {0} {0} {0} {0}", u64::MAX));
         }

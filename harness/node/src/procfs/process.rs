@@ -84,7 +84,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn no_text_panics(text in ".{0,200}", numbers in proptest::collection::vec(proptest::num::u64::ANY, 0..60)) {
+        fn arbitrary_text_does_not_panic(text in ".{0,200}", numbers in proptest::collection::vec(proptest::num::u64::ANY, 0..60)) {
             let numbers: Vec<_> = numbers.iter().map(ToString::to_string).collect();
             for text in [text.clone(), format!("1 ({text}) S {}", numbers.join(" "))] {
                 if let Some(stat) = Stat::parse(&text) {

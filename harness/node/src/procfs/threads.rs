@@ -14,7 +14,7 @@ use crate::namespace::numbered;
 
 /// Each watched thread takes a descriptor. Beyond this limit only the oldest are watched, because replication threads
 /// start before client threads.
-const MOST_THREADS: usize = 400;
+const MAX_THREADS: usize = 400;
 
 /// Finding the pages that a child shares with its parent takes a walk of its page tables. That is done only if both have this
 /// much memory, which spares the hundreds of small processes of a server with one for each session.
@@ -65,7 +65,7 @@ impl Threads {
             let pid = stat.process.pid;
             self.processes.push((pid, stat.parent));
             let tasks = format!("/proc/{pid}/task");
-            for thread in numbered(Path::new(&tasks)).take(MOST_THREADS - self.threads.len()) {
+            for thread in numbered(Path::new(&tasks)).take(MAX_THREADS - self.threads.len()) {
                 if let Some(file) = known
                     .remove(&thread)
                     .or_else(|| File::open(thread.join("syscall")).ok())
@@ -185,7 +185,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_call_is_told_by_its_descriptor() {
+    fn classifies_a_system_call_by_its_descriptor() {
         for (call, target, state) in [
             (
                 libc::SYS_write,

@@ -142,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn classes_hang_below_a_qdisc_of_ours() {
+    fn classes_attach_to_our_qdisc() {
         let link: LinkName = "eth0".parse().unwrap();
         let calls = [
             add(&link, Parent::Root, QdiscHandle::ours(16), &Qdisc::Htb),

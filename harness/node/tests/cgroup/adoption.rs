@@ -207,7 +207,7 @@ fn every_thread_comes_back_to_its_own_group_and_nothing_is_killed() {
 }
 
 #[test]
-fn heal_gives_back_what_a_killed_owner_held() {
+fn heal_releases_processes_adopted_by_a_killed_owner() {
     let Some(mut stage) = Stage::new("adopt-heal") else {
         return;
     };
@@ -256,7 +256,7 @@ fn the_group_of_an_adopted_process_is_never_empty() {
 }
 
 #[test]
-fn who_cannot_go_back_is_told_once() {
+fn reports_once_that_a_process_cannot_be_moved_back() {
     let Some(stage) = Stage::new("adopt-stray") else {
         return;
     };

@@ -202,7 +202,7 @@ fn memory_over_the_limit_is_killed_and_counted() {
 }
 
 #[test]
-fn a_limit_below_what_is_held_is_refused_in_version_1() {
+fn rejects_a_limit_below_current_usage_in_v1() {
     let Some(fixture) = Fixture::new("held", None) else {
         return;
     };
@@ -250,7 +250,7 @@ fn a_process_that_runs_can_be_moved() {
 }
 
 #[test]
-fn what_a_dead_owner_left_is_healed() {
+fn heals_the_cgroups_of_a_dead_owner() {
     let Some((group, journal, dir)) = make("heal", Some(0.5)) else {
         return;
     };

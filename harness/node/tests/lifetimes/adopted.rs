@@ -18,7 +18,7 @@ use crate::stage::{Stage, children, eventually, ready};
 
 pub(crate) const TESTS: &[Test] = tests![
     an_adopted_process_comes_back_from_a_killed_agent,
-    groups_whose_makers_were_all_killed_are_found,
+    finds_abandoned_cgroups,
 ];
 
 /// A process alone in a scope, and a watcher that removes the scope as soon as it is empty, as systemd does.
@@ -101,7 +101,7 @@ fn an_adopted_process_comes_back_from_a_killed_agent() {
     assert!(stage.owners().is_empty(), "{:?}", stage.owners());
 }
 
-fn groups_whose_makers_were_all_killed_are_found() {
+fn finds_abandoned_cgroups() {
     let Some(scope) = Scope::start() else {
         return;
     };
@@ -109,8 +109,8 @@ fn groups_whose_makers_were_all_killed_are_found() {
     let (mut guardian, agent) = scope.adopted(&stage);
     let journal = fs::canonicalize(stage.journal()).unwrap();
     let found = || {
-        let is_ours = |one: &Abandoned| {
-            let owner = one.owner.as_deref();
+        let is_ours = |group: &Abandoned| {
+            let owner = group.owner.as_deref();
             owner.is_some_and(|owner| owner.starts_with(&journal))
         };
         abandoned().into_iter().find(is_ours)

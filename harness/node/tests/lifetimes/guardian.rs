@@ -17,13 +17,13 @@ use crate::Test;
 use crate::stage::{Stage, children, eventually, is_root, purpose, ready};
 
 pub(crate) const TESTS: &[Test] = tests![
-    an_agent_killed_is_healed_after,
-    an_isolated_agent_killed_is_healed_after,
-    an_agent_of_a_user_is_healed_after,
-    a_goodbye_ends_in_peace,
-    a_guardian_ignores_what_a_terminal_sends,
-    both_killed_are_healed_by_the_next,
-    the_conversation_is_the_agents_alone,
+    heals_after_a_killed_agent,
+    heals_after_a_killed_isolated_agent,
+    heals_after_an_agent_in_a_user_namespace,
+    an_agent_that_says_goodbye_exits_cleanly,
+    a_guardian_ignores_terminal_signals,
+    the_next_heal_cleans_up_after_a_killed_agent_and_guardian,
+    only_the_agent_holds_standard_output,
 ];
 
 /// A guardian's agent, and a process that has detached from that agent.
@@ -96,11 +96,11 @@ fn killed_and_healed(stage: &Stage, role: &str) {
     assert_eq!(cast.errors(), "", "a complete undo needs no message");
 }
 
-fn an_agent_killed_is_healed_after() {
+fn heals_after_a_killed_agent() {
     killed_and_healed(&Stage::new(), "shared");
 }
 
-fn an_isolated_agent_killed_is_healed_after() {
+fn heals_after_a_killed_isolated_agent() {
     if !is_root() {
         println!("skipped: namespaces of an own need root");
         return;
@@ -108,7 +108,7 @@ fn an_isolated_agent_killed_is_healed_after() {
     killed_and_healed(&Stage::new(), "isolated");
 }
 
-fn an_agent_of_a_user_is_healed_after() {
+fn heals_after_an_agent_in_a_user_namespace() {
     let stage = Stage::new();
     let mut command = stage.command("as-user");
     if is_root() {
@@ -128,7 +128,7 @@ fn an_agent_of_a_user_is_healed_after() {
     assert!(stage.owners().is_empty());
 }
 
-fn a_goodbye_ends_in_peace() {
+fn an_agent_that_says_goodbye_exits_cleanly() {
     let stage = Stage::new();
     let mut cast = Cast::of(stage.command("shared").spawn().unwrap());
     cast.tell(b'g');
@@ -137,7 +137,7 @@ fn a_goodbye_ends_in_peace() {
     assert!(!cast.runaway.is_alive() && stage.owners().is_empty());
 }
 
-fn a_guardian_ignores_what_a_terminal_sends() {
+fn a_guardian_ignores_terminal_signals() {
     let stage = Stage::new();
     let mut cast = Cast::of(stage.command("shared").spawn().unwrap());
     let guardian = Pid::from_raw(cast.guardian.id() as i32);
@@ -160,7 +160,7 @@ fn a_guardian_ignores_what_a_terminal_sends() {
     assert!(!stage.tagged("agent").exists());
 }
 
-fn both_killed_are_healed_by_the_next() {
+fn the_next_heal_cleans_up_after_a_killed_agent_and_guardian() {
     let stage = Stage::new();
     let mut cast = Cast::of(stage.command("shared").spawn().unwrap());
     cast.tell(b'?');
@@ -185,7 +185,7 @@ fn both_killed_are_healed_by_the_next() {
     cast.runaway.signal(Signal::SIGKILL).unwrap();
 }
 
-fn the_conversation_is_the_agents_alone() {
+fn only_the_agent_holds_standard_output() {
     let stage = Stage::new();
     let mut cast = Cast::of(stage.command("shared").spawn().unwrap());
     cast.tell(b'c');

@@ -15,11 +15,11 @@ pub(crate) const TESTS: &[Test] = tests![
     a_live_owner_is_never_touched,
     each_entry_is_healed_once,
     kernel_state_ends_with_its_boot,
-    a_later_namespace_with_the_same_number_is_another,
+    distinguishes_a_namespace_with_a_reused_inode,
     a_later_version_is_left_alone,
     a_tampered_entry_is_refused,
-    what_is_not_ours_is_refused,
-    a_link_put_in_the_way_leads_nowhere,
+    rejects_undos_of_foreign_resources,
+    does_not_follow_an_inserted_symlink,
 ];
 
 fn a_live_owner_is_never_touched() {
@@ -108,7 +108,7 @@ fn kernel_state_ends_with_its_boot() {
     assert!(stage.owners().is_empty());
 }
 
-fn a_later_namespace_with_the_same_number_is_another() {
+fn distinguishes_a_namespace_with_a_reused_inode() {
     let stage = Stage::new();
     let process = ProcessId::current().unwrap();
     let path = stage.tagged("layer");
@@ -178,7 +178,7 @@ fn a_tampered_entry_is_refused() {
     assert!(precious.exists());
 }
 
-fn a_link_put_in_the_way_leads_nowhere() {
+fn does_not_follow_an_inserted_symlink() {
     let stage = Stage::new();
     let tagged = stage.tagged("linked");
     let precious = stage
@@ -203,7 +203,7 @@ fn a_link_put_in_the_way_leads_nowhere() {
     std::fs::remove_dir_all(precious).unwrap();
 }
 
-fn what_is_not_ours_is_refused() {
+fn rejects_undos_of_foreign_resources() {
     let stage = Stage::new();
     let journal = stage.open();
     let dirs = ["/etc", "depbench-x", "/tmp/depbench-x/../../etc"];

@@ -8,7 +8,7 @@ use super::{Chain, IpVersion, Table};
 use crate::tool::{Tool, ToolCall, ToolError};
 
 /// How much earlier our chain runs than the rules that other programs make with `iptables` at the same hook.
-const EARLIER: i32 = 10;
+const PRIORITY_OFFSET: i32 = 10;
 
 impl Chain {
     /// Creates the chain with these rules in one `nft` call, ahead of other programs' rules at its hook. A rule needs a
@@ -16,7 +16,7 @@ impl Chain {
     pub fn load<S: AsRef<str>>(&self, rules: impl IntoIterator<Item = S>) -> ToolCall {
         let Chain { hook, name, .. } = self;
         let family = self.version.family();
-        let priority = priority(self.table) - EARLIER;
+        let priority = priority(self.table) - PRIORITY_OFFSET;
         let hook = hook.name().to_lowercase();
         let mut script = format!(
             "create table {family} {name}; \
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_table_of_ours_is_made_at_once() {
+    fn creates_our_table_in_one_call() {
         let name = "DEPBENCH-cut".parse().unwrap();
         let chain = Chain::new(Table::Raw, Hook::Prerouting, name).by(FilterTool::Nft);
         let rules = [

@@ -9,7 +9,7 @@ use crate::tool::ToolError;
 impl Chain {
     /// Returns whether creating the chain would also create its table. Without `nft` this is unknown, and the result is
     /// `false`.
-    pub fn brings_its_table(&self) -> bool {
+    pub fn creates_table(&self) -> bool {
         matches!(objects(self.version, self.table), Ok(None))
     }
 }
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_table_is_unused_when_it_has_nothing_but_empty_beginnings() {
+    fn a_table_with_only_empty_builtin_chains_is_unused() {
         let begin =
             |policy: &str| json!({"chain": {"name": "OUTPUT", "hook": "output", "policy": policy}});
         assert_eq!(unused(&[]), Some(Vec::new()));

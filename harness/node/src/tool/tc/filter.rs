@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_of_version_6_goes_into_a_class() {
+    fn classifies_packets_to_an_ipv6_host() {
         let class = Parent::Class {
             of: QdiscHandle::ours(16),
             minor: 1,
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn before_the_qdisc_packets_are_sent_elsewhere() {
+    fn redirects_packets_at_the_egress_hook() {
         let elsewhere = FilterAction::Redirect("db-7f-0".parse().unwrap());
         assert_eq!(
             written(Attach::Egress, Match::Version4, elsewhere),

@@ -129,7 +129,7 @@ fn percent(fraction: f64) -> String {
 }
 
 /// The longest header that a link adds to a packet, in bytes.
-const LONGEST_HEADER: u32 = 64;
+const MAX_LINK_HEADER_BYTES: u32 = 64;
 
 /// A token bucket, which limits a link's outgoing traffic to `rate`.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -157,7 +157,7 @@ impl Tbf {
     /// Adapts the burst to the link's MTU, because a token bucket drops packets that are larger than its burst.
     #[must_use]
     pub fn on_link(self, mtu: u32) -> Tbf {
-        let packet = mtu.saturating_add(LONGEST_HEADER);
+        let packet = mtu.saturating_add(MAX_LINK_HEADER_BYTES);
         Tbf {
             burst: self.burst.max(packet.saturating_mul(2)),
             ..self
@@ -192,7 +192,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_delay_holds_what_a_fast_link_puts_into_it() {
+    fn the_delay_queue_is_sized_for_a_fast_link() {
         let netem = Netem::delay(Duration::from_millis(40), Duration::from_micros(500));
         assert_eq!(netem.to_string(), "netem limit 50625 delay 40000us 500us");
     }
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_held_back_is_what_netem_does_not_send_at_once() {
+    fn the_held_share_is_the_complement_of_netem_reorder() {
         let netem = Netem {
             held: Some("5%".parse().unwrap()),
             duplicate: "1%".parse().unwrap(),
