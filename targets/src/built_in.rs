@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn impatient_members_are_refused() {
+    fn rejects_timeouts_that_are_too_short() {
         let raft = DepfastRaft {
             election_timeout: Span::millis(100),
             ..DepfastRaft::default()

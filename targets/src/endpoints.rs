@@ -91,7 +91,7 @@ mod tests {
     use crate::{Etcd, Redis};
 
     #[test]
-    fn they_are_written_as_one_word() {
+    fn endpoints_are_written_as_one_word() {
         for (text, endpoints) in [
             ("all", Endpoints::All),
             ("leader", Endpoints::Leader),
@@ -107,13 +107,13 @@ mod tests {
     #[test]
     fn only_the_member_that_is_named_gets_clients() {
         let node = |name: &str| name.parse().unwrap();
-        let one = Endpoints::Member(node("s2"));
-        assert!(one.include(&node("s2")) && !one.include(&node("s1")));
+        let single = Endpoints::Member(node("s2"));
+        assert!(single.include(&node("s2")) && !single.include(&node("s1")));
         assert!(Endpoints::Leader.include(&node("s1")));
     }
 
     #[test]
-    fn clients_that_a_slow_follower_slows_directly_are_told() {
+    fn notes_clients_that_a_slow_follower_affects_directly() {
         let etcd = |endpoints| {
             TargetSpec::Etcd(Etcd {
                 endpoints,

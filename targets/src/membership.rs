@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use workloads::{DriverKind, etcd, mongodb, postgres};
 
 use crate::StatusError;
-use crate::protocols::Inquiries;
+use crate::protocols::ProtocolQueries;
 use crate::status::{MAX_INFO, ask};
 
 /// A member's own view of its group.
@@ -39,7 +39,7 @@ pub async fn membership(
     driver: DriverKind,
     address: SocketAddr,
 ) -> Result<Option<Membership>, StatusError> {
-    match Inquiries::of(driver).membership {
+    match ProtocolQueries::of(driver).membership {
         Some(ask) => ask(address).await,
         None => Ok(None),
     }

@@ -15,7 +15,7 @@ use self::page::selector;
 use crate::Question;
 
 /// The number of metrics is limited because each gets a panel in the timeline.
-const MOST_METRICS: usize = 12;
+const MAX_METRICS: usize = 12;
 
 /// The system's own metrics, which are recorded every second and drawn in the timeline. The source must return one line per
 /// metric: in the text format of Prometheus, or a name and a number with spaces, a colon or an equals sign between them.
@@ -76,8 +76,8 @@ impl Validate for OwnMetrics {
             );
         }
         let count = self.gauges.len() + self.counters.len();
-        if !(1..=MOST_METRICS).contains(&count) {
-            let message = format!("{count} metrics are named, expected 1 to {MOST_METRICS}");
+        if !(1..=MAX_METRICS).contains(&count) {
+            let message = format!("{count} metrics are named, expected 1 to {MAX_METRICS}");
             problems.add_with_help(
                 at.clone(),
                 message,

@@ -16,7 +16,7 @@ pub fn unequal_sizes<'t>(cells: impl Iterator<Item = (&'t TargetSpec, usize)>) -
     let shared = of_system
         .values()
         .cloned()
-        .reduce(|one, other| &one & &other)?;
+        .reduce(|common, other| &common & &other)?;
     if !shared.is_empty() {
         return None;
     }
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn a_group_that_nobody_can_be_asked_about_is_said_to_be_unknown() {
+    fn notes_a_group_whose_membership_cannot_be_queried() {
         let all = TargetSpec::all();
         assert_eq!(unproven_groups(all.iter().map(|spec| (spec, 3))), None);
         let is_unproven = |fields, servers| {

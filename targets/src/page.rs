@@ -151,7 +151,7 @@ async fn exchange(uri: &Uri, request: Request<String>) -> Result<Response<String
     if head.headers.get(CONTENT_ENCODING).is_some_and(|coding| {
         ["gzip", "deflate", "br", "zstd"]
             .iter()
-            .any(|one| coding == one)
+            .any(|compression| coding == compression)
     }) {
         return Err(unexpected("the page is compressed"));
     }
@@ -271,7 +271,7 @@ mod tests {
             "X-Token: t",
             "Authorization: Basic bWU6cEBzcw==",
         ] {
-            assert!(request.lines().any(|one| one == line), "{request}");
+            assert!(request.lines().any(|sent| sent == line), "{request}");
         }
         assert_eq!(fetch(&[MOVED], true).await.0.unwrap().status, 307);
     }

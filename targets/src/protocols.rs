@@ -10,37 +10,37 @@ use crate::{Membership, StatusError, StatusFuture, membership, status};
 type MembershipFuture = Pin<Box<dyn Future<Output = Result<Option<Membership>, StatusError>>>>;
 
 /// The queries that a protocol supports.
-pub(crate) struct Inquiries {
+pub(crate) struct ProtocolQueries {
     /// Asks a member for its role.
     pub(crate) status: Option<fn(SocketAddr) -> StatusFuture<'static>>,
     /// Asks a member for its group.
     pub(crate) membership: Option<fn(SocketAddr) -> MembershipFuture>,
 }
 
-impl Inquiries {
-    pub(crate) fn of(driver: DriverKind) -> Inquiries {
+impl ProtocolQueries {
+    pub(crate) fn of(driver: DriverKind) -> ProtocolQueries {
         match driver {
-            DriverKind::Resp | DriverKind::Pilots => Inquiries {
+            DriverKind::Resp | DriverKind::Pilots => ProtocolQueries {
                 status: Some(|member| Box::pin(status::from_info(member))),
                 membership: Some(|member| Box::pin(membership::from_redis(member))),
             },
-            DriverKind::Etcd => Inquiries {
+            DriverKind::Etcd => ProtocolQueries {
                 status: Some(|member| Box::pin(status::from_etcd(member))),
                 membership: Some(|member| Box::pin(membership::from_etcd(member))),
             },
-            DriverKind::Mongodb => Inquiries {
+            DriverKind::Mongodb => ProtocolQueries {
                 status: Some(|member| Box::pin(status::from_role(mongodb::member_role(member)))),
                 membership: Some(|member| Box::pin(membership::from_mongodb(member))),
             },
-            DriverKind::Postgres => Inquiries {
+            DriverKind::Postgres => ProtocolQueries {
                 status: Some(|member| Box::pin(status::from_role(postgres::member_role(member)))),
                 membership: Some(|member| Box::pin(membership::from_postgres(member))),
             },
-            DriverKind::Zookeeper => Inquiries {
+            DriverKind::Zookeeper => ProtocolQueries {
                 status: Some(|member| Box::pin(status::from_zookeeper(member))),
                 membership: None,
             },
-            DriverKind::Rethinkdb => Inquiries {
+            DriverKind::Rethinkdb => ProtocolQueries {
                 status: Some(|member| Box::pin(status::from_role(rethinkdb::member_role(member)))),
                 membership: None,
             },
@@ -50,7 +50,7 @@ impl Inquiries {
             | DriverKind::Nats
             | DriverKind::Http
             | DriverKind::Adapter
-            | DriverKind::None => Inquiries {
+            | DriverKind::None => ProtocolQueries {
                 status: None,
                 membership: None,
             },

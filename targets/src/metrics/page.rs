@@ -140,7 +140,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn no_text_panics(wanted in "[aé{}=\", ]{0,8}", page in "[aé{}=\",\\\\ 1\n]{0,60}") {
+        fn arbitrary_text_does_not_panic(wanted in "[aé{}=\", ]{0,8}", page in "[aé{}=\",\\\\ 1\n]{0,60}") {
             value(&wanted, &page);
         }
     }

@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_loaded_is_left_out() {
+    fn omits_data_after_the_loaded_segments() {
         let whole = std::fs::read("/bin/sh").unwrap();
         let loaded = read_segments(File::open("/bin/sh").unwrap()).unwrap();
         assert!(whole.starts_with(&loaded) && (4096..whole.len()).contains(&loaded.len()));

@@ -14,7 +14,7 @@ use super::SupervisorError;
 use crate::REDIS_PORT;
 
 /// A disk with no more free bytes than this counts as full.
-const LEAST_ROOM: u64 = 1 << 20;
+const MIN_FREE_BYTES: u64 = 1 << 20;
 
 /// A member for which its supervisor answers.
 pub(super) trait Supervised {
@@ -29,7 +29,7 @@ pub(super) trait Supervised {
 /// Checks for a full disk on behalf of programs that ignore failed log writes.
 pub(super) fn is_disk_full(directory: &Path) -> bool {
     statvfs(directory)
-        .is_ok_and(|disk| disk.blocks_available() * disk.fragment_size() <= LEAST_ROOM)
+        .is_ok_and(|disk| disk.blocks_available() * disk.fragment_size() <= MIN_FREE_BYTES)
 }
 
 pub(super) async fn listen(ip: IpAddr) -> Result<TcpListener, SupervisorError> {

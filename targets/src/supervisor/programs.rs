@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_is_told_by_its_first_line() {
+    fn reports_the_first_line_of_a_crash() {
         let said = |lines: &[&str]| {
             let mut complaint = ExitMessage::default();
             lines.iter().for_each(|line| complaint.note(line));

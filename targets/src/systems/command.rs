@@ -21,7 +21,7 @@ pub use form_output::FormOutput;
 pub use members::{MemberFilter, MemberList};
 
 use self::members::MemberTemplate;
-use crate::protocols::Inquiries;
+use crate::protocols::ProtocolQueries;
 use crate::{
     Durability, Endpoints, Layout, LoadProblem, MemberCommand, Question, ReadGuarantee, Status,
     StatusError, StatusFuture, Target, WriteGuarantee, status,
@@ -193,7 +193,7 @@ impl CommandTarget {
 
     /// Whether its members report roles.
     fn knows_roles(&self) -> bool {
-        self.leader.is_some() || Inquiries::of(self.driver).status.is_some()
+        self.leader.is_some() || ProtocolQueries::of(self.driver).status.is_some()
     }
 
     fn is_alone(&self) -> bool {
@@ -247,7 +247,7 @@ impl Target for CommandTarget {
     }
 
     fn tells_its_group(&self) -> bool {
-        let asks = Inquiries::of(self.driver);
+        let asks = ProtocolQueries::of(self.driver);
         match &self.group {
             Some(question) => question.text.is_none(),
             // The roles also reveal the group, unless a `leader` question takes their place.
@@ -343,8 +343,9 @@ impl Target for CommandTarget {
             lists: &self.lists,
             folder: self.folder.as_deref(),
         };
-        let question =
-            |question: &Option<Question>| question.as_ref().map(|one| member.question(one));
+        let question = |question: &Option<Question>| {
+            question.as_ref().map(|template| member.question(template))
+        };
         MemberCommand {
             argv: member.arguments(&self.start),
             env: member.texts(&self.env),
@@ -387,7 +388,7 @@ impl Target for CommandTarget {
     }
 
     fn status(&self, client_address: SocketAddr) -> StatusFuture<'_> {
-        match Inquiries::of(self.driver).status {
+        match ProtocolQueries::of(self.driver).status {
             Some(ask) if self.leader.is_none() => ask(client_address),
             _ => Box::pin(self.status_of_port(client_address)),
         }
@@ -443,7 +444,7 @@ mod tests {
     use crate::layout;
 
     #[test]
-    fn a_member_gets_its_own_texts() {
+    fn expands_templates_for_each_member() {
         let target = example(&json!({
             "files": {"conf/my.conf": "bind {address}\ndir {data}\n"},
             "env": {"NODE": "{index}"},
@@ -460,7 +461,7 @@ mod tests {
     }
 
     #[test]
-    fn it_has_the_roles_that_can_be_told() {
+    fn offers_only_roles_that_can_be_detected() {
         let roles = |fields| example(&fields).roles().len();
         assert_eq!(roles(json!({})), 2);
         assert_eq!(roles(json!({"members": 1})), 1);
@@ -481,7 +482,7 @@ mod tests {
     }
 
     #[test]
-    fn it_runs_on_as_many_servers_as_it_says() {
+    fn uses_the_configured_number_of_members() {
         let target = example(&json!({"members": 3}));
         assert_eq!((target.members(5), target.members(2)), (3, 2));
         assert_eq!(target.size_problem(3), None);

@@ -150,7 +150,8 @@ mod tests {
 
     #[test]
     fn passes_on_the_fast_quorum_unless_it_is_the_default() {
-        let argv = |it: &DepfastCopilot| it.member(&crate::layout::example(5), 0).argv.join(" ");
+        let argv =
+            |target: &DepfastCopilot| target.member(&crate::layout::example(5), 0).argv.join(" ");
         let majority = DepfastCopilot {
             fast_quorum: FastQuorum::Majority,
             ..DepfastCopilot::default()
@@ -161,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn three_five_or_seven_servers_are_right() {
+    fn accepts_three_five_or_seven_servers() {
         let copilot = DepfastCopilot::default();
         let right: Vec<_> = (0..10)
             .filter(|count| copilot.size_problem(*count).is_none())

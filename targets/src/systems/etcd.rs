@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn what_etcd_refuses_is_refused_before() {
+    fn rejects_settings_that_etcd_would_refuse() {
         let refused = |election_timeout, path| {
             let etcd = Etcd {
                 election_timeout,
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn its_store_does_not_fill_with_old_versions() {
+    fn compacts_old_versions() {
         let plan = Etcd::default().member(&layout::example(3), 0);
         let argv = plan.argv.join(" ");
         let compaction = "--auto-compaction-mode periodic --auto-compaction-retention 1m";

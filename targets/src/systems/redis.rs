@@ -116,7 +116,7 @@ mod tests {
     use crate::layout;
 
     #[test]
-    fn it_is_alone_and_durable() {
+    fn runs_one_durable_member() {
         let redis = Redis::default();
         assert_eq!(redis.members(3), 1);
         let argv = redis.member(&layout::example(3), 0).argv.join(" ");

@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn loads_that_would_crash_or_blind_it_are_refused() {
+    fn rejects_unsupported_workloads() {
         let field = |protocol, connections, sample_keys| {
             let workload = Workload {
                 connections: NonZeroU32::new(connections).unwrap(),

@@ -55,8 +55,8 @@ impl Shipped {
     pub(super) fn target<V: Variant>(&self, settings: &V) -> &CommandTarget {
         let variants = self
             .variants
-            .get_or_init(|| V::ALL.iter().map(|one| self.read(one)).collect());
-        let index = V::ALL.iter().position(|one| one == settings);
+            .get_or_init(|| V::ALL.iter().map(|variant| self.read(variant)).collect());
+        let index = V::ALL.iter().position(|variant| variant == settings);
         &variants[index.expect("all values are listed")]
     }
 

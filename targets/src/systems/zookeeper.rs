@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_work_is_refused() {
+    fn rejects_invalid_settings() {
         let refused = |zookeeper: Zookeeper| {
             let mut problems = Problems::default();
             zookeeper.validate(&FieldPath::root(), &mut problems);

@@ -14,12 +14,12 @@ use crate::supervisor::front::{Supervised, is_disk_full};
 use crate::supervisor::programs::until_listening;
 
 /// How often a replica is asked who the pilots are.
-const LOOK_AGAIN: Duration = Duration::from_millis(100);
+const PILOT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A replica's ID is its position in the order of registration, so the replicas start one after another. Each polls
 /// once a second until all have registered, and the master gives up if one is not listening two seconds after the last
 /// registration. An interval of slightly less than a second makes them all poll soon after that registration.
-const START_DISTANCE: Duration = Duration::from_millis(900);
+const START_INTERVAL: Duration = Duration::from_millis(900);
 
 /// After this time, the master has either reached every replica or exited.
 const SETTLED_AFTER: Duration = Duration::from_secs(4);
@@ -28,7 +28,7 @@ const SETTLED_AFTER: Duration = Duration::from_secs(4);
 const TAKEOVER_AFTER: Duration = Duration::from_secs(36);
 
 /// How long a replica may take to say who the pilots are.
-const VIEW_WITHIN: Duration = Duration::from_secs(2);
+const VIEW_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The supervisor's view of its replica.
 #[derive(Debug)]
@@ -58,7 +58,7 @@ impl SupervisedReplica {
         let member = &self.member;
         let master = SocketAddr::new(member.members[0], MASTER_PORT);
         until_listening(master).await;
-        sleep(START_DISTANCE * member.index as u32).await;
+        sleep(START_INTERVAL * member.index as u32).await;
         // This respects both the node's pinned cores and the quota of its cgroup.
         let cpus = std::thread::available_parallelism().map_or(1, usize::from);
         let server = member.start("server", &member.server_arguments(cpus))?;
@@ -80,7 +80,7 @@ impl SupervisedReplica {
     pub(super) async fn watch_pilots(&self) -> Infallible {
         let own = self.member.replicas()[self.member.index];
         loop {
-            sleep(LOOK_AGAIN).await;
+            sleep(PILOT_POLL_INTERVAL).await;
             if !self.member.protocol.has_pilots() || self.connected.get().is_none() {
                 continue;
             }
@@ -88,7 +88,7 @@ impl SupervisedReplica {
                 continue;
             };
             while self.ask_for_pilots(&mut stream).await.is_some() {
-                sleep(LOOK_AGAIN).await;
+                sleep(PILOT_POLL_INTERVAL).await;
             }
         }
     }
@@ -96,7 +96,7 @@ impl SupervisedReplica {
     /// Refreshes both pilot views, and returns `None` if the connection is no longer usable.
     async fn ask_for_pilots(&self, stream: &mut TcpStream) -> Option<()> {
         for pilot in [0, 1] {
-            let view = timeout(VIEW_WITHIN, pilot_view(stream, pilot)).await;
+            let view = timeout(VIEW_TIMEOUT, pilot_view(stream, pilot)).await;
             if let Some(view) = view.ok()?.ok()? {
                 self.pilots.borrow_mut()[pilot as usize] = view;
             }
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replica_says_when_it_is_connected() {
+    fn parses_the_connected_log_line() {
         let line = "2026/11/20 10:11:12 Replica id: 2. Done connecting to peers\n";
         assert_eq!(connected_as(line), Some(2));
         assert_eq!(
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn roles_are_told_when_the_replica_may_get_load() {
+    fn reports_roles_only_when_ready_for_load() {
         let role = |protocol, index, age| {
             let info = replica(protocol, index, Duration::from_secs(age)).info();
             info.lines().next().unwrap().to_owned()

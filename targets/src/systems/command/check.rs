@@ -14,10 +14,10 @@ use super::members::{MemberList, OWN, lone_list};
 use crate::{Question, page};
 
 /// Longer preparations belong before the run.
-const LONGEST_START: Span = Span::seconds(3600);
+const MAX_START_TIMEOUT: Span = Span::seconds(3600);
 
 /// The maximum length of a note in characters. The note appears below every figure.
-const LONGEST_NOTE: usize = 400;
+const MAX_NOTE_CHARS: usize = 400;
 
 pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Problems) {
     let mut texts = Texts {
@@ -124,17 +124,17 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
         problems.add(at.key("folder"), "expected an absolute path on the nodes");
     }
     let is_one_line =
-        |note: &str| note.chars().count() <= LONGEST_NOTE && !note.contains(char::is_control);
+        |note: &str| note.chars().count() <= MAX_NOTE_CHARS && !note.contains(char::is_control);
     if !target.note.as_deref().is_none_or(is_one_line) {
         problems.add_with_help(
             at.key("note"),
-            format!("a note is one line of at most {LONGEST_NOTE} characters"),
+            format!("a note is one line of at most {MAX_NOTE_CHARS} characters"),
             "begin it with `>-` to continue it over several lines of the file",
         );
     }
-    if target.start_within == Span::ZERO || target.start_within > LONGEST_START {
+    if target.start_within == Span::ZERO || target.start_within > MAX_START_TIMEOUT {
         let message = format!(
-            "a `start_within` of {} is out of range, expected above 0s and at most {LONGEST_START}",
+            "a `start_within` of {} is out of range, expected above 0s and at most {MAX_START_TIMEOUT}",
             target.start_within
         );
         problems.add(at.key("start_within"), message);
@@ -351,12 +351,12 @@ mod tests {
         let with_help =
             |help: Option<String>| help.map_or(String::new(), |help| format!(" = {help}"));
         problems
-            .map(|one| format!("{one}{}", with_help(one.help.clone())))
+            .map(|problem| format!("{problem}{}", with_help(problem.help.clone())))
             .collect()
     }
 
     #[test]
-    fn a_right_description_has_no_problems() {
+    fn accepts_a_valid_description() {
         let right = json!({
             "lists": {"peers": {"each": "{name}={address}", "between": ","}, "join": {"each": "--join={address}"}},
             "files": {"a/b.conf": "{peers} {{x}} ${y}"},
@@ -369,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn each_problem_is_told_with_its_place_and_a_way_out() {
+    fn reports_each_problem_with_its_field_and_a_remedy() {
         for (fields, expected) in [
             (
                 json!({"start": ["x", "{adress}"]}),

@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn members_are_listed_as_each_system_wants_them() {
+    fn expands_member_lists_in_each_format() {
         let lists = r#"{
             "etcd": {"each": "{name}=http://{address}:2380", "between": ","},
             "zookeeper": {"each": "server.{index}={address}:2888:3888", "between": "\n"},
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_no_patterns_and_addresses_have_their_brackets() {
+    fn escapes_pattern_values_and_brackets_ipv6_addresses() {
         with_lists("{}", |member| {
             let question = member.question(&Question {
                 matches: Some("^{address}:".to_owned()),

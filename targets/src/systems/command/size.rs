@@ -9,7 +9,7 @@ use vocab::placeholders::fill;
 use super::CommandTarget;
 
 /// The maximum total size of one member's expanded templates, in MiB.
-const MOST_MIB: usize = 16;
+const MAX_EXPANDED_MIB: usize = 16;
 
 /// The assumed length in bytes of a name, an address or a directory, which only the nodes know.
 const OWN_VALUE: usize = 64;
@@ -19,13 +19,13 @@ pub(super) fn problem(target: &CommandTarget, members: usize) -> Option<String> 
     let folder = BTreeMap::from([("folder", target.folder.as_ref().map_or(0, String::len))]);
     let lists = target.lists.iter().map(|(name, list)| {
         let between = list.between.as_deref().unwrap_or_default();
-        let one = filled_length(&list.each, &folder) + between.len();
-        (name.as_str(), one.saturating_mul(members))
+        let item_length = filled_length(&list.each, &folder) + between.len();
+        (name.as_str(), item_length.saturating_mul(members))
     });
     let texts = serde_json::to_value(target).ok()?;
-    (length_of_all(&texts, &folder.clone().into_iter().chain(lists).collect()) > MOST_MIB << 20).then(|| {
+    (length_of_all(&texts, &folder.clone().into_iter().chain(lists).collect()) > MAX_EXPANDED_MIB << 20).then(|| {
         format!(
-            "with {members} members, the texts of `{}` have more than {MOST_MIB} MiB when their placeholders are filled in; \
+            "with {members} members, the texts of `{}` have more than {MAX_EXPANDED_MIB} MiB when their placeholders are filled in; \
              shorten its `lists`, or use them in fewer places",
             target.name
         )

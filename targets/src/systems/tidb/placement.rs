@@ -41,7 +41,7 @@ struct StoreCounts {
 /// The evictions stay in force, or the placement driver would balance the leaders again. It assigns no leader to an
 /// evicted store, even when its `evict-slow-store-scheduler` finds the first member slow.
 pub(super) async fn move_leaders(first: IpAddr) -> io::Result<()> {
-    let is_other = |one: &&TikvStore| one.store.address.ip() != first;
+    let is_other = |tikv: &&TikvStore| tikv.store.address.ip() != first;
     for other in stores(first).await?.iter().filter(is_other) {
         let scheduler = json!({"name": "evict-leader-scheduler", "store_id": other.store.id});
         call(first, "POST", "schedulers", &scheduler.to_string()).await?;
@@ -58,9 +58,9 @@ pub(super) async fn move_leaders(first: IpAddr) -> io::Result<()> {
         if let (Ok(stores), Ok(leader)) =
             (stores(first).await, call(first, "GET", "leader", "").await)
         {
-            let regions: u64 = stores.iter().map(|one| one.status.leader_count).sum();
-            let follows = |one: &TikvStore| {
-                one.status.leader_count == 0 && one.status.region_count == regions
+            let regions: u64 = stores.iter().map(|tikv| tikv.status.leader_count).sum();
+            let follows = |tikv: &TikvStore| {
+                tikv.status.leader_count == 0 && tikv.status.region_count == regions
             };
             if leader.contains(r#""pd0""#) && stores.iter().filter(is_other).all(follows) {
                 return Ok(());
@@ -73,8 +73,8 @@ pub(super) async fn move_leaders(first: IpAddr) -> io::Result<()> {
 /// A member that leads most regions is the leader, one that leads none a follower.
 pub(super) async fn role(member: IpAddr) -> io::Result<Option<Role>> {
     let stores = stores(member).await?;
-    let regions: u64 = stores.iter().map(|one| one.status.leader_count).sum();
-    let own = stores.iter().find(|one| one.store.address.ip() == member);
+    let regions: u64 = stores.iter().map(|tikv| tikv.status.leader_count).sum();
+    let own = stores.iter().find(|tikv| tikv.store.address.ip() == member);
     let own = own.ok_or_else(|| io::Error::other("its TiKV has not registered"))?;
     Ok(match own.status.leader_count {
         0 => Some(Role::Follower),
