@@ -43,20 +43,23 @@ fn a_quota_holds_a_busy_server_at_its_share_and_is_restored() {
 
     let detail = fault.inject().unwrap().detail;
     assert!(detail.contains("0.1 CPUs in periods of 100ms"), "{detail}");
-    // It wants more, and never gets more than a slice beyond its share; how much of that depends on the rest of the machine.
+    // The busy server exceeds its share by at most one slice. It may get less, depending on the machine's load.
     let during = until_confirmed(&mut fault, &before, |during| {
         (1.0..=23.0).contains(&value(during, "cpu_share"))
     });
     assert_eq!(value(&during, "server_processes"), 1.0);
 
-    assert!(matches!(fault.inject(), Err(FaultError::AlreadyIn { .. })));
+    assert!(matches!(
+        fault.inject(),
+        Err(FaultError::AlreadyActive { .. })
+    ));
     fault.clear().unwrap();
     fault.clear().unwrap();
     assert_eq!(rig.applied(), applied);
     until_gone(&mut fault, &before);
 }
 
-/// A node on which signals keep a quota, and if possible one on which the kernel does.
+/// Returns a node that enforces quotas with signals and, if possible, one that uses cgroups.
 fn with_either_backend(test: &str) -> impl Iterator<Item = Rig> {
     let grouped = has_cgroups(test).then(|| Rig::with_budget(0.5));
     [Rig::bare()].into_iter().chain(grouped)
@@ -183,7 +186,7 @@ fn without_cgroups_a_duty_cycle_holds_the_share() {
     let mut rig = Rig::bare();
     let server = rig.serve(busy());
     let mut context = rig.context();
-    // A machine of one CPU, whatever runs these tests.
+    // Pretend that the machine has one CPU.
     context.facts.cpus = 1;
     let mut fault = Fault::prepare(&kind(TENTH), &context).unwrap();
     assert_eq!(fault.backend().to_string(), "duty cycle (SIGSTOP/SIGCONT)");
@@ -201,7 +204,7 @@ fn without_cgroups_a_duty_cycle_holds_the_share() {
 }
 
 #[test]
-fn a_duty_cycle_does_not_touch_a_server_that_wants_less() {
+fn a_duty_cycle_spares_a_server_below_its_quota() {
     let mut rig = Rig::bare();
     let server = rig.serve(idle());
     let mut fault = rig.prepare(TENTH);
@@ -222,7 +225,7 @@ fn a_spinner_takes_the_cpu_by_its_weight() {
     }
     let _alone = alone();
     let mut rig = Rig::with_budget(0.5);
-    // On one CPU, where the weights decide; on several the server would have one of its own.
+    // Pin the server, so that the weights decide. With several CPUs, it would have one to itself.
     rig.serve(pinned(busy()));
     let mut fault = rig.prepare("{cpu.contention: {weight: 4x}}");
     sleep(500);
@@ -234,7 +237,7 @@ fn a_spinner_takes_the_cpu_by_its_weight() {
         let ratio = value(during, "contention_share") / value(during, "cpu_share");
         (2.5..=5.5).contains(&ratio)
     };
-    // On a machine that others load, the server may have had as little before.
+    // On a loaded machine, the server's share may have been just as low before the fault.
     match value(&before, "cpu_share") > 60.0 {
         true => until_confirmed(&mut fault, &before, has_ratio),
         false => probe_until(&mut fault, "the ratio of the weights", has_ratio),
@@ -249,9 +252,9 @@ fn a_spinner_takes_the_cpu_by_its_weight() {
     assert_eq!(group.stat(Scope::Child(Child::Contention)).cpu_ns, used);
 }
 
-/// Undone in another order than they were made, two limits would leave one behind.
+/// Two limits that are undone in the wrong order would leave one of them in force.
 #[test]
-fn a_server_has_one_limit_of_its_cpu_at_a_time() {
+fn rejects_a_second_concurrent_cpu_limit() {
     if !has_cgroups("two limits at once") {
         return;
     }
@@ -260,7 +263,7 @@ fn a_server_has_one_limit_of_its_cpu_at_a_time() {
     let applied = rig.applied();
     let kinds = ["{cpu.quota: {share: 5%}}", "{cpu.contention: {weight: 1x}}"];
     for (first, second) in [(0, 1), (1, 0)] {
-        let [mut first, mut second] = [first, second].map(|one| rig.prepare(kinds[one]));
+        let [mut first, mut second] = [first, second].map(|index| rig.prepare(kinds[index]));
         first.inject().unwrap();
         let in_force = rig.applied();
         assert_not_injected(&mut second, "has a CPU quota already");
@@ -274,7 +277,7 @@ fn a_server_has_one_limit_of_its_cpu_at_a_time() {
 }
 
 #[test]
-fn a_server_that_is_not_there_is_a_clear_error() {
+fn reports_a_missing_server() {
     let mut rig = Rig::bare();
     let error = refusal(TENTH, &rig.context());
     assert!(error.contains("no server process runs here"), "{error}");
@@ -289,12 +292,12 @@ fn a_server_that_is_not_there_is_a_clear_error() {
 }
 
 #[test]
-fn a_group_that_was_removed_underneath_is_a_clear_error() {
+fn reports_an_externally_removed_cgroup() {
     if !has_cgroups("removed group") {
         return;
     }
     let mut rig = Rig::with_budget(0.5);
-    // Elsewhere, so that it survives its group.
+    // The server runs outside the cgroup, so that it survives the cgroup's removal.
     let group = rig.group.take().unwrap();
     rig.serve(idle());
     let mut context = rig.context();
@@ -327,7 +330,7 @@ fn a_helper_that_cannot_start_leaves_nothing() {
 }
 
 #[test]
-fn a_server_of_somebody_else_is_left_alone_and_said_so() {
+fn refuses_to_stop_another_users_server() {
     let test = "a server of somebody else";
     if !common::is_root(test) {
         return;
@@ -339,10 +342,11 @@ fn a_server_of_somebody_else_is_left_alone_and_said_so() {
     let mut rig = Rig::bare();
     let server = rig.serve(busy());
     let mut context = rig.context();
-    // The helper as nobody would run it, where nobody can reach it.
+    // Run the helper as the user `nobody`, from a directory that this user can access.
     let dir = tempfile::tempdir().unwrap();
     let program = dir.path().join("helper");
-    // Copied by a program of its own: what another test starts meanwhile would hold the file open for writing.
+    // Copy in a separate process. Otherwise a child that another test forks meanwhile would hold the file open for
+    // writing.
     let mut copy = Command::new("cp");
     let copied = copy.arg(common::example("fault_helper")).arg(&program);
     assert!(copied.status().unwrap().success());

@@ -1,12 +1,12 @@
-//! What a reader of the numbers must know about the members of the systems. Each system is given with the number of servers
-//! of a cell.
+//! Caveats about the systems' members, which are shown with the results. Each system is passed with the number of
+//! servers in its cell.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::TargetSpec;
 
-/// How the number of members differs among systems; `None` if there is a number with which all are measured. Other numbers
-/// are then what the experiment asks about.
+/// Returns a note if the systems differ in their number of members. There is none if all share one size, because any
+/// other sizes are then the subject of the experiment.
 pub fn unequal_sizes<'t>(cells: impl Iterator<Item = (&'t TargetSpec, usize)>) -> Option<String> {
     let mut of_system: BTreeMap<&str, BTreeSet<usize>> = BTreeMap::new();
     for (spec, servers) in cells {
@@ -16,7 +16,7 @@ pub fn unequal_sizes<'t>(cells: impl Iterator<Item = (&'t TargetSpec, usize)>) -
     let shared = of_system
         .values()
         .cloned()
-        .reduce(|one, other| &one & &other)?;
+        .reduce(|common, other| &common & &other)?;
     if !shared.is_empty() {
         return None;
     }
@@ -50,7 +50,7 @@ pub fn unproven_groups<'t>(cells: impl Iterator<Item = (&'t TargetSpec, usize)>)
     })
 }
 
-/// `a, b and c`.
+/// Formats a list as `a, b and c`.
 pub(crate) fn in_words(names: &[&str]) -> String {
     match names {
         [before @ .., last] if !before.is_empty() => format!("{} and {last}", before.join(", ")),
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn a_group_that_nobody_can_be_asked_about_is_said_to_be_unknown() {
+    fn notes_a_group_whose_membership_cannot_be_queried() {
         let all = TargetSpec::all();
         assert_eq!(unproven_groups(all.iter().map(|spec| (spec, 3))), None);
         let is_unproven = |fields, servers| {

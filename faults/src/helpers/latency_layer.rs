@@ -1,4 +1,4 @@
-//! `depbench latency-layer`: a file system over a directory that passes everything on to it, late if it is told so.
+//! `depbench latency-layer`: a passthrough FUSE file system that can delay operations.
 //!
 //! It is mounted from the start with zero delay, so that the server's path to its disk is the same with and without the
 //! fault.
@@ -24,7 +24,7 @@ use node::tag;
 use serde::{Deserialize, Serialize};
 use vocab::units::Span;
 
-use super::parent_link::{ParentLink, sharpen_timers};
+use super::parent_link::{ParentLink, minimize_timer_slack};
 use super::{HelperError, Priority};
 use crate::disk::file_kinds::FileKinds;
 use crate::disk::latency::Hold;
@@ -34,11 +34,11 @@ use passthrough::Passthrough;
 use sync_calls::SyncCalls;
 use tree::Tree;
 
-/// What a layer is told first.
+/// The initial configuration of a layer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LatencyLayerJob {
-    /// The directory it is laid over.
+    /// The directory to mount the layer over.
     pub dir: PathBuf,
     /// An inherited socket, on which the servers send the listeners of their seccomp filters.
     pub sync_socket: Option<RawFd>,
@@ -50,31 +50,31 @@ pub struct LatencyLayerJob {
 pub(crate) struct LatencyOrder {
     pub(crate) hold: Hold,
     pub(crate) selection: Selection,
-    /// How much later syncs are passed on besides, because the node has the disk of a slower machine.
+    /// The additional latency of every sync, which emulates the disk of a slower machine.
     pub(crate) base: Span,
 }
 
-/// What a layer answers.
+/// The state that a layer reports.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct LatencyLayerState {
     pub(crate) counts: OperationCounts,
     pub(crate) synced: FileKinds,
-    /// How soon the layer runs when it is due.
+    /// The scheduling priority that the layer obtained.
     pub(crate) priority: Priority,
 }
 
-/// The threads that take the kernel's requests.
+/// The number of threads that serve FUSE requests.
 const THREADS: usize = 32;
 
 /// Runs a layer until its stdin ends.
 ///
 /// # Errors
-/// No job, or the directory cannot be mounted on.
+/// Fails if no job arrives or the mount is refused.
 pub fn main() -> Result<(), HelperError> {
     let (parent_link, job) = ParentLink::job::<LatencyLayerJob>()?;
     // Only the caller's umask applies to new files.
     umask(Mode::empty());
-    sharpen_timers();
+    minimize_timer_slack();
     // The layer has a descriptor for each file that any server has open.
     getrlimit(Resource::RLIMIT_NOFILE)
         .and_then(|(_, hard)| setrlimit(Resource::RLIMIT_NOFILE, hard, hard))
@@ -100,7 +100,7 @@ pub fn main() -> Result<(), HelperError> {
     );
     let session = Session::new(passthrough, &job.dir, &config)
         .map_err(HelperError::system("mount a layer on the directory"))?;
-    let priority = Priority::take_best();
+    let priority = Priority::raise_to_highest();
     let serving = session
         .spawn()
         .map_err(HelperError::system("start a thread"))?;
@@ -123,7 +123,7 @@ pub fn main() -> Result<(), HelperError> {
         parent_link.answer(&state());
     }
     delay.set(Hold::NONE, Selection::default());
-    // At once, even while files are open: the layer ends with this process.
+    // Detach the mount even if files are open, because the layer ends with this process.
     let _gone = umount2(&job.dir, MntFlags::MNT_DETACH);
     std::mem::forget(serving);
     Ok(())

@@ -1,4 +1,4 @@
-//! Where on a link a qdisc of ours goes, so that other packets and existing qdiscs are not affected.
+//! Attaches our qdisc to a link without affecting other packets or existing qdiscs.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -15,12 +15,12 @@ use crate::net::flow::Flow;
 /// The handle of the qdisc that does the fault's work.
 pub(super) const HANDLE: QdiscHandle = QdiscHandle::ours(1);
 
-/// The handle of the classes above it, where some packets are spared.
+/// The handle of the classful parent qdisc, which is used if some packets are exempt.
 const CLASSES: QdiscHandle = QdiscHandle::ours(16);
 
 const HIT: u16 = 1;
 
-/// The class of the packets that the fault is about.
+/// The class of the packets that the fault affects.
 const HIT_CLASS: Parent = Parent::Class {
     of: CLASSES,
     minor: HIT,
@@ -29,16 +29,16 @@ const HIT_CLASS: Parent = Parent::Class {
 /// Where the qdisc was put.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum QdiscLocation {
-    /// It is the link's own queue.
+    /// The qdisc is the link's root qdisc.
     Root(LinkName),
-    /// It is in a class of the link's queue.
+    /// The qdisc is attached to a class of the root qdisc.
     Class(LinkName),
-    /// It is on another link, where packets make a detour before the link's own queue.
+    /// The qdisc is on another link, through which packets are redirected before they reach the original link's qdisc.
     Detour(LinkName),
 }
 
 impl QdiscLocation {
-    /// The link it is on.
+    /// Returns the link that the qdisc is attached to.
     pub(super) fn device(&self) -> &LinkName {
         match self {
             QdiscLocation::Root(device)
@@ -47,7 +47,7 @@ impl QdiscLocation {
         }
     }
 
-    /// Where on that link.
+    /// Returns the attachment point on that link.
     pub(super) fn parent(&self) -> Parent {
         match self {
             QdiscLocation::Root(_) | QdiscLocation::Detour(_) => Parent::Root,
@@ -66,17 +66,17 @@ impl fmt::Display for QdiscLocation {
     }
 }
 
-/// Puts `qdisc` in the way of what leaves through `device` in `flow`; notes each undo before its change.
+/// Applies `qdisc` to the packets of `flow` that leave through `device`. Each undo is journaled before its change.
 ///
 /// # Errors
-/// There is no such link, the privilege is missing, or the kernel lacks a part.
+/// Fails if the link does not exist, privileges are missing, or the kernel lacks a required feature.
 pub(super) fn place(
     device: &LinkName,
     flow: &Flow,
     qdisc: &Qdisc,
     applied: &mut AppliedChanges,
 ) -> Result<QdiscLocation, FaultError> {
-    if chosen_root(&tc::show(device).run()?) {
+    if has_configured_root(&tc::show(device).run()?) {
         return detour(device, flow, qdisc, applied);
     }
     let mut add = |handle, qdisc: &Qdisc| {
@@ -95,14 +95,14 @@ pub(super) fn place(
     add(CLASSES, &Qdisc::Htb)?;
     tc::add_class(device, CLASSES, HIT).run()?;
     tc::add(device, HIT_CLASS, HANDLE, qdisc).run()?;
-    for filter in flow.filters(PLACES, &FilterAction::Class(HIT_CLASS)) {
+    for filter in flow.filters(FILTER_PREFERENCES, &FilterAction::Class(HIT_CLASS)) {
         tc::add_filter(device, Attach::Qdisc(CLASSES), &filter).run()?;
     }
     Ok(QdiscLocation::Class(device.clone()))
 }
 
-/// The places of filters in a qdisc of ours, where nobody else's are.
-const PLACES: [Preference; 2] = [Preference::ours(4), Preference::ours(6)];
+/// The filter preferences within our own qdisc, where they cannot collide with other filters.
+const FILTER_PREFERENCES: [Preference; 2] = [Preference::ours(4), Preference::ours(6)];
 
 fn detour(
     device: &LinkName,
@@ -120,7 +120,7 @@ fn detour(
     Ok(QdiscLocation::Detour(over))
 }
 
-/// A name that no other link of this machine has: process numbers are unique, and so is the count within one.
+/// Returns a unique link name, built from the process ID and a counter.
 pub(super) fn detour_name() -> LinkName {
     static COUNT: AtomicU32 = AtomicU32::new(0);
     let count = COUNT.fetch_add(1, Ordering::Relaxed) & 0xff;
@@ -128,8 +128,8 @@ pub(super) fn detour_name() -> LinkName {
     name.parse().expect("at most 14 letters, digits and dashes")
 }
 
-/// Whether somebody has chosen the link's root qdisc: one that the kernel gave has no handle.
-fn chosen_root(shown: &str) -> bool {
+/// Returns whether the link has an explicitly configured root qdisc. The kernel's default qdisc has no handle.
+fn has_configured_root(shown: &str) -> bool {
     let qdiscs: Vec<serde_json::Value> = serde_json::from_str(shown).unwrap_or_default();
     qdiscs.iter().any(|qdisc| {
         let handle = qdisc["handle"].as_str().unwrap_or("0:");
@@ -148,15 +148,15 @@ mod tests {
     const CLSACT: &str = r#"[{"kind":"noqueue","handle":"0:","root":true},{"kind":"clsact","handle":"ffff:","parent":"ffff:fff1"}]"#;
 
     #[test]
-    fn a_chosen_root_is_told_from_the_default() {
-        assert!(!chosen_root(DEFAULT) && !chosen_root(CLSACT));
-        assert!(chosen_root(CHOSEN));
-        assert!(!chosen_root("[{}]") && !chosen_root("nonsense"));
+    fn distinguishes_a_configured_root_qdisc_from_the_default() {
+        assert!(!has_configured_root(DEFAULT) && !has_configured_root(CLSACT));
+        assert!(has_configured_root(CHOSEN));
+        assert!(!has_configured_root("[{}]") && !has_configured_root("nonsense"));
     }
 
     #[test]
     fn every_detour_has_its_own_name() {
-        let (one, other) = (detour_name(), detour_name());
-        assert!(one.is_ours() && one != other, "{one} {other}");
+        let (first, other) = (detour_name(), detour_name());
+        assert!(first.is_ours() && first != other, "{first} {other}");
     }
 }

@@ -6,11 +6,11 @@ use crate::applied::AppliedChanges;
 use crate::error::FaultError;
 use crate::net::flow::Flow;
 
-/// Sends what leaves through `device` in `flow` over another link instead, before the device's own queue, which stays as
-/// it is.
+/// Redirects the packets of `flow` that leave through `device` to another link. This happens before the device's own
+/// qdisc, which is left unchanged.
 ///
 /// # Errors
-/// All places for filters of ours are taken, or the kernel lacks a part.
+/// Fails if all our filter preferences are in use, or the kernel lacks a required feature.
 pub(super) fn redirect(
     device: &LinkName,
     flow: &Flow,
@@ -21,12 +21,12 @@ pub(super) fn redirect(
         device: device.clone(),
     };
     match applied.make(hooks, || Ok(tc::add_clsact(device).run().map(drop)?)) {
-        // It is not ours, and stays.
+        // An existing `clsact` qdisc is not ours, so it needs no undo.
         Err(error) if error.is_refusal() => {}
         made => made?,
     }
     let [egress, _] = tc::show_filters(device);
-    let places = free_places(&egress.run()?).ok_or_else(|| {
+    let places = free_preferences(&egress.run()?).ok_or_else(|| {
         let reason = format!("all of depbench's filter slots on link {device} are taken");
         FaultError::unavailable("a detour", reason)
     })?;
@@ -42,8 +42,8 @@ pub(super) fn redirect(
     Ok(())
 }
 
-/// Two places for filters where none are, by what `tc` shows.
-fn free_places(shown: &str) -> Option<[Preference; 2]> {
+/// Finds two unused filter preferences in the output of `tc`.
+fn free_preferences(shown: &str) -> Option<[Preference; 2]> {
     let is_free = |place: &Preference| {
         let mark = format!("pref {place} ");
         !shown.contains(&mark)
@@ -58,9 +58,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_of_others_are_passed_over() {
-        assert_eq!(free_places(""), Some([0, 1].map(Preference::ours)));
+    fn skips_filter_preferences_that_are_in_use() {
+        assert_eq!(free_preferences(""), Some([0, 1].map(Preference::ours)));
         let shown = "filter protocol ip pref 56065 u32 chain 0\nfilter protocol ip pref 56066 u32 chain 0\n";
-        assert_eq!(free_places(shown), Some([4, 5].map(Preference::ours)));
+        assert_eq!(free_preferences(shown), Some([4, 5].map(Preference::ours)));
     }
 }

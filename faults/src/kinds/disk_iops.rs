@@ -14,7 +14,7 @@ pub struct DiskIops {
 }
 
 const CASES: &[FidelityCase] = &[
-    // What waits counts as well: a few operations, which must be few among all.
+    // A few throttled operations are counted too, so the total must be large enough to make them negligible.
     FidelityCase {
         least_hold: Span::seconds(30),
         ..case("disk.iops=20/s", 20.0)
@@ -29,7 +29,7 @@ const fn case(fault: &'static str, asked: f64) -> FidelityCase {
 }
 
 /// Beyond this rate no disk needs a limit.
-const FASTEST: f64 = 10_000_000.0;
+const MAX_IOPS: f64 = 10_000_000.0;
 
 impl FaultKind for DiskIops {
     fn about() -> FaultInfo {
@@ -49,9 +49,9 @@ impl FaultKind for DiskIops {
 
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         let rate = self.rate.per_second();
-        if !(1.0..=FASTEST).contains(&rate) || rate.fract() != 0.0 {
+        if !(1.0..=MAX_IOPS).contains(&rate) || rate.fract() != 0.0 {
             let message = format!(
-                "{} cannot be enforced by the kernel, expected a whole number from 1/s to {FASTEST}/s",
+                "{} cannot be enforced by the kernel, expected a whole number from 1/s to {MAX_IOPS}/s",
                 self.rate
             );
             problems.add(at.key("rate"), message);
@@ -59,7 +59,7 @@ impl FaultKind for DiskIops {
     }
 
     fn note(&self, backend: Backend, _: &Facts, _: Topology) -> Option<String> {
-        // It is no obstacle, because other kernels accept it.
+        // This is only a note, because other kernels accept this rate.
         if backend == Backend::IO_MAX && self.rate.per_second() < 2.0 {
             return Some(
                 "some kernels refuse 1/s in `io.max`; if the injection fails, use 2/s".to_owned(),

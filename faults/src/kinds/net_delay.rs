@@ -7,7 +7,7 @@ use super::net::{NODE_LINE, QUEUES, check_correlation, check_delay, nothing, que
 use super::prelude::*;
 use crate::net::impairment::{AffectedPackets, Decision, PacketHistory};
 use crate::net::nfqueue::PacketAttributes;
-use crate::seeded_rng::normal_share;
+use crate::seeded_rng::normal_cdf;
 
 /// Parameters of `net.delay`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -84,6 +84,9 @@ const PRESETS: &str = "
     atc22-slow-network   | ATC'22 table 2, follower and leader | {net.delay: {delay: 40ms}}
     hotos21-slow-network | HotOS'21 table 1, follower          | {net.delay: {delay: 400ms}}
 ";
+
+/// The fault has no effect if the round trip grows by less than this fraction of the requested delay.
+const MIN_DELAY_FRACTION: f64 = 0.5;
 
 impl FaultKind for NetDelay {
     fn about() -> FaultInfo {
@@ -177,12 +180,12 @@ impl FaultKind for NetDelay {
         };
         let one_way = self.delay.as_secs_f64() * 1e3;
         let asked = one_way * ways.len() as f64;
-        if now - before < 0.5 * asked {
+        if now - before < MIN_DELAY_FRACTION * asked {
             return Effect::none(format!(
                 "the round trip took {now:.2} ms, compared with {before:.2} ms before, with a delay of {delay}"
             ));
         }
-        // No load makes a round trip shorter than the delay in it.
+        // Load can only lengthen a round trip, so it cannot explain one that is shorter than the delay.
         if self.jitter == Span::ZERO && now < asked - readings.tolerance.width(asked, 1.0) {
             return Effect::outside(format!(
                 "the round trip took {now:.2} ms, which is less than the delay of {delay}"
@@ -253,11 +256,11 @@ impl Impairment for NetDelay {
     }
 }
 
-/// Where netem's tables end, in jitters.
+/// The upper bound of netem's distribution tables, as a multiple of the jitter.
 const TABLE_END: f64 = 4.0;
 
 impl NetDelay {
-    /// The same delay for every packet.
+    /// Creates a delay without jitter.
     pub(crate) fn constant(delay: Span) -> NetDelay {
         NetDelay {
             delay,
@@ -275,21 +278,23 @@ impl NetDelay {
         if self.jitter == Span::ZERO {
             return middle;
         }
-        // A normal process of the first order, carried over to the distribution: each draw alone is spread as asked.
+        // A first-order autoregressive Gaussian process is mapped to the distribution, so that each single draw has the
+        // requested distribution.
         let alike = self.correlation.fraction();
         let fresh = (1.0 - alike * alike).sqrt() * past.seeded_rng.normal();
         past.deviation = alike * past.deviation + fresh;
         let jitters = match self.distribution {
-            Distribution::Uniform => 2.0 * normal_share(past.deviation) - 1.0,
+            Distribution::Uniform => 2.0 * normal_cdf(past.deviation) - 1.0,
             Distribution::Normal => past.deviation.clamp(-TABLE_END, TABLE_END),
-            Distribution::Pareto => pareto(1.0 - normal_share(past.deviation)),
+            Distribution::Pareto => pareto(1.0 - normal_cdf(past.deviation)),
         };
         let seconds = middle.as_secs_f64() + jitters * self.jitter.as_secs_f64();
         Duration::from_secs_f64(seconds.max(0.0))
     }
 }
 
-/// What netem's table `pareto` has at `share`: a Pareto distribution of shape 3, shifted, stretched and cut off.
+/// Returns the value of netem's `pareto` table at `share`. It is a shifted, scaled and truncated Pareto distribution of
+/// shape 3.
 fn pareto(share: f64) -> f64 {
     let drawn = share.max(f64::MIN_POSITIVE).powf(-1.0 / 3.0);
     ((drawn - 1.5) * 16.0 / 3.0).min(TABLE_END)
@@ -343,7 +348,8 @@ mod tests {
     #[test]
     fn a_delay_is_confirmed_when_the_round_trip_grows_and_nothing_is_lost() {
         let probes = [ROUND_TRIP, LOST_ECHOES, DELAYED_PACKETS, DROPPED_PACKETS];
-        // The last two are of a link between two nodes, seen from the hub: only the queue can tell.
+        // The last two rows describe a link between two nodes as seen from the hub, where only the queue's counters are
+        // available.
         let table = "
             0.1 | 40.1 - - 0 | the fault took effect
             0.1 | 0.1        | no effect: the round trip took 0.10 ms, compared with 0.10 ms before

@@ -38,7 +38,7 @@ const fn case(fault: &'static str, asked: f64) -> FidelityCase {
 }
 
 /// Below this a single full-size packet takes a second and a half.
-const SLOWEST: Bytes = Bytes(1_000);
+const MIN_RATE: Bytes = Bytes(1_000);
 
 impl FaultKind for NetRate {
     fn about() -> FaultInfo {
@@ -57,11 +57,11 @@ impl FaultKind for NetRate {
     }
 
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
-        if self.rate.per_second() < SLOWEST {
+        if self.rate.per_second() < MIN_RATE {
             problems.add(
                 at.key("rate"),
                 format!(
-                    "{} is below a packet per second, expected at least {SLOWEST}/s",
+                    "{} is below a packet per second, expected at least {MIN_RATE}/s",
                     self.rate
                 ),
             );
@@ -77,7 +77,7 @@ impl FaultKind for NetRate {
         queue(self.clone().into(), backend, context)
     }
 
-    /// Its counters tell, not the answers.
+    /// A rate limit is verified by its counters rather than by echoes.
     fn delays_answers(&self) -> Option<Duration> {
         None
     }
@@ -112,7 +112,7 @@ impl FaultKind for NetRate {
         })
     }
 
-    /// No link is so busy after a fault that its rate could be told.
+    /// Reports nothing, because a link is not busy enough after the fault for its capacity to be measured.
     fn residue(&self, _: &BeforeAndAfter<'_>) -> Option<String> {
         None
     }
@@ -166,12 +166,12 @@ impl Impairment for NetRate {
     }
 
     fn queue_length(&self) -> u32 {
-        ((self.queued_bytes() / SMALLEST_PACKET).ceil() as u32).max(10_000)
+        ((self.queued_bytes() / MIN_PACKET_BYTES).ceil() as u32).max(10_000)
     }
 }
 
-/// No packet is shorter, in bytes.
-const SMALLEST_PACKET: f64 = 40.0;
+/// The minimum packet size in bytes.
+const MIN_PACKET_BYTES: f64 = 40.0;
 
 impl NetRate {
     fn effect_on(&self, way: TrafficDirection, readings: &BeforeAndAfter<'_>) -> Effect {
@@ -192,7 +192,7 @@ impl NetRate {
                 self.rate
             ));
         }
-        // A node that sends less may want less: packets that come in bursts have to wait, too.
+        // A rate below the limit may just mean low demand, because bursts are paced too.
         match readings.now(probes.paced) {
             Some(0.0) => Effect::none(format!(
                 "the node {sent} {rate:.0} bytes per second and never needed more than {}; lower `rate` to a fraction of what it {sends}",
@@ -211,7 +211,7 @@ impl NetRate {
         self.rate.per_second().0 as f64
     }
 
-    /// What may wait for its turn.
+    /// Returns the queue's capacity in bytes.
     pub(crate) fn queued_bytes(&self) -> f64 {
         self.bytes_per_second() * self.queue.as_secs_f64()
     }
@@ -250,7 +250,7 @@ mod tests {
     #[test]
     fn a_rate_is_confirmed_when_it_is_reached_and_held() {
         let probes = [SENT_RATE, ALLOWED_RATE, PACED_PACKETS];
-        // What is allowed is that of a window of a second, and a queue of a tenth.
+        // The allowed rate is that for a window of one second and a queue of 100 ms.
         let table = "
             | 0.99e6 1.109e6 400 | the fault took effect
             | 1.15e6 1.109e6 400 | the fault took effect

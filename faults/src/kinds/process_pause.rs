@@ -33,7 +33,7 @@ const fn case(fault: &'static str, asked: f64) -> FidelityCase {
 }
 
 /// The shortest pause and the shortest run between two pauses.
-const SHORTEST: Span = Span::millis(1);
+const MIN_INTERVAL: Span = Span::millis(1);
 
 impl FaultKind for ProcessPause {
     fn about() -> FaultInfo {
@@ -67,16 +67,18 @@ impl FaultKind for ProcessPause {
                 );
             }
         };
-        if length < SHORTEST {
+        if length < MIN_INTERVAL {
             problems.add(
                 at.key("for"),
-                format!("{length} is too short to time with signals, expected at least {SHORTEST}"),
+                format!(
+                    "{length} is too short to time with signals, expected at least {MIN_INTERVAL}"
+                ),
             );
         }
-        if length.duration() + SHORTEST.duration() > period.duration() {
+        if length.duration() + MIN_INTERVAL.duration() > period.duration() {
             problems.add(
                 at.key("for"),
-                format!("expected at least {SHORTEST} shorter than the period, {period}"),
+                format!("expected at least {MIN_INTERVAL} shorter than the period, {period}"),
             );
         }
     }
@@ -130,8 +132,8 @@ impl FaultKind for ProcessPause {
     }
 }
 
-/// Stops and continuations come late on a busy machine: then the server was stopped for another share of the time, and
-/// no less slow for it.
+/// Judges a repeated pause. Signals arrive late on a busy machine, which changes the stopped share of the time but
+/// still slows the server, so a deviation does not invalidate the trial.
 fn repeated_effect(readings: &BeforeAndAfter<'_>) -> Effect {
     let due = readings.now(DUE_STOP);
     match due.zip(readings.now(STOPPED_TIME)) {
@@ -153,7 +155,7 @@ impl fmt::Display for ProcessPause {
     }
 }
 
-/// Server processes stopped throughout, also those that are started meanwhile.
+/// Keeps the server processes stopped, including those that start during the fault.
 struct Pause {
     servers: Servers,
     applied: AppliedChanges,
@@ -163,7 +165,7 @@ struct Pause {
 impl Injector for Pause {
     fn inject(&mut self) -> Result<String, FaultError> {
         let mut stopped: Vec<ProcessId> = Vec::new();
-        // A stopped process forks no more, so this ends once all are.
+        // A stopped process cannot fork, so this loop ends once all are stopped.
         loop {
             let mut all = self.servers.all();
             all.retain(|process| !stopped.contains(process));
@@ -205,7 +207,7 @@ fn stop(process: &ProcessId, applied: &mut AppliedChanges) -> Result<(), FaultEr
     })
 }
 
-/// Server processes stopped for a while, again and again.
+/// Stops and resumes the server processes periodically.
 struct RepeatedPause {
     servers: Servers,
     length: Span,

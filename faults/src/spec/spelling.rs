@@ -1,4 +1,4 @@
-//! Faults as a person types them on a command line.
+//! Parses the command-line syntax of faults.
 
 use std::str::FromStr;
 
@@ -15,8 +15,8 @@ use crate::kinds::list;
 pub struct SpellingError(String);
 
 /// `TYPE`, `TYPE=VALUE` for a type with one required parameter, `TYPE=PARAMETER=VALUE,PARAMETER=VALUE…`, or both:
-/// `cpu.quota=5%`, `net.delay=40ms,jitter=5ms`, `process.pause=for=100ms,period=1s`, `process.pause`. Also as
-/// it stands in a file, `{cpu.quota: {share: 5%}}`, and as JSON.
+/// `cpu.quota=5%`, `net.delay=40ms,jitter=5ms`, `process.pause=for=100ms,period=1s`, `process.pause`. The syntax of
+/// experiment files, `{cpu.quota: {share: 5%}}`, and JSON are accepted too.
 impl FromStr for FaultType {
     type Err = SpellingError;
 
@@ -43,7 +43,7 @@ impl FromStr for FaultType {
 
 fn wrong(text: &str, error: &serde_json::Error) -> SpellingError {
     let error = error.to_string();
-    // The column of text that nobody typed says nothing.
+    // Drop the position, which refers to generated text that the user never saw.
     let message = error.split(" at line ").next().unwrap_or(&error);
     SpellingError(format!("`{text}`: {message}"))
 }
@@ -75,7 +75,7 @@ fn spelt(text: &str) -> Result<Value, SpellingError> {
     )])))
 }
 
-/// The short spelling of `{TYPE: {PARAMETER: VALUE, …}}`.
+/// Converts `{TYPE: {PARAMETER: VALUE, …}}` to the short syntax.
 fn from_file(text: &str) -> Result<String, SpellingError> {
     let inside = |text: &str| {
         let text = text.trim().strip_prefix('{')?.strip_suffix('}')?;
@@ -115,7 +115,12 @@ fn find(name: &str) -> Result<&'static CatalogEntry, SpellingError> {
 }
 
 fn known(fault: &CatalogEntry, parameter: &str) -> Result<String, SpellingError> {
-    let names = || fault.parameters.iter().map(|one| one.name.as_str());
+    let names = || {
+        fault
+            .parameters
+            .iter()
+            .map(|parameter| parameter.name.as_str())
+    };
     if names().any(|name| name == parameter) {
         return Ok(parameter.to_owned());
     }
@@ -133,19 +138,22 @@ fn hint<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> String {
     near.unwrap_or_default()
 }
 
-/// The one that a value alone is for.
+/// Returns the parameter to which an unnamed value belongs.
 fn main_parameter(fault: &CatalogEntry, value: &str) -> Result<String, SpellingError> {
     if let Some(name) = (fault.parameter_for)(value) {
         return Ok(name.to_owned());
     }
-    let mut required = fault.parameters.iter().filter(|one| !one.optional);
+    let mut required = fault
+        .parameters
+        .iter()
+        .filter(|parameter| !parameter.optional);
     match (required.next(), required.next()) {
-        (Some(one), None) => Ok(one.name.clone()),
+        (Some(parameter), None) => Ok(parameter.name.clone()),
         _ => {
             let names: Vec<String> = fault
                 .parameters
                 .iter()
-                .map(|one| format!("{}=…", one.name))
+                .map(|parameter| format!("{}=…", parameter.name))
                 .collect();
             Err(SpellingError(format!(
                 "{} requires named parameters: {}={}",
@@ -157,7 +165,7 @@ fn main_parameter(fault: &CatalogEntry, value: &str) -> Result<String, SpellingE
     }
 }
 
-/// Numbers and truth values are none in quotes.
+/// Converts text to a JSON integer or boolean if possible, and to a string otherwise.
 fn scalar(text: &str) -> Value {
     match (text.parse::<u64>(), text.parse::<bool>()) {
         (Ok(number), _) => Value::from(number),
@@ -172,7 +180,7 @@ mod tests {
     use crate::testing::rows;
 
     #[test]
-    fn faults_are_spelt_short() {
+    fn parses_the_short_syntax() {
         let table = r#"
             cpu.quota=5%                            | cpu.quota 5%
             cpu.quota=share=5%                      | cpu.quota 5%
@@ -194,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn every_type_is_spelt_as_the_json_of_files_too() {
+    fn parses_every_type_from_json() {
         for fault in crate::catalog::typical() {
             let text = serde_json::to_string(&fault).unwrap();
             assert_eq!(text.parse::<FaultType>().unwrap(), fault);
@@ -202,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_said_with_the_nearest_right_thing() {
+    fn errors_suggest_the_closest_valid_spelling() {
         for (text, message) in [
             ("cpu.qouta=5%", "did you mean `cpu.quota`"),
             ("", "there is no fault ``"),

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::{SystemError, cannot};
 
-/// A block device as the kernel counts them; what throttling files name it by.
+/// The major and minor number of a block device, by which cgroup I/O limits identify it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeviceNumber {
     /// The major number, which identifies the driver.
@@ -49,14 +49,14 @@ impl fmt::Display for DeviceNumber {
     }
 }
 
-/// What a disk has done: for everybody since it was attached, or for a cgroup since that was made.
+/// The I/O counters of a disk, either in total since it was attached, or for one cgroup since that was created.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct DeviceStat {
-    /// Reads, each that was merged with others counted.
+    /// The number of reads, with merged reads counted individually.
     pub reads: u64,
     /// The cumulative number of bytes read from the device.
     pub read_bytes: u64,
-    /// Writes, each that was merged with others counted, and flushes.
+    /// The number of writes and flushes, with merged writes counted individually.
     pub writes: u64,
     /// The cumulative number of bytes written to the device.
     pub write_bytes: u64,
@@ -88,20 +88,20 @@ impl DeviceStat {
     }
 }
 
-/// A whole disk: the kernel limits no partitions.
+/// A whole disk. The kernel cannot throttle individual partitions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WholeDisk {
-    /// The kernel's name, as `loop0` or `sda`.
+    /// The kernel's name, such as `loop0` or `sda`.
     pub name: String,
     /// The device number by which cgroup I/O limits name the disk.
     pub number: DeviceNumber,
 }
 
 impl WholeDisk {
-    /// The disk that the file system of `dir` lies on.
+    /// Finds the disk that holds the file system of `dir`.
     ///
     /// # Errors
-    /// When the file system is on no single disk (in memory, on several disks, on a network), or `dir` is not there.
+    /// Fails if `dir` does not exist, or its file system is in memory, on several disks or on a network.
     pub fn under(dir: &Path) -> Result<WholeDisk, DiskNotFound> {
         let found = fs::metadata(dir).map_err(cannot(format!("look at {}", dir.display())))?;
         WholeDisk::with(DeviceNumber::of(found.dev())).ok_or_else(|| DiskNotFound::NotOnOne {
@@ -112,7 +112,7 @@ impl WholeDisk {
     /// The disk with this device file, or the one that it is a partition of.
     ///
     /// # Errors
-    /// There is no such block device; the error names those there are.
+    /// Fails if there is no such block device. The error lists the existing ones.
     pub fn named(device: &Path) -> Result<WholeDisk, DiskNotFound> {
         let found = fs::metadata(device).ok();
         let found = found.filter(|found| found.file_type().is_block_device());
@@ -168,7 +168,7 @@ impl fmt::Display for WholeDisk {
 /// The disk of a directory, or a device, cannot be found.
 #[derive(Debug, thiserror::Error)]
 pub enum DiskNotFound {
-    /// Its file system has no block device, or several.
+    /// The directory's file system has no block device, or several.
     #[error(
         "{} is not on a single disk (its file system is in memory, on several disks, or on a network): put the state directory on a disk, or name the `device` of a machine", dir.display()
     )]
@@ -184,7 +184,7 @@ pub enum DiskNotFound {
         /// The block devices that exist on this machine.
         known: Vec<String>,
     },
-    /// The directory cannot be looked at.
+    /// The directory's metadata cannot be read.
     #[error(transparent)]
     System(#[from] SystemError),
 }
@@ -194,7 +194,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_on_no_disk_is_told() {
+    fn reports_a_directory_without_a_disk() {
         let error = WholeDisk::under(Path::new("/proc")).unwrap_err();
         assert!(
             error.to_string().contains("not on a single disk"),
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_device_that_is_not_there_is_told() {
+    fn reports_a_missing_device() {
         let error = WholeDisk::named(Path::new("/dev/null")).unwrap_err();
         assert!(
             error
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_disk_has_done_is_read() {
+    fn parses_disk_counters() {
         let text = "  9 1 16 5 20 3 64 7 0 8 12 0 0 0 0 2 1\n";
         let expected = DeviceStat {
             reads: 10,
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_read() {
+    fn parses_device_numbers() {
         let number = DeviceNumber::parse("7:12\n").unwrap();
         assert_eq!(number.to_string(), "7:12");
         assert_eq!(DeviceNumber::parse("7"), None);

@@ -19,7 +19,7 @@ const INET_DIAG_INFO: u16 = 2;
 const INET_DIAG_SKMEMINFO: u16 = 7;
 const ESTABLISHED: u32 = 1 << 1;
 
-/// What the kernel finds a connection by: its family and its `inet_diag_sockid`.
+/// The key by which the kernel looks up a connection: its address family and its `inet_diag_sockid`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct ConnectionId(u8, [u8; 48]);
 
@@ -30,7 +30,7 @@ pub struct Connection {
     pub id: ConnectionId,
     /// The IP address of the remote end.
     pub peer: IpAddr,
-    /// The number of its socket, as `/proc/PID/fd` shows it.
+    /// The inode number of its socket, as `/proc/PID/fd` shows it.
     pub inode: u64,
     /// Bytes that the other end's kernel has acknowledged.
     pub sent: u64,
@@ -48,7 +48,7 @@ pub struct Connection {
     pub since_received_ms: u32,
 }
 
-/// Asks about the namespace in which it was opened. It needs no privilege.
+/// A socket that queries the connections of the network namespace in which it was opened. It needs no privileges.
 #[derive(Debug)]
 pub struct Connections {
     fd: OwnedFd,
@@ -71,12 +71,12 @@ impl Connections {
         })
     }
 
-    /// All of them. This walks the table of the whole machine, which takes about a millisecond.
+    /// Returns all connections. This walks the table of the whole machine, which takes about a millisecond.
     pub fn all(&mut self) -> io::Result<Vec<Connection>> {
         self.ask(None)
     }
 
-    /// One of them again, which takes microseconds; `None` if it has ended.
+    /// Queries a single connection, which takes microseconds. Returns `None` if it has been closed.
     pub fn one(&mut self, id: ConnectionId) -> Option<Connection> {
         self.ask(Some(id)).ok()?.pop()
     }
@@ -128,7 +128,7 @@ fn request(id: Option<ConnectionId>) -> Vec<u8> {
     .concat()
 }
 
-/// Reads an `inet_diag_msg` and the attributes behind it.
+/// Reads an `inet_diag_msg` and the attributes that follow it.
 fn parse(message: &[u8]) -> Option<Connection> {
     let attribute = |wanted| {
         attributes(message.get(72..)?).find_map(|(kind, value)| (kind == wanted).then_some(value))
@@ -174,12 +174,15 @@ mod tests {
         let all = connections.all().unwrap();
         let [sender, receiver] = [&writer, &reader].map(|stream| {
             let inode = nix::sys::stat::fstat(stream).unwrap().st_ino;
-            *all.iter().find(|one| one.inode == inode).unwrap()
+            *all.iter()
+                .find(|connection| connection.inode == inode)
+                .unwrap()
         });
         assert!(sender.peer.is_loopback() && !sender.is_full);
         writer.set_nonblocking(true).unwrap();
         let written: usize = std::iter::from_fn(|| writer.write(&[1; 4096]).ok()).sum();
-        let [full, unread] = [sender, receiver].map(|one| connections.one(one.id).unwrap());
+        let [full, unread] =
+            [sender, receiver].map(|connection| connections.one(connection.id).unwrap());
         assert!(
             full.is_full && (1..=written as u64).contains(&full.undelivered),
             "{full:?}"
@@ -193,7 +196,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn no_answer_panics(bytes in proptest::collection::vec(0..9_u8, 0..400)) {
+        fn arbitrary_replies_do_not_panic(bytes in proptest::collection::vec(0..9_u8, 0..400)) {
             parse(&bytes);
         }
     }

@@ -1,5 +1,5 @@
-//! Links between network namespaces on the real kernel. Needs root, or a user namespace is not enough here: skipped with a
-//! reason otherwise.
+//! Tests links between network namespaces on the real kernel. The tests need real root rather than a user namespace,
+//! and are skipped with a reason otherwise.
 
 #![expect(clippy::unwrap_used, reason = "a test fails where it cannot go on")]
 
@@ -63,7 +63,7 @@ impl Star {
         Some(star)
     }
 
-    /// Sends one datagram from node 0 to node 1 and back; what came back.
+    /// Sends one datagram from node 0 to node 1 and back, and returns the reply.
     fn echo(&self) -> String {
         let [client, server] = [(0, "10.9.0.2:0"), (1, "10.9.1.2:7000")].map(|(node, address)| {
             let bind = || UdpSocket::bind(address).unwrap();
@@ -118,7 +118,7 @@ fn a_link_goes_with_the_namespace_of_its_peer() {
 }
 
 #[test]
-fn the_kernels_own_words_are_in_the_error() {
+fn errors_include_the_kernels_message() {
     let Some(namespace) = namespace() else { return };
     let links = Links::open_in(&namespace).unwrap();
     let (a, b) = (name("a"), name("b"));
@@ -183,7 +183,7 @@ fn our_qdisc_is_deleted_and_only_ours() {
         let shown = star.hub.run(|| tc::show(&link).run().unwrap()).unwrap();
         let qdiscs: serde_json::Value = serde_json::from_str(&shown).unwrap();
         let list = qdiscs.as_array().unwrap().iter();
-        list.map(|one| one["kind"].as_str().unwrap().to_owned())
+        list.map(|qdisc| qdisc["kind"].as_str().unwrap().to_owned())
             .collect::<Vec<_>>()
     };
     let record = |handle| {
@@ -236,7 +236,7 @@ fn our_chain_is_deleted_with_its_jumps() {
                 .contains("exists")
         );
         entry.undo().unwrap();
-        // Again, with nothing there: success.
+        // Repeating the undo succeeds, although nothing is left to remove.
         journal.record(undo).unwrap().undo().unwrap();
         chain.create().run().unwrap();
     };
@@ -245,7 +245,7 @@ fn our_chain_is_deleted_with_its_jumps() {
 }
 
 #[test]
-fn a_delay_by_the_kernel_where_it_can() {
+fn netem_delays_packets_where_available() {
     let Some(star) = Star::build() else { return };
     let facts = node::facts::Facts::gather().unwrap();
     if let Some(reason) = facts.netem.reason() {
@@ -262,7 +262,7 @@ fn a_delay_by_the_kernel_where_it_can() {
 }
 
 #[test]
-fn a_network_that_was_given_a_dead_ones_inode_is_left_alone() {
+fn spares_a_namespace_that_reuses_a_dead_ones_inode() {
     if namespace().is_none() || Tool::Tc.find().is_none() {
         println!("skipped: no network namespace of our own, or no tc");
         return;
@@ -270,7 +270,7 @@ fn a_network_that_was_given_a_dead_ones_inode_is_left_alone() {
     let link = LinkName::loopback();
     let dir = tempfile::tempdir().unwrap();
     let journal = journal(&dir);
-    // The kernel gives inodes out again at once, unless a test beside this one is quicker.
+    // The kernel reuses an inode immediately, unless a concurrent test takes it first.
     for _ in 0..40 {
         let dead = namespace().unwrap();
         let id = dead.id().unwrap();

@@ -21,7 +21,7 @@ pub use form_output::FormOutput;
 pub use members::{MemberFilter, MemberList};
 
 use self::members::MemberTemplate;
-use crate::protocols::Inquiries;
+use crate::protocols::ProtocolQueries;
 use crate::{
     Durability, Endpoints, Layout, LoadProblem, MemberCommand, Question, ReadGuarantee, Status,
     StatusError, StatusFuture, Target, WriteGuarantee, status,
@@ -126,10 +126,10 @@ fn start_within() -> Span {
 }
 
 impl CommandTarget {
-    /// One that starts nothing yet.
+    /// Creates a description without any commands.
     ///
     /// # Panics
-    /// If the name is none, or the port is 0.
+    /// Panics if the name is invalid or the port is 0.
     pub(super) fn new(
         name: &str,
         driver: DriverKind,
@@ -193,14 +193,14 @@ impl CommandTarget {
 
     /// Whether its members report roles.
     fn knows_roles(&self) -> bool {
-        self.leader.is_some() || Inquiries::of(self.driver).status.is_some()
+        self.leader.is_some() || ProtocolQueries::of(self.driver).status.is_some()
     }
 
     fn is_alone(&self) -> bool {
         self.members == Some(NonZeroU32::MIN)
     }
 
-    /// What can be told of a member without its protocol.
+    /// Returns a status that is based only on whether the member's port accepts connections.
     async fn status_of_port(&self, address: SocketAddr) -> Result<Status, StatusError> {
         status::connect(address).await?;
         Ok(Status {
@@ -247,10 +247,10 @@ impl Target for CommandTarget {
     }
 
     fn tells_its_group(&self) -> bool {
-        let asks = Inquiries::of(self.driver);
+        let asks = ProtocolQueries::of(self.driver);
         match &self.group {
             Some(question) => question.text.is_none(),
-            // The roles tell it too, unless a `leader` question takes their place.
+            // The roles also reveal the group, unless a `leader` question takes their place.
             None => asks.membership.is_some() || asks.status.is_some() && self.leader.is_none(),
         }
     }
@@ -284,7 +284,7 @@ impl Target for CommandTarget {
         (self.driver().capabilities().any_member_serves || finds_primary).then_some(endpoints)
     }
 
-    /// None if nobody can tell who leads.
+    /// Returns no roles if the leader cannot be determined.
     fn roles(&self) -> &'static [Role] {
         match (self.is_alone(), self.knows_roles()) {
             (true, _) => &[Role::Leader],
@@ -343,8 +343,9 @@ impl Target for CommandTarget {
             lists: &self.lists,
             folder: self.folder.as_deref(),
         };
-        let question =
-            |question: &Option<Question>| question.as_ref().map(|one| member.question(one));
+        let question = |question: &Option<Question>| {
+            question.as_ref().map(|template| member.question(template))
+        };
         MemberCommand {
             argv: member.arguments(&self.start),
             env: member.texts(&self.env),
@@ -387,7 +388,7 @@ impl Target for CommandTarget {
     }
 
     fn status(&self, client_address: SocketAddr) -> StatusFuture<'_> {
-        match Inquiries::of(self.driver).status {
+        match ProtocolQueries::of(self.driver).status {
             Some(ask) if self.leader.is_none() => ask(client_address),
             _ => Box::pin(self.status_of_port(client_address)),
         }
@@ -406,7 +407,7 @@ impl Target for CommandTarget {
     fn programs(&self) -> Vec<&str> {
         let programs = self.programs_by_field().into_iter();
         let programs = programs.filter_map(|(_, argv)| argv.first());
-        // What has a placeholder in its name is on the node only later.
+        // A program with a placeholder in its path does not exist on the node yet.
         let mut programs: Vec<&str> = programs
             .map(String::as_str)
             .filter(|program| !program.contains('{'))
@@ -443,7 +444,7 @@ mod tests {
     use crate::layout;
 
     #[test]
-    fn a_member_gets_its_own_texts() {
+    fn expands_templates_for_each_member() {
         let target = example(&json!({
             "files": {"conf/my.conf": "bind {address}\ndir {data}\n"},
             "env": {"NODE": "{index}"},
@@ -460,7 +461,7 @@ mod tests {
     }
 
     #[test]
-    fn it_has_the_roles_that_can_be_told() {
+    fn offers_only_roles_that_can_be_detected() {
         let roles = |fields| example(&fields).roles().len();
         assert_eq!(roles(json!({})), 2);
         assert_eq!(roles(json!({"members": 1})), 1);
@@ -481,7 +482,7 @@ mod tests {
     }
 
     #[test]
-    fn it_runs_on_as_many_servers_as_it_says() {
+    fn uses_the_configured_number_of_members() {
         let target = example(&json!({"members": 3}));
         assert_eq!((target.members(5), target.members(2)), (3, 2));
         assert_eq!(target.size_problem(3), None);

@@ -92,11 +92,11 @@ impl Target for DepfastCopilot {
         self.durability
     }
 
-    /// To both pilots, as in the paper: through one replica, that one's slowness would be its clients'.
     fn reads(&self) -> Option<ReadGuarantee> {
         Some(ReadGuarantee::Quorum)
     }
 
+    /// Clients send to both pilots, as in the paper. If they went through one replica, it could slow them down.
     fn driver(&self) -> DriverKind {
         DriverKind::Pilots
     }
@@ -113,7 +113,8 @@ impl Target for DepfastCopilot {
         &[Role::Pilot, Role::Copilot, Role::Follower]
     }
 
-    /// Two pilots need a majority without one of them; an even number tolerates no more than one fewer does.
+    /// There must be a majority without one of the two pilots, and an even size tolerates no more failures than the odd
+    /// size below it.
     fn size_problem(&self, members: usize) -> Option<String> {
         if self.fast_quorum == FastQuorum::Majority && members > 5 {
             return Some(format!(
@@ -149,7 +150,8 @@ mod tests {
 
     #[test]
     fn passes_on_the_fast_quorum_unless_it_is_the_default() {
-        let argv = |it: &DepfastCopilot| it.member(&crate::layout::example(5), 0).argv.join(" ");
+        let argv =
+            |target: &DepfastCopilot| target.member(&crate::layout::example(5), 0).argv.join(" ");
         let majority = DepfastCopilot {
             fast_quorum: FastQuorum::Majority,
             ..DepfastCopilot::default()
@@ -160,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn three_five_or_seven_servers_are_right() {
+    fn accepts_three_five_or_seven_servers() {
         let copilot = DepfastCopilot::default();
         let right: Vec<_> = (0..10)
             .filter(|count| copilot.size_problem(*count).is_none())

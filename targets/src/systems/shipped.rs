@@ -55,13 +55,13 @@ impl Shipped {
     pub(super) fn target<V: Variant>(&self, settings: &V) -> &CommandTarget {
         let variants = self
             .variants
-            .get_or_init(|| V::ALL.iter().map(|one| self.read(one)).collect());
-        let index = V::ALL.iter().position(|one| one == settings);
+            .get_or_init(|| V::ALL.iter().map(|variant| self.read(variant)).collect());
+        let index = V::ALL.iter().position(|variant| variant == settings);
         &variants[index.expect("all values are listed")]
     }
 
     fn read(&self, settings: &impl Variant) -> CommandTarget {
-        // By way of JSON, so that the YAML parser is not compiled for each of our types.
+        // Convert through JSON, so that the YAML parser is not compiled for each of our types.
         let plain = serde_yaml::from_str(self.text).expect("the tests read every description");
         let mut description =
             serde_json::from_value(plain).expect("the tests read every description");

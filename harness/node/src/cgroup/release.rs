@@ -13,8 +13,8 @@ use super::remove::remove_tree;
 use super::{placeholder, vacate};
 use crate::error::is_gone;
 
-/// Attempts, 10 ms apart, to move processes that fork meanwhile.
-const TRIES: u32 = 200;
+/// The number of attempts, 10 ms apart, to move processes that keep forking.
+const MAX_ATTEMPTS: u32 = 200;
 
 /// Moves an adopted process and its children back to their own cgroups, and removes ours. None of them is killed.
 pub(crate) fn release(adopted: &AdoptedProcess) -> io::Result<()> {
@@ -33,7 +33,7 @@ fn empty(adopted: &AdoptedProcess) -> io::Result<Option<String>> {
     let server = adopted.group.join(Child::Server.name());
     let mut strayed = None;
     let mut left = Vec::new();
-    for _ in 0..TRIES {
+    for _ in 0..MAX_ATTEMPTS {
         left = members(&server.join(members_file(adopted)))?;
         if left.is_empty() {
             return Ok(strayed);
@@ -57,7 +57,8 @@ fn members_file(adopted: &AdoptedProcess) -> &'static str {
     }
 }
 
-/// Moves a member to its own cgroup, or to the nearest ancestor that accepts it, and then returns a message.
+/// Moves a member to its original cgroup. If that fails, it uses the nearest ancestor that accepts the member, and
+/// returns a message.
 fn move_home(member: i32, adopted: &AdoptedProcess) -> io::Result<Option<String>> {
     let known = adopted
         .threads
@@ -86,7 +87,8 @@ fn move_home(member: i32, adopted: &AdoptedProcess) -> io::Result<Option<String>
     }
 }
 
-/// Whether a group of version 2 passes controllers on, or is within one for threads.
+/// Returns whether the error means that a v2 cgroup has controllers enabled for its children, or is in a threaded
+/// subtree.
 fn refuses_processes(error: &io::Error) -> bool {
     matches!(error.raw_os_error(), Some(libc::EBUSY | libc::EOPNOTSUPP))
 }

@@ -13,11 +13,11 @@ use super::{JournalError, store};
 /// The location of the journal when depbench runs as root.
 const SYSTEM: &str = "/var/lib/depbench/journal";
 
-/// Where the journal lies: `$DEPBENCH_STATE_DIR/journal`, else `/var/lib/depbench/journal` for who may write there
-/// (root), else `depbench/journal` under `$XDG_STATE_HOME` or `~/.local/state`, else, for an account without a home,
-/// `/var/tmp/depbench-UID/journal`.
+/// Returns the journal's directory. The candidates are, in order, `$DEPBENCH_STATE_DIR/journal`,
+/// `/var/lib/depbench/journal` for root, `depbench/journal` under `$XDG_STATE_HOME` or `~/.local/state`, and
+/// `/var/tmp/depbench-UID/journal` for an account without a home.
 ///
-/// To be asked before a user namespace is entered, where everybody looks like root.
+/// Call this before entering a user namespace, in which every user appears to be root.
 pub fn default_dir() -> PathBuf {
     match variable("DEPBENCH_STATE_DIR") {
         Some(dir) => PathBuf::from(dir).join("journal"),
@@ -25,9 +25,9 @@ pub fn default_dir() -> PathBuf {
     }
 }
 
-/// The same where no directory is named.
+/// Returns the journal's directory if `DEPBENCH_STATE_DIR` is not set.
 fn usual_dir() -> PathBuf {
-    // Root of a user namespace looks like root, but is none here.
+    // Root in a user namespace has user ID 0, but cannot write here.
     if geteuid().is_root() && access("/var/lib", AccessFlags::W_OK).is_ok() {
         return SYSTEM.into();
     }
@@ -61,7 +61,7 @@ fn others(healed: &Path) -> Vec<PathBuf> {
 pub struct OtherJournal {
     /// The journal's top-level directory.
     pub journal: PathBuf,
-    /// The number of the account that owns it; 0 if that is not readable.
+    /// The user ID of the journal's owner, or 0 if that cannot be read.
     pub account: u32,
     /// How many changes of dead owners are pending there; `None` if this account may not read it.
     pub pending: Option<usize>,
@@ -71,14 +71,14 @@ pub struct OtherJournal {
 /// used `sudo`. Changes nothing.
 pub fn other_journals(healed: &Path) -> Vec<OtherJournal> {
     let found = others(healed).into_iter().filter_map(look);
-    found.filter(|one| one.pending != Some(0)).collect()
+    found.filter(|other| other.pending != Some(0)).collect()
 }
 
 fn look(journal: PathBuf) -> Option<OtherJournal> {
     let pending = match pending(&journal) {
         Ok(count) => Some(count),
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => None,
-        // There is none.
+        // There is no journal here.
         Err(_) => return None,
     };
     Some(OtherJournal {
@@ -93,14 +93,15 @@ fn pending(journal: &Path) -> io::Result<usize> {
     for entry in fs::read_dir(journal)? {
         let owner = entry?.path();
         if owner.is_dir() && !OwnerName::of_dir(&owner).may_live() {
-            // It may just be removed by another heal.
+            // Another heal may be removing the directory.
             count += store::list(&owner).map_or(0, |entries| entries.len());
         }
     }
     Ok(count)
 }
 
-/// The state directory of an account without a home: in a folder for everybody, so each has a name of its own.
+/// Returns the state directory of an account without a home. The parent directory is shared, so the name includes the
+/// user ID.
 fn shared_dir(account: Uid) -> PathBuf {
     PathBuf::from(format!("/var/tmp/depbench-{account}"))
 }
@@ -109,12 +110,12 @@ fn shared_dir(account: Uid) -> PathBuf {
 pub(super) fn refuse_foreign(journal: &Path) -> Result<(), JournalError> {
     let shared = shared_dir(geteuid());
     match journal.starts_with(&shared) {
-        true => refuse_unless_of(geteuid(), &shared),
+        true => require_owner(geteuid(), &shared),
         false => Ok(()),
     }
 }
 
-fn refuse_unless_of(account: Uid, dir: &Path) -> Result<(), JournalError> {
+fn require_owner(account: Uid, dir: &Path) -> Result<(), JournalError> {
     let foreign = match fs::symlink_metadata(dir) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         Err(error) => error,
@@ -136,7 +137,7 @@ fn home_of(account: &str, field: usize) -> Option<PathBuf> {
 fn home_in(accounts: &str, account: &str, field: usize) -> Option<PathBuf> {
     let fields = |line: &'_ str| line.split(':').map(str::to_owned).collect::<Vec<_>>();
     let mut accounts = accounts.lines().map(fields);
-    let found = accounts.find(|fields| fields.get(field).is_some_and(|it| it == account))?;
+    let found = accounts.find(|fields| fields.get(field).is_some_and(|value| value == account))?;
     found
         .get(5)
         .filter(|home| !home.is_empty())
@@ -167,15 +168,15 @@ mod tests {
     }
 
     #[test]
-    fn only_a_directory_of_ones_own_serves_in_a_shared_folder() {
+    fn rejects_another_users_directory_in_the_shared_folder() {
         let folder = tempfile::tempdir().unwrap();
         let me = geteuid();
         let other = Uid::from_raw(me.as_raw() + 1);
         let dir = folder.path().join("depbench-1");
-        refuse_unless_of(me, &dir).unwrap();
+        require_owner(me, &dir).unwrap();
         fs::create_dir(&dir).unwrap();
-        refuse_unless_of(me, &dir).unwrap();
-        let refused = refuse_unless_of(other, &dir).unwrap_err().to_string();
+        require_owner(me, &dir).unwrap();
+        let refused = require_owner(other, &dir).unwrap_err().to_string();
         assert!(
             refused.contains("it belongs to another account"),
             "{refused}"
@@ -183,12 +184,12 @@ mod tests {
         assert!(refused.contains("DEPBENCH_STATE_DIR"), "{refused}");
         let link = folder.path().join("depbench-2");
         std::os::unix::fs::symlink(&dir, &link).unwrap();
-        assert!(refuse_unless_of(me, &link).is_err());
+        assert!(require_owner(me, &link).is_err());
         assert_ne!(shared_dir(me), shared_dir(other));
     }
 
     #[test]
-    fn only_what_dead_owners_noted_counts() {
+    fn counts_only_entries_of_dead_owners() {
         let dir = tempfile::tempdir().unwrap();
         let journal = dir.path().join("journal");
         assert_eq!(look(journal.clone()), None);

@@ -11,7 +11,7 @@ pub struct NetworkSample {
 }
 
 impl NetworkSample {
-    /// The network namespace of this process's main thread.
+    /// Samples the network namespace of this process's main thread.
     pub fn here() -> io::Result<NetworkSample> {
         Ok(NetworkSample::parse(&fs::read_to_string(
             "/proc/self/net/dev",
@@ -42,7 +42,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn no_text_panics(counters in "[0-9 :a-z]{0,400}") {
+        fn arbitrary_text_does_not_panic(counters in "[0-9 :a-z]{0,400}") {
             NetworkSample::parse(&counters);
             NetworkSample::parse(&format!("a: {0} {0} {0} {0}\nb: {0} {0} {0} {0}", u64::MAX));
         }

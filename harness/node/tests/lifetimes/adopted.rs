@@ -1,4 +1,5 @@
-//! A process of somebody else comes back to its own group, whoever is killed, and its group stands all the time.
+//! Tests that an adopted process returns to its original cgroup whichever of our processes is killed, and that this
+//! cgroup exists throughout.
 
 use std::fs;
 use std::path::PathBuf;
@@ -17,10 +18,10 @@ use crate::stage::{Stage, children, eventually, ready};
 
 pub(crate) const TESTS: &[Test] = tests![
     an_adopted_process_comes_back_from_a_killed_agent,
-    groups_whose_makers_were_all_killed_are_found,
+    finds_abandoned_cgroups,
 ];
 
-/// A process alone in a scope, and somebody who removes that as soon as it is empty, as systemd does.
+/// A process alone in a scope, and a watcher that removes the scope as soon as it is empty, as systemd does.
 struct Scope {
     process: Child,
     group: PathBuf,
@@ -45,7 +46,7 @@ impl Scope {
         let watched = group.clone();
         let manager = std::thread::spawn(move || {
             while !over.load(Ordering::Relaxed) {
-                // Refused while anybody is inside.
+                // This fails while the scope has a process.
                 let _stands = fs::remove_dir(&watched);
                 std::thread::sleep(Duration::from_micros(100));
             }
@@ -66,7 +67,7 @@ impl Scope {
         assert_eq!(self.members().trim(), self.process.id().to_string());
     }
 
-    /// A guardian whose agent has taken the process.
+    /// Starts a guardian whose agent adopts the process.
     fn adopted(&self, stage: &Stage) -> (Child, ProcessId) {
         let mut command = stage.command("adopts");
         command.env("DEPBENCH_TEST_PID", self.process.id().to_string());
@@ -100,7 +101,7 @@ fn an_adopted_process_comes_back_from_a_killed_agent() {
     assert!(stage.owners().is_empty(), "{:?}", stage.owners());
 }
 
-fn groups_whose_makers_were_all_killed_are_found() {
+fn finds_abandoned_cgroups() {
     let Some(scope) = Scope::start() else {
         return;
     };
@@ -108,8 +109,8 @@ fn groups_whose_makers_were_all_killed_are_found() {
     let (mut guardian, agent) = scope.adopted(&stage);
     let journal = fs::canonicalize(stage.journal()).unwrap();
     let found = || {
-        let is_ours = |one: &Abandoned| {
-            let owner = one.owner.as_deref();
+        let is_ours = |group: &Abandoned| {
+            let owner = group.owner.as_deref();
             owner.is_some_and(|owner| owner.starts_with(&journal))
         };
         abandoned().into_iter().find(is_ours)

@@ -1,4 +1,4 @@
-//! Where the leaders of TiKV's regions are, by the HTTP interface of the placement driver.
+//! Queries and moves the leaders of TiKV's regions through the placement driver's HTTP API.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -35,12 +35,13 @@ struct StoreCounts {
     region_count: u64,
 }
 
-/// Has the first member lead every region and the placement driver, and waits until the others have a copy of each region.
+/// Makes the first member lead every region and the placement driver, and waits until the others have a copy of each
+/// region.
 ///
-/// The evictions stay in force, or the placement driver would balance the leaders again. It gives no leader to such a store,
-/// also not when its `evict-slow-store-scheduler` finds the first member slow.
+/// The evictions stay in force, or the placement driver would balance the leaders again. It assigns no leader to an
+/// evicted store, even when its `evict-slow-store-scheduler` finds the first member slow.
 pub(super) async fn move_leaders(first: IpAddr) -> io::Result<()> {
-    let is_other = |one: &&TikvStore| one.store.address.ip() != first;
+    let is_other = |tikv: &&TikvStore| tikv.store.address.ip() != first;
     for other in stores(first).await?.iter().filter(is_other) {
         let scheduler = json!({"name": "evict-leader-scheduler", "store_id": other.store.id});
         call(first, "POST", "schedulers", &scheduler.to_string()).await?;
@@ -53,13 +54,13 @@ pub(super) async fn move_leaders(first: IpAddr) -> io::Result<()> {
     )
     .await?;
     loop {
-        // It does not answer while its own leader changes.
+        // The placement driver does not answer while its own leader changes.
         if let (Ok(stores), Ok(leader)) =
             (stores(first).await, call(first, "GET", "leader", "").await)
         {
-            let regions: u64 = stores.iter().map(|one| one.status.leader_count).sum();
-            let follows = |one: &TikvStore| {
-                one.status.leader_count == 0 && one.status.region_count == regions
+            let regions: u64 = stores.iter().map(|tikv| tikv.status.leader_count).sum();
+            let follows = |tikv: &TikvStore| {
+                tikv.status.leader_count == 0 && tikv.status.region_count == regions
             };
             if leader.contains(r#""pd0""#) && stores.iter().filter(is_other).all(follows) {
                 return Ok(());
@@ -72,8 +73,8 @@ pub(super) async fn move_leaders(first: IpAddr) -> io::Result<()> {
 /// A member that leads most regions is the leader, one that leads none a follower.
 pub(super) async fn role(member: IpAddr) -> io::Result<Option<Role>> {
     let stores = stores(member).await?;
-    let regions: u64 = stores.iter().map(|one| one.status.leader_count).sum();
-    let own = stores.iter().find(|one| one.store.address.ip() == member);
+    let regions: u64 = stores.iter().map(|tikv| tikv.status.leader_count).sum();
+    let own = stores.iter().find(|tikv| tikv.store.address.ip() == member);
     let own = own.ok_or_else(|| io::Error::other("its TiKV has not registered"))?;
     Ok(match own.status.leader_count {
         0 => Some(Role::Follower),
