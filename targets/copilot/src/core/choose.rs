@@ -186,7 +186,7 @@ mod tests {
                     let choice = chosen(set).expect("more than a majority leaves no doubt");
                     let mut within = majorities.iter().filter(|part| *part & set == **part);
                     assert!(
-                        within.any(|part| chosen(*part).is_some_and(|it| it.is_same(&choice))),
+                        within.any(|part| chosen(*part).is_some_and(|other| other.is_same(&choice))),
                         "{choice:?} from {set:b} of {all:?}"
                     );
                 }

@@ -74,7 +74,7 @@ mod tests {
             prop_assert!(kept.0.len() as u64 <= 12 - executed);
             for index in executed + 1..14 {
                 for dep in 0..14 {
-                    let expected = deps.iter().skip(dep).any(|it| *it < index);
+                    let expected = deps.iter().skip(dep).any(|other_dep| *other_dep < index);
                     prop_assert_eq!(kept.conflicts_with(Index(index), Index(dep as u64)), expected);
                 }
             }

@@ -15,7 +15,7 @@ impl Acceptor {
             index >= view.start,
             "{me}: {role} {index} is proposed before the beginning of {view}"
         );
-        let earlier = self.logs[role].get(index).and_then(|it| it.vote.as_ref());
+        let earlier = self.logs[role].get(index).and_then(|entry| entry.vote.as_ref());
         let differs = |vote: &Vote| vote.value.origin == view && vote.proposed != dep;
         assert!(
             !earlier.is_some_and(differs),
@@ -53,7 +53,7 @@ impl Acceptor {
         let misses_it = |theirs: &Choice| theirs.value.is_some() && theirs.dep < index;
         let theirs = self.decision(other, next);
         assert!(
-            choice.value.is_none() || !theirs.is_some_and(|it| misses_it(&it.choice)),
+            choice.value.is_none() || !theirs.is_some_and(|commit| misses_it(&commit.choice)),
             "{me}: {role} {index} and {other} {next} are decided, and neither depends on the other"
         );
     }

@@ -125,7 +125,7 @@ impl Acceptor {
         };
         for later in dep.max(other.base()).until(other.known()) {
             let entry = other.get(later);
-            let Some(entry) = entry.filter(|it| it.recorded_dep().is_some_and(|dep| dep < index))
+            let Some(entry) = entry.filter(|entry| entry.recorded_dep().is_some_and(|dep| dep < index))
             else {
                 continue;
             };
@@ -155,17 +155,17 @@ impl Acceptor {
     ) -> Resolution {
         let own = self.conflicts(role, index, doubt.proposal.dep);
         let answers = answers.iter().map(|(_, conflicts)| conflicts);
-        let is_refuted = own.committed || answers.clone().any(|it| it.committed);
+        let is_refuted = own.committed || answers.clone().any(|answer| answer.committed);
         let is_fifth =
             |id| !doubt.known_voters.contains(id) || self.mutates(Mutation::AnyProposerIsRival);
-        let has_rival = answers.clone().flat_map(|it| &it.proposers).any(is_fifth);
+        let has_rival = answers.clone().flat_map(|answer| &answer.proposers).any(is_fifth);
         if (is_refuted && !self.mutates(Mutation::IgnoreCommittedConflicts))
             || (has_rival && !self.mutates(Mutation::IgnoreRivals))
         {
             return Resolution::Chosen(Choice::NOOP);
         }
         let has_majority = answers.len() >= self.quorums.majority();
-        let mut pending = Vec::from_iter(answers.flat_map(|it| &it.undecided).copied());
+        let mut pending = Vec::from_iter(answers.flat_map(|answer| &answer.undecided).copied());
         pending.retain(|index| !self.is_decided(role.other(), *index));
         if has_majority && (pending.is_empty() || self.mutates(Mutation::IgnoreUndecidedConflicts))
         {

@@ -24,7 +24,7 @@ impl Copilot {
             self.env
                 .timeout("decisions on their way", self.timing.heartbeat / 2)
                 .await;
-            partial.take_if(|it| self.env.now().since(it.last_piece) >= RESUME_WITHIN);
+            partial.take_if(|snapshot| self.env.now().since(snapshot.last_piece) >= RESUME_WITHIN);
             let is_stuck = |role| {
                 self.committed()[role] == before[role] && !self.peers_ahead_in(role).is_empty()
             };
@@ -52,7 +52,7 @@ impl Copilot {
         let ahead = state
             .peers
             .iter()
-            .filter(|(_, it)| it.committed[role] > own);
+            .filter(|(_, peer)| peer.committed[role] > own);
         ahead.map(|(peer, _)| *peer).collect()
     }
 
@@ -67,7 +67,7 @@ impl Copilot {
             if ahead.is_empty() {
                 continue;
             }
-            let source = match sources[role].take().filter(|it| ahead.contains(&it.peer)) {
+            let source = match sources[role].take().filter(|source| ahead.contains(&source.peer)) {
                 None => self.fastest_of(&ahead).await,
                 known => known,
             };

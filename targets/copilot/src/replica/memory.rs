@@ -38,8 +38,8 @@ impl Copilot {
     pub(super) fn forget_executed(&self) {
         let mut state = self.state.borrow_mut();
         let now = self.env.now();
-        state.snapshots.retain(|_, it| !it.is_expired(now));
-        let sent = state.snapshots.values().map(|it| it.sent_bytes);
+        state.snapshots.retain(|_, snapshot| !snapshot.is_expired(now));
+        let sent = state.snapshots.values().map(|snapshot| snapshot.sent_bytes);
         let extra = sent.max().unwrap_or(0);
         let extra_entries = (extra / size_of::<Entry>()) as u64;
         let max_entries = self.log_entries.saturating_add(extra_entries);

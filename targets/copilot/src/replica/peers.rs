@@ -48,21 +48,21 @@ impl Copilot {
         match method {
             FAST_ACCEPT | ACCEPT | PREPARE | VALIDATE | VIEW if !self.is_voter() => {}
             FAST_ACCEPT => {
-                let it = FastAccept::decode(body)?;
-                let (role, is_from_pilot) = (it.role, it.value.origin.pilot == from);
+                let request = FastAccept::decode(body)?;
+                let (role, is_from_pilot) = (request.role, request.value.origin.pilot == from);
                 let is_accepted = self.answer(respond, |core| {
-                    core.fast_accept(role, it.index, it.value, it.dep, it.dep_view)
+                    core.fast_accept(role, request.index, request.value, request.dep, request.dep_view)
                 });
                 if is_accepted && is_from_pilot {
                     let mut state = self.state.borrow_mut();
                     state.last_contact[role] = self.env.now();
-                    self.take_ball(&mut state, role.other(), it.dep);
+                    self.take_ball(&mut state, role.other(), request.dep);
                 }
             }
             ACCEPT => {
-                let it = Accept::decode(body)?;
+                let request = Accept::decode(body)?;
                 self.answer(respond, |core| {
-                    core.accept(it.role, it.index, it.ballot, it.choice, it.dep_view)
+                    core.accept(request.role, request.index, request.ballot, request.choice, request.dep_view)
                 });
             }
             PREPARE => {
@@ -74,9 +74,9 @@ impl Copilot {
                 self.answer(respond, |core| core.prepare(role, index, ballot));
             }
             VALIDATE => {
-                let it = Validate::decode(body)?;
+                let request = Validate::decode(body)?;
                 self.answer(respond, |core| {
-                    core.validate(it.role, it.index, it.ballot, it.dep)
+                    core.validate(request.role, request.index, request.ballot, request.dep)
                 });
             }
             DECIDED => self.on_decided(from, Decided::decode(body)?),

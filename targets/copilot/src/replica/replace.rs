@@ -70,7 +70,7 @@ impl Copilot {
             let answer = self
                 .ask_any(&[peer], method, ().encode(), self.timing.heartbeat, "views")
                 .await;
-            if let Some(Ok(answer)) = answer.and_then(|it| Result::<T, Rejection>::decode(it.body))
+            if let Some(Ok(answer)) = answer.and_then(|answer| Result::<T, Rejection>::decode(answer.body))
             {
                 return answer;
             }

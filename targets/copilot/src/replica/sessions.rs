@@ -138,15 +138,15 @@ impl SessionRequests {
     pub(crate) fn answer_from(&mut self, store: &Store) {
         for (_, found) in self
             .waiting
-            .extract_if(|_, one| store.has_executed(one.stamp))
+            .extract_if(|_, command| store.has_executed(command.stamp))
         {
             let stamp = found.stamp;
             found
                 .tickets()
                 .for_each(|ticket| ticket.answer(|out| store.reply_to_copy(stamp, out)));
         }
-        for (_, found) in self.waiting.extract_if(|name, one| {
-            one.stamp == Stamp::opening(name.session) || store.is_settled(one.stamp)
+        for (_, found) in self.waiting.extract_if(|name, command| {
+            command.stamp == Stamp::opening(name.session) || store.is_settled(command.stamp)
         }) {
             found
                 .tickets()
@@ -158,7 +158,7 @@ impl SessionRequests {
     pub(crate) fn give_up(&mut self, now: Instant) -> Vec<Ticket> {
         let late = self
             .waiting
-            .extract_if(|_, one| now.since(one.asked) > GIVEN_UP_AFTER);
+            .extract_if(|_, command| now.since(command.asked) > GIVEN_UP_AFTER);
         late.flat_map(|(_, waiting)| waiting.tickets()).collect()
     }
 }

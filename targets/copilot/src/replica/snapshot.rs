@@ -67,7 +67,7 @@ impl Copilot {
         let mut state = self.state.borrow_mut();
         let (now, piece_bytes) = (self.env.now(), self.sizes.piece_bytes);
         let sending = state.snapshots.get_mut(&from);
-        let piece = match sending.filter(|it| it.request.attempt == request.attempt) {
+        let piece = match sending.filter(|snapshot| snapshot.request.attempt == request.attempt) {
             Some(sending) => {
                 if request.piece == sending.request.piece + 1 {
                     sending.advance(piece_bytes);

@@ -44,7 +44,7 @@ impl Copilot {
         // A restarted replica has no role, because it does not know what it proposed last.
         let is_new = recovered.is_nothing();
         let is_three_of_five = core.quorums().needs_validation();
-        let logged = recovered.roster.as_ref().map(|it| it.is_three_of_five);
+        let logged = recovered.roster.as_ref().map(|roster| roster.is_three_of_five);
         // A used log without a roster is older than the setting.
         let logged = logged.unwrap_or(is_new && is_three_of_five);
         if logged != is_three_of_five {

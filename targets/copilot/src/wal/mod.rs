@@ -88,7 +88,7 @@ impl Wal {
             idle_end = Sidecar::open(env, "copilot.end").await?;
             let found = recovery::read(env).await;
             let found = found
-                .and_then(|found| found.map(|it| it.check_reaches(idle_end.get())).transpose());
+                .and_then(|found| found.map(|scanned| scanned.check_reaches(idle_end.get())).transpose());
             let file = match found.map_err(|error| Damage::explain(error, REMEDY))? {
                 Some(found) => {
                     file::remove_unfinished(env).await?;

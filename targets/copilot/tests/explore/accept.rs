@@ -38,7 +38,7 @@ impl Steps<'_> {
             |()| (),
         );
         let complete = found.iter().filter(|those| those.len() == lacking);
-        out.extend(complete.map(|those| self.world.with(those.iter().map(|it| &it.after))));
+        out.extend(complete.map(|those| self.world.with(those.iter().map(|answer| &answer.after))));
     }
 }
 

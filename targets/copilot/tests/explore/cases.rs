@@ -187,7 +187,7 @@ fn asked_for() -> Scope {
     Scope {
         members: members as u32,
         fast_quorum: std::env::var("COPILOT_FAST_QUORUM")
-            .map_or(FastQuorum::AllButOne, |it| it.parse().unwrap()),
+            .map_or(FastQuorum::AllButOne, |text| text.parse().unwrap()),
         mutation: None,
         entries: [pilot, copilot],
         takeovers: takeovers as usize,
@@ -306,7 +306,7 @@ fn led_to(world: &World, scope: &Scope, known: &mut Arrivals) -> BTreeMap<u64, W
     world.steps(scope, &Rules::RIGHT, known, &mut next);
     next.iter_mut().for_each(World::close_lost_rounds);
     next.retain(|world| world.can_still_conflict(scope, &Rules::RIGHT));
-    let with_fingerprint = next.into_iter().map(|it| (it.fingerprint(scope), it));
+    let with_fingerprint = next.into_iter().map(|world| (world.fingerprint(scope), world));
     with_fingerprint.collect()
 }
 

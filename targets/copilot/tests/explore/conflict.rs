@@ -17,11 +17,11 @@ pub(super) struct Conflict(Place, Place);
 impl Conflict {
     /// All for these entries.
     pub(super) fn all(places: &[Place]) -> Vec<Self> {
-        let with = |one: &Place| {
-            let one = *one;
+        let with = |place: &Place| {
+            let place = *place;
             let others = places.iter();
-            let others = others.filter(move |other| **other == one || other.0 > one.0);
-            others.map(move |other| Self(one, *other))
+            let others = others.filter(move |other| **other == place || other.0 > place.0);
+            others.map(move |other| Self(place, *other))
         };
         places.iter().flat_map(with).collect()
     }

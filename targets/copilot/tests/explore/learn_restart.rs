@@ -42,11 +42,11 @@ impl Steps<'_> {
                 };
                 if self.world.learners > 0 {
                     let was_told =
-                        |it: &Record| matches!(it, Record::Committed(of, ..) if Some(*of) != own);
+                        |record: &Record| matches!(record, Record::Committed(of, ..) if Some(*of) != own);
                     let mut forgetful = outcomes.clone();
                     forgetful
                         .iter_mut()
-                        .for_each(|it| it.forget(self.scope, me, was_told));
+                        .for_each(|world| world.forget(self.scope, me, was_told));
                     outcomes.append(&mut forgetful);
                 }
                 for world in outcomes {
@@ -60,14 +60,14 @@ impl Steps<'_> {
     /// A pilot goes on with none of its attempts. Its last proposal need not be on its disk, as long as it has concluded
     /// nothing from the votes.
     fn restart_pilot(&self, mut world: World, role: PilotRole) -> Vec<World> {
-        let last = self.world.fast_rounds.iter().rfind(|it| it.place.0 == role);
-        let unflushed = last.filter(|it| !it.over).map(|it| it.place.1);
+        let last = self.world.fast_rounds.iter().rfind(|round| round.place.0 == role);
+        let unflushed = last.filter(|round| !round.over).map(|round| round.place.1);
         world.proposed[role as usize] = u64::MAX;
         for fast_round in &mut world.fast_rounds {
             Rc::make_mut(fast_round).over |= fast_round.place.0 == role;
         }
         if self.rules.forgets_mark {
-            let is_own = |it: &Record| matches!(it, Record::Committed(of, ..) if *of == role);
+            let is_own = |record: &Record| matches!(record, Record::Committed(of, ..) if *of == role);
             world.forget(self.scope, ReplicaId(role as u32), is_own);
         }
         let lost = unflushed.map(|index| self.with_lost_proposal(&world, (role, index)));
@@ -80,7 +80,7 @@ impl Steps<'_> {
             world.forget(
                 self.scope,
                 me,
-                |it| matches!(it, Record::Voted(of, at, _) if (*of, *at) == (role, index)),
+                |record| matches!(record, Record::Voted(of, at, _) if (*of, *at) == (role, index)),
             );
         } else {
             let placeholder = Record::Voted(role, index, Vote::placeholder(me));

@@ -243,9 +243,9 @@ fn walk(search: &Search, rules: Rules, known: &mut Arrivals) -> Result<usize, St
     Ok(seen.len())
 }
 
-fn hash_of(it: &impl Hash) -> u64 {
+fn hash_of(value: &impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
-    it.hash(&mut hasher);
+    value.hash(&mut hasher);
     hasher.finish()
 }
 
@@ -273,7 +273,7 @@ impl World {
         let recovery = |(position, place): (usize, &Place)| {
             let earlier = search.takeovers[..position]
                 .iter()
-                .filter(|it| *it == place);
+                .filter(|other| *other == place);
             let view = replicas[0].view_state(place.0).current;
             Rc::new(PrepareRound::new(*place, view, 1 + earlier.count() as u32))
         };
@@ -357,7 +357,7 @@ impl World {
     /// Whether anybody but its pilot decides an entry.
     fn is_contended(&self, place: Place) -> bool {
         let is_others = |ballot: Ballot| ballot != Ballot::initial(ballot.view);
-        self.prepare_rounds.iter().any(|one| one.place == place)
+        self.prepare_rounds.iter().any(|round| round.place == place)
             || self
                 .attempts(place)
                 .any(|attempt| is_others(attempt.ballot))

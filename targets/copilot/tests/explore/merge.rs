@@ -91,14 +91,14 @@ impl Logs {
         let mut replicas: Vec<_> = (0..REPLICAS).map(|_| Life::new(self)).collect();
         let mut crossed = false;
         while replicas.iter().any(|replica| !replica.unknown.is_empty()) {
-            let one = rng.below(0..REPLICAS) as usize;
-            replicas[one].learn(self, rng, elimination);
+            let learner = rng.below(0..REPLICAS) as usize;
+            replicas[learner].learn(self, rng, elimination);
             if takeover == Takeover::Never || rng.below(0..8) > 0 {
                 continue;
             }
             let other = rng.below(0..REPLICAS) as usize;
             let theirs = replicas[other].clone();
-            crossed |= replicas[one].take_over(&theirs, takeover);
+            crossed |= replicas[learner].take_over(&theirs, takeover);
         }
         Lives {
             orders: replicas.into_iter().map(|replica| replica.order).collect(),

@@ -61,7 +61,7 @@ impl Steps<'_> {
 
     fn decide_fast(&self, position: usize, votes: &[Rc<Answer<Index>>], out: &mut Vec<World>) {
         let FastRound { place, vote, .. } = &*self.world.fast_rounds[position];
-        if votes.iter().any(|it| it.told != vote.proposed) {
+        if votes.iter().any(|answer| answer.told != vote.proposed) {
             return;
         }
         let pilot = vote.value.origin.pilot;
@@ -77,7 +77,7 @@ impl Steps<'_> {
     /// nobody counts may as well arrive later.
     fn decide_regularly(&self, position: usize, votes: &[Rc<Answer<Index>>], out: &mut Vec<World>) {
         let FastRound { place, vote, .. } = &*self.world.fast_rounds[position];
-        let deps = votes.iter().map(|it| it.told).chain([vote.dep]);
+        let deps = votes.iter().map(|answer| answer.told).chain([vote.dep]);
         let deps: Vec<Index> = deps.collect();
         let Some(dep) = (self.rules.final_dependency)(self.world.quorums(), &deps) else {
             return;

@@ -53,7 +53,7 @@ impl Steps<'_> {
             if reports.len() < quorums.majority() {
                 continue;
             }
-            let told = reports.iter().map(|it| (it.after.at(), it.told.clone()));
+            let told = reports.iter().map(|answer| (answer.after.at(), answer.told.clone()));
             let told = Vec::from_iter(told);
             let mut world = self.world.with(reports.iter().map(|report| &report.after));
             if let Some(doubt) = doubt(quorums, &told) {
@@ -61,7 +61,7 @@ impl Steps<'_> {
                 // From now on it matters only who has reported.
                 round.reports = told
                     .iter()
-                    .map(|it| (it.0, PrepareReport::default()))
+                    .map(|report| (report.0, PrepareReport::default()))
                     .collect();
                 round.doubt = Some(doubt);
             } else {

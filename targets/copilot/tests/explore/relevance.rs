@@ -56,7 +56,7 @@ impl World {
                 (attempt.ballot.round, choice).hash(hasher);
             }
         }
-        if self.conflict.places().any(|one| one == place) {
+        if self.conflict.places().any(|other| other == place) {
             let part = |choice| fast_round.part_of_choice(choice, scope);
             let decisions: BTreeSet<_> = self.decisions(place).map(part).collect();
             decisions.hash(hasher);
@@ -172,7 +172,7 @@ impl World {
         self.restarts < scope.restarts
             || self.may_be_learnt(scope)
             || self.may_validate()
-            || self.prepare_rounds.iter().any(|one| one.place == place)
+            || self.prepare_rounds.iter().any(|round| round.place == place)
     }
 
     /// Whether replicas may learn of decisions.
@@ -296,7 +296,7 @@ impl FastRound {
     pub(super) fn is_open_at(&self, at: &Acceptor) -> bool {
         let (role, index) = self.place;
         let refuses = |entry: &Entry| {
-            let promised = entry.promised.is_some_and(|it| it > self.vote.ballot());
+            let promised = entry.promised.is_some_and(|ballot| ballot > self.vote.ballot());
             entry.commit.is_some() || entry.accepted.is_some() || promised
         };
         !self.answers.contains_key(&at.me()) && !at.log(role).get(index).is_some_and(refuses)
@@ -321,7 +321,7 @@ impl AcceptRound {
     pub(super) fn is_open_at(&self, at: &Acceptor) -> bool {
         let (role, index) = self.place;
         let refuses = |entry: &Entry| {
-            entry.commit.is_some() || entry.promised.is_some_and(|it| it > self.ballot)
+            entry.commit.is_some() || entry.promised.is_some_and(|ballot| ballot > self.ballot)
         };
         !self.accepted.contains(&at.me()) && !at.log(role).get(index).is_some_and(refuses)
     }

@@ -21,8 +21,8 @@ pub(super) fn sample(scope: Scope, rules: Rules, ways: Range<u64>) -> Result<usi
                 break;
             }
             // The same for the same way, so that one that found something can be gone again.
-            let one = hash_of(&(way, depth)) as usize % next.len();
-            world = next.swap_remove(one);
+            let picked = hash_of(&(way, depth)) as usize % next.len();
+            world = next.swap_remove(picked);
             next.clear();
             let found = world.check();
             found.map_err(|violation| format!("way {way}: {violation}"))?;

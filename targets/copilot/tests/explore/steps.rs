@@ -48,7 +48,7 @@ impl<'a> Steps<'a> {
     /// What may have arrived at a replica when an event happens there.
     pub(super) fn before(&self, event: Event, at: ReplicaId) -> impl Iterator<Item = &Arrived> {
         let arrivals = self.arrivals[at.0 as usize].iter();
-        arrivals.filter(move |arrived| arrived.idle.iter().all(|it| it.conflicts(event)))
+        arrivals.filter(move |arrived| arrived.idle.iter().all(|idle| idle.conflicts(event)))
     }
 
     /// The ways in which a message may arrive at a replica, with what arrives there before.
@@ -77,7 +77,7 @@ impl<'a> Steps<'a> {
         let mut seen = BTreeSet::new();
         for id in self.world.ids() {
             let answers = answers(id).into_iter();
-            let answers: BTreeMap<u64, _> = answers.map(|it| (name(&it), Rc::new(it))).collect();
+            let answers: BTreeMap<u64, _> = answers.map(|answer| (name(&answer), Rc::new(answer))).collect();
             let mut more = Vec::new();
             for (those, names) in found.iter().filter(|(those, _)| those.len() < most) {
                 for (name, answer) in &answers {

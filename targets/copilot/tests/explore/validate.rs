@@ -12,7 +12,7 @@ impl Steps<'_> {
         let round = &self.world.prepare_rounds[position];
         let (role, index) = round.place;
         let mut recoverers = vec![self.scope.replica(round.ballot.proposer)];
-        for ((of, at), choice) in self.world.chosen.iter().filter(|it| it.0.0 != role) {
+        for ((of, at), choice) in self.world.chosen.iter().filter(|decision| decision.0.0 != role) {
             for mut informed in recoverers.clone() {
                 informed.commit(
                     *of,
@@ -27,10 +27,10 @@ impl Steps<'_> {
         }
         let majority = self.world.quorums().majority();
         for answers in self.gather(majority, |id| self.conflicts(position, id), Clone::clone) {
-            let told = Vec::from_iter(answers.iter().map(|it| (it.after.at(), it.told.clone())));
+            let told = Vec::from_iter(answers.iter().map(|answer| (answer.after.at(), answer.told.clone())));
             for recoverer in &recoverers {
                 if let Resolution::Chosen(choice) = recoverer.resolve(role, index, doubt, &told) {
-                    let mut world = self.world.with(answers.iter().map(|it| &it.after));
+                    let mut world = self.world.with(answers.iter().map(|answer| &answer.after));
                     world.prepare_rounds.remove(position);
                     world.begin_to_accept(round.place, round.ballot, choice);
                     out.push(world);
@@ -69,6 +69,6 @@ impl World {
     pub(super) fn is_awaited(&self, (role, _): Place) -> bool {
         self.prepare_rounds
             .iter()
-            .any(|it| it.doubt.is_some() && it.place.0 != role)
+            .any(|round| round.doubt.is_some() && round.place.0 != role)
     }
 }

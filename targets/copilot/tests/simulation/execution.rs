@@ -20,12 +20,12 @@ pub(crate) fn check(
         .rev()
         .take(8);
     assert!(
-        latest.all(|(_, it)| it.dep <= core.greatest_dep()),
+        latest.all(|(_, choice)| choice.dep <= core.greatest_dep()),
         "order: {id} has forgotten a dependency of the copilot's entries"
     );
     let next = core.decision(PilotRole::Copilot, copilots.next());
     let reach = next
-        .map_or(Index::ZERO, |it| it.choice.dep)
+        .map_or(Index::ZERO, |commit| commit.choice.dep)
         .max(core.greatest_dep());
     for role in PilotRole::BOTH {
         let (last, other) = (core.log(role).executed(), role.other());
@@ -38,9 +38,9 @@ pub(crate) fn check(
                 .log(other)
                 .get(index)
                 .and_then(|entry| entry.vote.as_ref());
-            let is_inert = vote.is_some_and(|it| {
-                machine.is_batch_executed(&it.value.batch)
-                    && evidence.is_seen((other, index), it.value.origin, true)
+            let is_inert = vote.is_some_and(|vote| {
+                machine.is_batch_executed(&vote.value.batch)
+                    && evidence.is_seen((other, index), vote.value.origin, true)
             });
             assert!(
                 is_inert,

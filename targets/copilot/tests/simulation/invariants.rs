@@ -54,7 +54,7 @@ impl Invariants {
         // A crash may undo what nobody was told yet.
         replicas.retain(|(_, copilot)| copilot.is_durable());
         // A member without its log counts as down until its replacement votes.
-        replicas.retain(|(id, it)| it.is_voter() && !cluster.setup.lost_disks.is_lost(*id));
+        replicas.retain(|(id, replica)| replica.is_voter() && !cluster.setup.lost_disks.is_lost(*id));
         for (id, copilot) in &replicas {
             let (id, life) = (*id, lives(cluster, *id));
             let log = copilot.roster().own.id;
@@ -95,7 +95,7 @@ impl Invariants {
     fn check_last_words(&mut self, running: &Replicas) -> Result<(), String> {
         let before = std::mem::replace(&mut self.running, running.to_vec());
         for (id, copilot) in before {
-            let runs = running.iter().any(|(_, it)| Rc::ptr_eq(it, &copilot));
+            let runs = running.iter().any(|(_, replica)| Rc::ptr_eq(replica, &copilot));
             if !runs && copilot.are_decisions_safe() {
                 copilot.inspect(|core, _| self.check_agreement(id, CRASHED, core))?;
                 self.compared.remove(&(id, CRASHED));

@@ -100,7 +100,7 @@ fn faults_break_no_promise() {
     // `three_of_five.rs` requires those of validations.
     for mark in marks
         .iter()
-        .filter(|it| *it != "slow sources given up" && !it.starts_with("validations"))
+        .filter(|mark| *mark != "slow sources given up" && !mark.starts_with("validations"))
     {
         assert!(total.contains_key(mark.as_str()), "{mark}: {total:?}");
     }

@@ -114,7 +114,7 @@ impl MessageRules {
         for group in Batch::checked(body)
             .unwrap()
             .groups()
-            .filter(|it| it.acked > 0)
+            .filter(|group| group.acked > 0)
         {
             let last = (group.client, group.acked - 1);
             let proposals = self.commands.get(&last).cloned().unwrap_or_default();
@@ -131,7 +131,7 @@ impl MessageRules {
         }
         proposals.iter().any(|(place, view)| {
             self.final_choices(*place)
-                .any(|it| origin(it) == Some(*view))
+                .any(|choice| origin(choice) == Some(*view))
         })
     }
 
@@ -235,7 +235,7 @@ impl MessageRules {
             .proposal
             .replace(choice.clone());
         assert!(
-            earlier.is_none_or(|it| it == choice),
+            earlier.is_none_or(|earlier| earlier == choice),
             "{place:?} is proposed twice in {view}"
         );
     }
@@ -272,7 +272,7 @@ impl MessageRules {
         let place = (role, index);
         let choice = self
             .final_choices(place)
-            .find(|it| (origin(it), it.dep) == (decided.origin, dep));
+            .find(|choice| (origin(choice), choice.dep) == (decided.origin, dep));
         let Some(choice) = choice.cloned() else {
             panic!(
                 "quorum: {from} announces {decided:?}, which is not final: {:?}",
@@ -293,7 +293,7 @@ impl MessageRules {
 
     fn check_decision(&mut self, from: ReplicaId, place: Place, choice: &Choice) {
         assert!(
-            self.final_choices(place).any(|it| it == choice),
+            self.final_choices(place).any(|chosen| chosen == choice),
             "quorum: {from} passes on a decision on {place:?} that is not final"
         );
         let known = self.decisions[place.0]
@@ -320,10 +320,10 @@ impl MessageRules {
                 let (place, view) = ((role, index), value.origin);
                 let reply: FastReply = self.granted(answer, place, view)?;
                 let is_logged = self.evidence.on_disk(id, role, |log| {
-                    log.holds(index, view, |it| {
-                        it.vote
+                    log.holds(index, view, |entry| {
+                        entry.vote
                             .iter()
-                            .any(|it| (it.value.origin, it.dep) == (view, reply.dep))
+                            .any(|vote| (vote.value.origin, vote.dep) == (view, reply.dep))
                     })
                 });
                 assert!(
@@ -369,7 +369,7 @@ impl MessageRules {
             VALIDATE => self.check_fence(answer, Wire::decode(request).unwrap())?,
             VIEW => {
                 let ViewRequest { role, number, .. } =
-                    ViewRequest::decode(request).filter(|it| !it.trial)?;
+                    ViewRequest::decode(request).filter(|request| !request.trial)?;
                 let view = View {
                     number,
                     pilot: answer.to,
@@ -394,7 +394,7 @@ impl MessageRules {
                 }
             }
             _ => {
-                SnapshotRequest::decode(request).filter(|it| it.piece == 0)?;
+                SnapshotRequest::decode(request).filter(|request| request.piece == 0)?;
                 self.check_snapshot(
                     id,
                     Option::<SnapshotPiece>::decode(body)
@@ -437,7 +437,7 @@ impl MessageRules {
     fn check_voter(&self, id: ReplicaId) {
         let disk = self.evidence.disks.get(&id);
         assert!(
-            disk.is_none_or(|it| it.roster.iter().any(|it| it.is_voter)),
+            disk.is_none_or(|disk| disk.roster.iter().any(|roster| roster.is_voter)),
             "replacement: {id} answers before it is a voter"
         );
     }
@@ -463,12 +463,12 @@ impl MessageRules {
                 .range((role, before.name())..=(role, view.name()));
             let starts = later
                 .filter(|((_, name), _)| *name > before.name())
-                .flat_map(|(_, it)| it.values());
+                .flat_map(|(_, starts)| starts.values());
             let start = starts.min().unwrap_or(&view.start);
             let is_caught_up = self.evidence.on_disk(id, role, |log| {
                 Index::ZERO
                     .until(start.previous())
-                    .all(|it| log.is_decided(it))
+                    .all(|index| log.is_decided(index))
             });
             assert!(
                 view > before && is_caught_up,
@@ -499,11 +499,11 @@ impl MessageRules {
             "durability: the promise of {id} on {place:?} is not on its disk"
         );
         // A late copy of the request may find the choice of its own ballot.
-        let is_true = report.accepted.iter().any(|it| it.0 == ballot)
+        let is_true = report.accepted.iter().any(|accepted| accepted.0 == ballot)
             || self.evidence.on_disk(id, place.0, |log| {
                 log.reports
                     .get(&(place.1, ballot))
-                    .is_none_or(|it| *it == report)
+                    .is_none_or(|expected| *expected == report)
             });
         assert!(
             is_true,

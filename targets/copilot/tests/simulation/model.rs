@@ -97,7 +97,7 @@ impl ModelLog {
             "{id} takes part in {ballot} at {index}, which it knows to be decided"
         );
         assert!(
-            entry.and_then(|it| it.promised) <= Some(ballot),
+            entry.and_then(|entry| entry.promised) <= Some(ballot),
             "promise: {id} takes part in {ballot} at {index} despite {entry:?}"
         );
         entry
@@ -180,7 +180,7 @@ impl Model {
             .admit(id, index, vote.ballot())
             .and_then(|entry| entry.vote.as_ref());
         assert!(
-            earlier.is_none_or(|it| it.value.origin != vote.value.origin),
+            earlier.is_none_or(|earlier| earlier.value.origin != vote.value.origin),
             "{id} votes twice on {role} {index}"
         );
         assert!(
@@ -279,7 +279,7 @@ impl Model {
             let last = log.entries.keys().next_back().copied().unwrap_or_default();
             for index in real.executed().until(last.max(real.last())) {
                 let [held, flushed] =
-                    [real.get(index), log.entries.get(&index)].map(|it| it.unwrap_or(&nothing));
+                    [real.get(index), log.entries.get(&index)].map(|entry| entry.unwrap_or(&nothing));
                 assert!(
                     held == flushed,
                     "durability: {id} has {held:?} at {role} {index}, but its disk has {flushed:?}"
@@ -297,7 +297,7 @@ impl Model {
 fn ballots(entry: &Entry) -> [Option<Ballot>; 3] {
     [
         entry.promised,
-        entry.accepted.as_ref().map(|it| it.0),
+        entry.accepted.as_ref().map(|accepted| accepted.0),
         entry.vote.as_ref().map(Vote::ballot),
     ]
 }

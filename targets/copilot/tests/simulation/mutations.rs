@@ -170,7 +170,7 @@ fn a_proposal_that_is_sent_before_its_flush_needs_a_placeholder() {
     assert!(
         violations
             .iter()
-            .any(|it| it.contains("neither depends on the other")),
+            .any(|violation| violation.contains("neither depends on the other")),
         "{violations:?}"
     );
 }

@@ -64,22 +64,22 @@ impl Evidence {
 
     pub(crate) fn has_voted(&self, id: ReplicaId, (role, index): Place, view: View) -> bool {
         self.on_disk(id, role, |log| {
-            log.holds(index, view, |it| {
-                it.vote.iter().any(|vote| vote.value.origin == view)
+            log.holds(index, view, |entry| {
+                entry.vote.iter().any(|vote| vote.value.origin == view)
             })
         })
     }
 
     pub(crate) fn has_promised(&self, id: ReplicaId, (role, index): Place, ballot: Ballot) -> bool {
         self.on_disk(id, role, |log| {
-            log.holds(index, ballot.view, |it| it.promised >= Some(ballot))
+            log.holds(index, ballot.view, |entry| entry.promised >= Some(ballot))
         })
     }
 
     pub(crate) fn has_accepted(&self, id: ReplicaId, (role, index): Place, ballot: Ballot) -> bool {
         self.on_disk(id, role, |log| {
-            log.holds(index, ballot.view, |it| {
-                it.accepted.iter().any(|(at, _)| *at >= ballot)
+            log.holds(index, ballot.view, |entry| {
+                entry.accepted.iter().any(|(at, _)| *at >= ballot)
             })
         })
     }
@@ -92,7 +92,7 @@ impl Evidence {
         dep: Index,
     ) -> bool {
         self.on_disk(id, role, |log| {
-            log.holds(index, view, |it| it.fence.is_some_and(|fence| fence <= dep))
+            log.holds(index, view, |entry| entry.fence.is_some_and(|fence| fence <= dep))
         })
     }
 
@@ -131,7 +131,7 @@ impl Evidence {
                 .values()
                 .filter(|dep| **dep <= choice.dep)
                 .count();
-            return attempt.proposal.iter().any(|it| it.value == choice.value)
+            return attempt.proposal.iter().any(|proposal| proposal.value == choice.value)
                 && self.is_majority(peers, self.has_voted(id, place, ballot.view));
         }
         if !self.has_promised(id, place, ballot) || !self.is_majority(attempt.reports.len(), true) {
@@ -176,17 +176,17 @@ impl Evidence {
             .get(&place)
             .into_iter()
             .flatten()
-            .filter_map(move |(ballot, it)| match &it.to_accept {
+            .filter_map(move |(ballot, attempt)| match &attempt.to_accept {
                 Some(choice) => self
                     .is_majority(
-                        it.acceptors.len(),
+                        attempt.acceptors.len(),
                         self.has_accepted(ballot.proposer, place, *ballot),
                     )
                     .then_some(choice),
-                None => it
+                None => attempt
                     .proposal
                     .as_ref()
-                    .filter(|_| self.is_fast(place, ballot.view, it)),
+                    .filter(|_| self.is_fast(place, ballot.view, attempt)),
             })
     }
 
@@ -201,7 +201,7 @@ impl Evidence {
             .filter(|dep| **dep == proposal.dep)
             .count();
         let is_logged = self.on_disk(view.pilot, place.0, |log| {
-            log.is_decided(place.1) && log.holds(place.1, view, |it| it.promised.is_none())
+            log.is_decided(place.1) && log.holds(place.1, view, |entry| entry.promised.is_none())
         });
         self.has_voted(view.pilot, place, view)
             && agreeing + usize::from(is_logged) * self.spare_votes() >= self.members

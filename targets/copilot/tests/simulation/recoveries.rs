@@ -39,7 +39,7 @@ pub(crate) fn check(
             for reports in subsets(&all, quorums.majority()) {
                 let mut chosen: Choice = choose(quorums, &reports);
                 if let Some(doubt) = doubt(quorums, &reports) {
-                    let inspect = |id: ReplicaId| &replicas.iter().find(|it| it.0 == id).unwrap().1;
+                    let inspect = |id: ReplicaId| &replicas.iter().find(|replica| replica.0 == id).unwrap().1;
                     let conflicts = |id| {
                         inspect(id).inspect(|core, _| core.conflicts(role, *index, chosen.dep))
                     };
@@ -66,7 +66,7 @@ fn known_to_every_majority(replicas: &Replicas, role: PilotRole, majority: usize
     let committed = |core: &Acceptor| core.log(role).committed();
     let all = replicas.iter();
     let mut all: Vec<_> = all
-        .map(|(_, it)| it.inspect(|core, _| committed(core)))
+        .map(|(_, replica)| replica.inspect(|core, _| committed(core)))
         .collect();
     all.sort_unstable();
     all.get(majority - 1).copied()
@@ -85,7 +85,7 @@ fn reports(replicas: &Replicas, role: PilotRole, index: Index) -> Vec<(ReplicaId
         })
     };
     let all = replicas.iter();
-    all.filter_map(|(id, it)| Some((*id, it.inspect(|core, _| report(core))?)))
+    all.filter_map(|(id, replica)| Some((*id, replica.inspect(|core, _| report(core))?)))
         .collect()
 }
 
@@ -98,13 +98,13 @@ pub(crate) fn safe_choice(
 ) -> Choice {
     let votes = reports
         .iter()
-        .flat_map(|(_, it)| &it.vote)
-        .filter(|it| !it.is_placeholder());
+        .flat_map(|(_, report)| &report.vote)
+        .filter(|vote| !vote.is_placeholder());
     let latest = votes.clone().max_by_key(|vote| vote.value.origin);
     let accepted = reports
         .iter()
-        .flat_map(|(_, it)| &it.accepted)
-        .max_by_key(|it| it.0);
+        .flat_map(|(_, report)| &report.accepted)
+        .max_by_key(|accepted| accepted.0);
     match (accepted, latest) {
         (Some((ballot, choice)), _)
             if latest.is_none_or(|vote| ballot.view >= vote.value.origin) =>
@@ -114,7 +114,7 @@ pub(crate) fn safe_choice(
         (_, Some(vote)) => {
             let view = vote.value.origin;
             let agreeing = votes
-                .filter(|it| it.value.origin == view && it.dep == it.proposed)
+                .filter(|vote| vote.value.origin == view && vote.dep == vote.proposed)
                 .count();
             let has_pilot = reports.iter().any(|(id, _)| *id == view.pilot);
             let needed = if has_pilot {

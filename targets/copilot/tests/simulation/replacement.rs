@@ -71,7 +71,7 @@ pub(crate) fn lose_disk(faults: &RandomFaults<Setup>, victim: ReplicaId) {
         !lost.is_lost(*id)
             && running
                 .get(id)
-                .is_some_and(|it| it.is_durable() && holds(it))
+                .is_some_and(|replica| replica.is_durable() && holds(replica))
     };
     let mut others = cluster.ids.iter().filter(|id| **id != victim);
     let intact = others
@@ -80,7 +80,7 @@ pub(crate) fn lose_disk(faults: &RandomFaults<Setup>, victim: ReplicaId) {
     if intact.count() <= cluster.ids.len() / 2 {
         return;
     }
-    let is_known = others.all(|id| durably(id, &|it| it.roster().of(victim).is_some()));
+    let is_known = others.all(|id| durably(id, &|replica| replica.roster().of(victim).is_some()));
     let is_unnoticed = is_known && cluster.sim.rng().chance(0.5);
     lose(
         cluster,

@@ -78,7 +78,7 @@ fn effects(setup: &Setup, micros: Range<u64>, load: Load, victims: &[ReplicaId])
             (scene.run(millis(500)).0 as u64 + answered() - before) as f64
         };
         let counters =
-            || ["proposed_entries", "second_round_entries"].map(|it| counter(&scene, it));
+            || ["proposed_entries", "second_round_entries"].map(|name| counter(&scene, name));
         scene.run(millis(50));
         let baseline = throughput();
         for victim in victims {
@@ -102,7 +102,7 @@ fn three() -> Setup {
 }
 
 fn expect_unharmed(effects: &[Effect]) {
-    let is_unharmed = |it: &Effect| it.throughput >= 0.88 && it.second_rounds < 0.01;
+    let is_unharmed = |effect: &Effect| effect.throughput >= 0.88 && effect.second_rounds < 0.01;
     assert!(effects.iter().all(is_unharmed), "{effects:?}");
 }
 
@@ -127,7 +127,7 @@ fn a_slow_pilot_is_not_waited_for() {
         for micros in [NEAR, BUSY, DISTANT] {
             let effects = effects(&three(), micros, Load::Sessions, &[victim]);
             assert!(
-                effects.iter().all(|it| it.throughput >= 0.75),
+                effects.iter().all(|effect| effect.throughput >= 0.75),
                 "{effects:?}"
             );
         }
@@ -137,7 +137,7 @@ fn a_slow_pilot_is_not_waited_for() {
 #[test]
 fn stale_proposals_do_not_delay_a_single_client() {
     let effects = effects(&three(), NEAR, Load::PlainClient, &[COPILOT]);
-    assert!(effects.iter().all(|it| it.throughput >= 0.9), "{effects:?}");
+    assert!(effects.iter().all(|effect| effect.throughput >= 0.9), "{effects:?}");
 }
 
 #[test]
@@ -152,7 +152,7 @@ fn three_of_five_need_no_second_rounds_with_two_slow_followers() {
     let four_of_five = Setup { size: 5, ..three() };
     let effects = effects(&four_of_five, DISTANT, Load::Sessions, &victims);
     assert!(
-        effects.iter().all(|it| it.second_rounds > 0.9),
+        effects.iter().all(|effect| effect.second_rounds > 0.9),
         "{effects:?}"
     );
 }
@@ -167,7 +167,7 @@ fn three_of_five_tolerate_a_slow_pilot_and_follower() {
             &[pilot, FOLLOWER],
         );
         assert!(
-            effects.iter().all(|it| it.throughput >= 0.74),
+            effects.iter().all(|effect| effect.throughput >= 0.74),
             "{effects:?}"
         );
     }

@@ -36,7 +36,7 @@ fn expect_needed(mutation: Mutation, invariant: &str, scenario: impl Fn(&mut Gro
     assert!(
         violation
             .as_ref()
-            .is_err_and(|it| it.starts_with(invariant)),
+            .is_err_and(|message| message.starts_with(invariant)),
         "{violation:?}"
     );
 }

@@ -64,8 +64,8 @@ impl Group {
             "agreement: {place:?} is {known:?} and {commit:?}"
         );
         known.dep_seen = known.dep_seen.max(commit.dep_seen);
-        for (other, theirs) in self.decisions.iter().filter(|(it, _)| it.0 != place.0) {
-            let misses = |it: &Commit, index| it.choice.value.is_some() && it.choice.dep < index;
+        for (other, theirs) in self.decisions.iter().filter(|(other, _)| other.0 != place.0) {
+            let misses = |commit: &Commit, index| commit.choice.value.is_some() && commit.choice.dep < index;
             assert!(
                 !(misses(commit, other.1) && misses(theirs, place.1)),
                 "conflict: {place:?} and {other:?} are both committed"
@@ -115,7 +115,7 @@ impl Group {
     /// Returns the state that a replica had, and leaves it with none.
     fn crash(&mut self, member: usize) -> Acceptor {
         self.roles[member] = None;
-        for round in self.rounds.iter_mut().filter(|it| it.owner == member) {
+        for round in self.rounds.iter_mut().filter(|round| round.owner == member) {
             round.is_over = true;
         }
         std::mem::replace(
@@ -145,7 +145,7 @@ impl Group {
         let promised = self
             .replicas
             .iter()
-            .map(|it| it.view_state(role).promised.0);
+            .map(|replica| replica.view_state(role).promised.0);
         let (number, pilot) = (promised.max()? + 1, id(*voters.first()?));
         let promise = |voter: &usize| {
             self.replicas[*voter]
@@ -198,7 +198,7 @@ impl Group {
     pub(crate) fn last_known(&self, role: PilotRole, members: &[usize]) -> Index {
         members
             .iter()
-            .map(|it| self.replicas[*it].log(role).known())
+            .map(|member| self.replicas[*member].log(role).known())
             .max()
             .unwrap()
     }

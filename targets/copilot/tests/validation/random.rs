@@ -36,7 +36,7 @@ pub(crate) fn run(seed: u64, mutation: Option<Mutation>) -> Life {
     }
     group.rounds.clear();
     for failed in (0..32_u32).filter(|set| set.count_ones() == 2) {
-        let alive = Vec::from_iter(shuffled(rng).into_iter().filter(|it| failed >> it & 1 == 0));
+        let alive = Vec::from_iter(shuffled(rng).into_iter().filter(|member| failed >> member & 1 == 0));
         let mut rest = group.clone();
         let ends = PerPilot::new(|role| group.last_known(role, &ALL));
         // Stale votes are discarded as the logs are recovered, so the order matters.
@@ -68,7 +68,7 @@ fn shuffled(rng: &mut Rng) -> [usize; 5] {
 fn advance(group: &mut Group, rng: &mut Rng, mut round: usize) -> Option<()> {
     loop {
         let mut peers = shuffled(rng).to_vec();
-        peers.retain(|it| *it != group.rounds[round].owner);
+        peers.retain(|member| *member != group.rounds[round].owner);
         group.deliver(round, &peers[..pick(rng, &[0, 1, 1, 2, 2, 2, 2, 2, 3])]);
         if rng.chance(0.1) {
             return Some(());
@@ -78,15 +78,15 @@ fn advance(group: &mut Group, rng: &mut Rng, mut round: usize) -> Option<()> {
 }
 
 fn propose(group: &mut Group, rng: &mut Rng) -> Option<()> {
-    let round = shuffled(rng).into_iter().find_map(|it| group.propose(it))?;
+    let round = shuffled(rng).into_iter().find_map(|member| group.propose(member))?;
     advance(group, rng, round)
 }
 
 /// A pilot reaches only one peer. Returns the entry, that peer, and the other three replicas.
 fn propose_to_one(group: &mut Group, rng: &mut Rng) -> Option<(Place, [usize; 4])> {
-    let round = shuffled(rng).into_iter().find_map(|it| group.propose(it))?;
+    let round = shuffled(rng).into_iter().find_map(|member| group.propose(member))?;
     let mut peers = shuffled(rng).to_vec();
-    peers.retain(|it| *it != group.rounds[round].owner);
+    peers.retain(|member| *member != group.rounds[round].owner);
     group.deliver(round, &peers[..1]);
     Some((group.rounds[round].place, peers.try_into().ok()?))
 }

@@ -46,7 +46,7 @@ impl Group {
             saw_dep: 0,
         });
         self.deliver(round, &[owner]);
-        let refused = self.rounds.pop_if(|it| !it.answered[owner]);
+        let refused = self.rounds.pop_if(|round| !round.answered[owner]);
         refused.is_none().then_some(round)
     }
 
@@ -66,8 +66,8 @@ impl Group {
         let ballots = self
             .replicas
             .each_ref()
-            .map(|it| it.next_ballot(role, index));
-        let round = ballots.iter().map(|it| it.round).max()?;
+            .map(|replica| replica.next_ballot(role, index));
+        let round = ballots.iter().map(|ballot| ballot.round).max()?;
         self.start(
             owner,
             place,
@@ -145,7 +145,7 @@ impl Group {
         } = round;
         let replica = &self.replicas[owner];
         let quorums = replica.quorums();
-        let has_majority = round.answered.iter().filter(|it| **it).count() >= quorums.majority();
+        let has_majority = round.answered.iter().filter(|answered| **answered).count() >= quorums.majority();
         let next = match round.phase {
             _ if round.is_over => return None,
             Phase::Validate(doubt, answers) => {

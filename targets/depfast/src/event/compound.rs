@@ -172,10 +172,10 @@ impl Event for OrEvent<'_> {
     /// Who waits for one of several events is held up only by all of them: alternatives on single peers are together like a
     /// quorum of one, and what happens on the node itself matters only if nothing else does.
     fn dependencies(&self) -> Vec<Dependency> {
-        let is_peer = |it: &Dependency| matches!(it.on, WaitsOn::Peer(_));
-        let is_remote = |it: &Dependency| is_peer(it) || matches!(it.on, WaitsOn::Quorum { .. });
+        let is_peer = |dependency: &Dependency| matches!(dependency.on, WaitsOn::Peer(_));
+        let is_remote = |dependency: &Dependency| is_peer(dependency) || matches!(dependency.on, WaitsOn::Quorum { .. });
         let parts = self.parts.iter().map(|part| part.dependencies());
-        let (remote, local): (Vec<_>, Vec<_>) = parts.partition(|it| it.iter().any(is_remote));
+        let (remote, local): (Vec<_>, Vec<_>) = parts.partition(|dependencies| dependencies.iter().any(is_remote));
         if remote.is_empty() {
             return local.concat();
         }
@@ -183,8 +183,8 @@ impl Event for OrEvent<'_> {
         let mut all = remote.concat();
         all.retain(is_remote);
         if total > 1 && all.iter().any(is_peer) {
-            let peers = all.extract_if(.., |it| is_peer(it));
-            let peers = peers.flat_map(|it| it.members).collect();
+            let peers = all.extract_if(.., |dependencies| is_peer(dependencies));
+            let peers = peers.flat_map(|dependencies| dependencies.members).collect();
             all.push(Dependency::new(WaitsOn::Quorum { needed, total }, peers));
         }
         all
@@ -252,7 +252,7 @@ pub(super) async fn wait(env: &Env, label: &'static str, event: &dyn Event) -> O
             .trace()
             .begin_all(label, &dependencies, || event.traced_calls());
         let on = || {
-            let on: Vec<_> = dependencies.iter().map(|it| it.on.to_string()).collect();
+            let on: Vec<_> = dependencies.iter().map(|dependencies| dependencies.on.to_string()).collect();
             on.join(", ")
         };
         let decided = env.within_default(label, on, event.decision()).await;

@@ -89,7 +89,7 @@ impl Transport for Peers {
         let frame_id = self.last_frame_id.get() + 1;
         self.last_frame_id.set(frame_id);
         let dialled = self.dialled.borrow();
-        if let Some(dialled) = dialled.get(&to).filter(|it| it.peer.connected.get()) {
+        if let Some(dialled) = dialled.get(&to).filter(|connection| connection.peer.connected.get()) {
             return dialled.peer.outbox.push(frame_id, frame);
         }
         match self.accepted.borrow().get(&to) {
@@ -99,8 +99,8 @@ impl Transport for Peers {
     }
 
     fn withdraw(&self, to: NodeId, frame_id: FrameId) -> bool {
-        (self.dialled.borrow().get(&to)).is_some_and(|it| it.peer.outbox.withdraw(frame_id))
-            || (self.accepted.borrow().get(&to)).is_some_and(|it| it.outbox.withdraw(frame_id))
+        (self.dialled.borrow().get(&to)).is_some_and(|connection| connection.peer.outbox.withdraw(frame_id))
+            || (self.accepted.borrow().get(&to)).is_some_and(|connection| connection.outbox.withdraw(frame_id))
     }
 
     fn add_peer(&self, id: NodeId, address: String) {

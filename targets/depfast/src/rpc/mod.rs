@@ -227,7 +227,7 @@ impl Inner {
     fn withdraw(&self, to: NodeId, id: u64) -> bool {
         let frame_id = self.pending.borrow().frame_id(to, id);
         let transport = self.transport.borrow();
-        (frame_id.zip(transport.as_ref())).is_some_and(|(frame_id, it)| it.withdraw(to, frame_id))
+        (frame_id.zip(transport.as_ref())).is_some_and(|(frame_id, transport)| transport.withdraw(to, frame_id))
     }
 
     fn give_up(&self, to: NodeId, id: u64, why: RpcError) {

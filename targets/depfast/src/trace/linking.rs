@@ -134,7 +134,7 @@ impl Trace {
         let (label, on) = (stats.label, stats.on);
         // The time limit of a wait begins right after it under the same label, and would show it twice.
         let is_limited =
-            |it: &WaitRecord| (it.label, it.serving, it.took) == (label, serving, None);
+            |record: &WaitRecord| (record.label, record.serving, record.took) == (label, serving, None);
         let waits = &self.linking.waits;
         if on == WaitsOn::Time
             && waits

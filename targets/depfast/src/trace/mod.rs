@@ -175,7 +175,7 @@ impl Trace {
         let mut timings = self.timings.borrow_mut();
         let index = timings
             .iter()
-            .position(|one| one.label == label)
+            .position(|timing| timing.label == label)
             .unwrap_or_else(|| {
                 timings.push(WaitStats::new(label, WaitsOn::Local));
                 timings.len() - 1

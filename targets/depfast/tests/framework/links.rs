@@ -24,7 +24,7 @@ fn merged(nodes: &[Env]) -> Links {
 
 fn callees(wait: &LinkedWait) -> Vec<(NodeId, bool)> {
     let calls = wait.calls.iter();
-    calls.map(|it| (it.id.callee, it.answered)).collect()
+    calls.map(|call| (call.id.callee, call.answered)).collect()
 }
 
 #[test]

@@ -44,9 +44,9 @@ fn bad_link() -> Link {
 
 #[test]
 fn a_seed_is_a_run() {
-    let one = calls_over(bad_link(), 5);
-    assert_eq!(one, calls_over(bad_link(), 5));
-    assert_ne!(one, calls_over(bad_link(), 6));
+    let first_run = calls_over(bad_link(), 5);
+    assert_eq!(first_run, calls_over(bad_link(), 5));
+    assert_ne!(first_run, calls_over(bad_link(), 6));
 }
 
 #[test]

@@ -35,7 +35,7 @@ impl Flusher {
             self.any.wait("answers", |any| *any).await;
             std::mem::swap(&mut batch, &mut self.waiting.borrow_mut());
             self.any.set(false);
-            for connection in batch.drain(..).filter_map(|one| one.upgrade()) {
+            for connection in batch.drain(..).filter_map(|weak| weak.upgrade()) {
                 connection.flush();
             }
         }

@@ -61,7 +61,7 @@ impl FrontEnd {
     fn members(&self) -> Addresses {
         match self.replica.members() {
             known if known.is_empty() => self.addresses.clone(),
-            known => known.into_iter().map(|one| (one.id, one.client)).collect(),
+            known => known.into_iter().map(|member| (member.id, member.client)).collect(),
         }
     }
 

@@ -165,7 +165,7 @@ impl Owner {
         Self {
             protocol,
             id,
-            members: members.iter().map(|(id, it)| (*id, plain(it))).collect(),
+            members: members.iter().map(|(id, member)| (*id, plain(member))).collect(),
             membership: match joins {
                 true => Membership::Joining,
                 false => Membership::Founded,
@@ -237,7 +237,7 @@ impl Owner {
             return Err(NotTheOwner::Joining);
         }
         if !self.is_same_group(&claimant.members) {
-            let address = |(id, it): (&NodeId, &MemberEndpoints)| format!("{}={}", id.0, it.peer);
+            let address = |(id, member): (&NodeId, &MemberEndpoints)| format!("{}={}", id.0, member.peer);
             return Err(NotTheOwner::Group {
                 members: Vec::from_iter(self.members.iter().map(address)).join(", "),
                 file: self.protocol.owner_file(),
@@ -251,7 +251,7 @@ impl Owner {
 
     fn is_same_group(&self, given: &BTreeMap<NodeId, MemberEndpoints>) -> bool {
         let has_stayed = |(id, known): &(&NodeId, &MemberEndpoints)| {
-            given.get(id).is_some_and(|it| it.peer == known.peer)
+            given.get(id).is_some_and(|member| member.peer == known.peer)
         };
         let stayed = self.members.iter().filter(has_stayed).count();
         if self.membership != Membership::Founded {

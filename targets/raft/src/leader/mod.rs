@@ -130,7 +130,7 @@ impl LeaderState {
 
     /// Returns the bytes of uncommitted entries, multiplied by the number of peers that they are sent to.
     pub(crate) fn bytes_in_flight(&self) -> usize {
-        let batches = self.in_flight.iter().flat_map(|one| &one.batch);
+        let batches = self.in_flight.iter().flat_map(|in_flight| &in_flight.batch);
         batches.map(|batch| batch.bytes().len()).sum::<usize>() * self.peers.len()
     }
 

@@ -115,7 +115,7 @@ fn a_group_with_snapshots_moves_to_other_addresses() {
     let _taken = Vec::from_iter(
         members
             .values()
-            .map(|it| TcpListener::bind(&it.peer).unwrap()),
+            .map(|member| TcpListener::bind(&member.peer).unwrap()),
     );
     let group = Group::start(moved, 3, &QUICK);
     expect_all(&group, 0..10);

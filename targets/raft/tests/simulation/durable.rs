@@ -31,8 +31,8 @@ impl DurableLog {
         sim.inspect_durable(id, |name, file| {
             let segment = name
                 .strip_suffix(".log")
-                .map(|it| it.parse::<u64>().unwrap());
-            let Some(segment) = segment.filter(|it| *it >= self.next >> 32) else {
+                .map(|number| number.parse::<u64>().unwrap());
+            let Some(segment) = segment.filter(|number| *number >= self.next >> 32) else {
                 return;
             };
             let mut place = self.next.max(segment << 32 | FIRST);

@@ -250,7 +250,7 @@ fn start_on_empty_disk(faults: &RandomFaults<Setup>, id: ReplicaId) {
             let takes_part = cluster
                 .statuses()
                 .iter()
-                .any(|it| it.id == id && it.term > 0);
+                .any(|status| status.id == id && status.term > 0);
             assert!(!takes_part, "durability: {id} takes part without its log");
         }
         cluster.sim.swap_files(id, shelf(id));

@@ -156,7 +156,7 @@ impl Invariants {
                 }
                 Place::Occupied(mut place) => {
                     let (known_before, known) = place.get_mut();
-                    let other = known.zip(content).is_some_and(|(one, other)| one != other);
+                    let other = known.zip(content).is_some_and(|(known, other)| known != other);
                     if *known_before != before || other {
                         violation.get_or_insert(index);
                     }

@@ -60,13 +60,13 @@ fn a_read_that_asks_nobody() {
 
 #[test]
 fn restarting_in_an_earlier_term_than_the_snapshot() {
-    expect_found_among(Mutation::TermBehindSnapshot, |it| it.snapshot_bytes == 1);
+    expect_found_among(Mutation::TermBehindSnapshot, |setup| setup.snapshot_bytes == 1);
 }
 
 #[test]
 fn applying_entries_that_were_replaced_during_a_read() {
-    expect_found_among(Mutation::ApplyReplaced, |it| {
-        it.log_memory == 0 && it.message_bytes == 1 && it.snapshot_bytes > 1
+    expect_found_among(Mutation::ApplyReplaced, |setup| {
+        setup.log_memory == 0 && setup.message_bytes == 1 && setup.snapshot_bytes > 1
     });
 }
 
@@ -97,14 +97,14 @@ fn leaving_before_the_removal_is_committed() {
 
 #[test]
 fn stamping_without_generations() {
-    expect_found_among(Mutation::NoGenerations, |it| {
-        it.max_sessions < kv::store::MAX_SESSIONS
+    expect_found_among(Mutation::NoGenerations, |setup| {
+        setup.max_sessions < kv::store::MAX_SESSIONS
     });
 }
 
 #[test]
 fn taking_a_default_timeout_for_a_majority() {
-    expect_found_among(Mutation::TimeoutAsMajority, |it| {
-        it.default_timeout.is_some()
+    expect_found_among(Mutation::TimeoutAsMajority, |setup| {
+        setup.default_timeout.is_some()
     });
 }

@@ -185,7 +185,7 @@ impl StepRules {
                 .all(|(_, next)| *next != term.next()),
             "lease: {id} serves reads after it has asked another to take over"
         );
-        let backs = |it| it == id || messages.confirmations.is_bound_in(it, term, now);
+        let backs = |member| member == id || messages.confirmations.is_bound_in(member, term, now);
         assert!(
             invariants
                 .committed_group(state.commit)

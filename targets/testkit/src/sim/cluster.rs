@@ -172,7 +172,7 @@ impl<S: Setup> SimCluster<S> {
     pub fn running(&self) -> Vec<(NodeId, Rc<S::Replica>)> {
         let running = self.running.borrow();
         let running = running.iter();
-        running.map(|(id, it)| (*id, Rc::clone(it))).collect()
+        running.map(|(id, replica)| (*id, Rc::clone(replica))).collect()
     }
 
     /// Checks each running replica. It allocates nothing, so it can be called after every step.
@@ -187,7 +187,7 @@ impl<S: Setup> SimCluster<S> {
         self.running
             .borrow()
             .iter()
-            .try_for_each(|(id, it)| check(*id, it))
+            .try_for_each(|(id, replica)| check(*id, replica))
     }
 
     /// A replica for a client to ask: often a leader or a pilot, as somebody knows it, and otherwise any.

@@ -58,7 +58,7 @@ impl Life {
         let reads = self
             .operations
             .iter()
-            .filter(|it| matches!(it.output, Output::Value(_)));
+            .filter(|operation| matches!(operation.output, Output::Value(_)));
         reads.map(|read| {
             [read.invoked, read.returned]
                 .map(|at| at.nanos().cast_unsigned())
@@ -68,8 +68,8 @@ impl Life {
 
     /// The values of all writes that were not refused.
     pub fn written(&self) -> impl Iterator<Item = u64> {
-        self.operations.iter().filter_map(|it| {
-            if let Input::Write(value) = it.input {
+        self.operations.iter().filter_map(|operation| {
+            if let Input::Write(value) = operation.input {
                 Some(value)
             } else {
                 None

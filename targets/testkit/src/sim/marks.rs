@@ -15,7 +15,7 @@ pub fn marks_in(path: &Path) -> Vec<String> {
             .flat_map(|entry| marks_in(&entry.unwrap().path()))
             .collect();
     }
-    if path.extension().is_none_or(|it| it != "rs") {
+    if path.extension().is_none_or(|extension| extension != "rs") {
         return Vec::new();
     }
     let source = fs::read_to_string(path).unwrap();

@@ -208,7 +208,7 @@ impl<S: Setup> Connection<S> {
             .borrow()
             .generation
             .filter(|_| self.rng.chance(0.5));
-        let (name, generation) = (id.to_string(), generation.map(|it| it.to_string()));
+        let (name, generation) = (id.to_string(), generation.map(|number| number.to_string()));
         let mut words = vec!["DF.SESSION", &name];
         words.extend(generation.as_deref());
         let opened = self.ask(stream, &words).await?;

@@ -150,8 +150,8 @@ impl<S: Setup> RandomFaults<S> {
     /// One of the replicas that believe that they lead, or are pilots.
     fn leader(&self, except: Option<NodeId>) -> Option<NodeId> {
         let mut leaders = self.cluster.statuses();
-        leaders.retain(|it| !matches!(it.role, ReplicaRole::Follower | ReplicaRole::Candidate));
-        leaders.retain(|it| Some(it.id) != except);
+        leaders.retain(|status| !matches!(status.role, ReplicaRole::Follower | ReplicaRole::Candidate));
+        leaders.retain(|status| Some(status.id) != except);
         let leaders: Vec<_> = leaders.iter().map(|status| status.id).collect();
         (!leaders.is_empty()).then(|| pick(&mut self.rng(), &leaders))
     }
