@@ -2,8 +2,8 @@
 //!
 //! A group is a run of commands of one client: `client u64 | acked u64 | first u64 | count u32`, then each command with
 //! its length before it (`u32`, little endian). It is built once, where the client is connected, and goes unchanged
-//! through both logs, so that every copy of a command says the same. Commands of sessions share one group, whoever sent them:
-//! their stamps tell them apart. A batch is some groups one after the other.
+//! through both logs, so that every copy of a command is identical. Commands of sessions share one group, whoever sent
+//! them: their stamps tell them apart. A batch is some groups one after the other.
 //!
 //! The top bit of `acked` marks an [ordered](CommandRun::is_ordered) group. Logs of version 0.2.0 and earlier have none.
 
@@ -11,16 +11,16 @@ use std::fmt;
 
 use bytes::{BufMut, Bytes, BytesMut};
 
-/// Whose command it is: a connected client's session, or a replica that sends on what plain clients ask.
+/// The sender of a command: either a client's session, or a replica that forwards the commands of plain clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ClientId(pub u64);
 
-/// A command of some client, and how far that client has its answers.
+/// A client's command, with the client's acknowledgement of earlier replies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BatchCommand<'a> {
     /// The sender, which together with a sequence number identifies a command.
     pub client: ClientId,
-    /// Its number; a client counts its commands.
+    /// The sequence number, which the client increments for each command.
     pub seq: u64,
     /// The client has the answers to everything below this number and will not repeat it.
     pub acked: u64,
@@ -36,7 +36,7 @@ const HEAD: usize = 28;
 const ORDERED: u64 = 1 << 63;
 
 impl Batch {
-    /// Takes bytes that came from a peer or from the disk, if they are a batch.
+    /// Validates bytes from a peer or from the disk. Returns `None` if they are not a batch.
     pub fn checked(bytes: Bytes) -> Option<Self> {
         let mut groups = CommandRuns { rest: &bytes };
         let whole = groups.by_ref().all(|group| group.commands().is_some());
@@ -53,12 +53,12 @@ impl Batch {
         &self.0
     }
 
-    /// Its groups, in order.
+    /// Iterates over the groups in order.
     pub fn groups(&self) -> CommandRuns<'_> {
         CommandRuns { rest: &self.0 }
     }
 
-    /// Its commands, in order.
+    /// Iterates over the commands in order.
     pub fn commands(&self) -> impl Iterator<Item = BatchCommand<'_>> {
         self.groups().filter_map(CommandRun::commands).flatten()
     }
@@ -86,11 +86,11 @@ pub struct CommandRuns<'a> {
 pub struct CommandRun<'a> {
     /// The sender, which together with a sequence number identifies a command.
     pub client: ClientId,
-    /// The client has the answers to everything below.
+    /// The client has the replies to all commands below this sequence number.
     pub acked: u64,
-    /// Whether it may be executed only after all earlier commands of its sender.
+    /// Whether the group may be executed only after all earlier commands of its sender.
     pub is_ordered: bool,
-    /// The number of the first one.
+    /// The sequence number of the first command.
     pub first: u64,
     /// The number of commands, which are numbered consecutively from `first`.
     pub count: u32,
@@ -125,7 +125,7 @@ impl<'a> Iterator for CommandRuns<'a> {
 }
 
 impl<'a> CommandRun<'a> {
-    /// Its commands, in order; `None` if their numbers are nonsense.
+    /// Iterates over the commands in order. Returns `None` if their sequence numbers are invalid.
     pub fn commands(self) -> Option<impl Iterator<Item = BatchCommand<'a>>> {
         self.first.checked_add(u64::from(self.count))?;
         let mut rest = &self.bytes[HEAD..];
@@ -144,7 +144,7 @@ impl<'a> CommandRun<'a> {
     }
 }
 
-/// Commands that are being gathered.
+/// Collects groups of commands into batches.
 #[derive(Debug, Default)]
 pub struct BatchBuilder {
     bytes: BytesMut,
@@ -169,8 +169,8 @@ impl BatchBuilder {
         self.bytes.is_empty()
     }
 
-    /// A batch of the first groups that are not more than `limit` bytes together, or of the first one if it is longer;
-    /// the others stay.
+    /// Removes and returns a batch of the first groups, of at most `limit` bytes. A first group that is longer is
+    /// returned alone.
     pub fn take(&mut self, limit: usize) -> Batch {
         if self.bytes.len() <= limit {
             return Batch(std::mem::take(&mut self.bytes).freeze());
@@ -187,7 +187,7 @@ impl BatchBuilder {
     }
 }
 
-/// A group that is being gathered.
+/// Collects commands into a group.
 #[derive(Debug)]
 pub struct GroupBuilder {
     bytes: BytesMut,
@@ -208,7 +208,7 @@ impl Default for GroupBuilder {
 }
 
 impl GroupBuilder {
-    /// Appends the command that `write` appends.
+    /// Appends a command, whose bytes `write` produces.
     pub fn push(&mut self, write: impl FnOnce(&mut BytesMut)) {
         let start = self.bytes.len();
         self.bytes.extend_from_slice(&[0; 4]);
@@ -234,7 +234,7 @@ impl GroupBuilder {
         self.bytes.len()
     }
 
-    /// The group, given whose it is and its first number.
+    /// Returns the encoded group, with the given sender, acknowledgement and first sequence number.
     pub fn finish(mut self, client: ClientId, acked: u64, first: u64) -> Bytes {
         let mut head = &mut self.bytes[..HEAD];
         head.put_u64_le(client.0);

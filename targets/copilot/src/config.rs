@@ -16,11 +16,11 @@ pub struct Config {
     pub id: ReplicaId,
     /// All members, this one included. The first is pilot and the second copilot until a replica fails.
     pub members: BTreeMap<ReplicaId, MemberEndpoints>,
-    /// Where to listen for peers; the address in `members` unless it differs.
+    /// The address on which to listen for peers. The default is the one in `members`.
     pub peer_listen: Option<String>,
-    /// Where to listen for clients; the address in `members` unless it differs.
+    /// The address on which to listen for clients. The default is the one in `members`.
     pub client_listen: Option<String>,
-    /// What its clients may ask for, and how many there may be.
+    /// The limits on client requests and connections.
     pub limits: ClientLimits,
     /// The directory for this replica's log. No other replica may use it.
     pub data_dir: PathBuf,
@@ -38,12 +38,12 @@ pub struct Config {
     pub log_memory: usize,
     /// How many bytes may wait for the replica's own disk. Beyond that it takes no new work until the disk catches up.
     pub disk_backlog: u64,
-    /// The log file is replaced by the state that it has led to when it has grown by more bytes than these, and than that
-    /// state has.
+    /// The log file is replaced by a checkpoint when it has grown by more than this many bytes, and by more than the
+    /// size of its previous checkpoint.
     pub log_bytes: u64,
     /// Limits that only simulations change.
     pub sizes: Sizes,
-    /// The violation it commits on purpose.
+    /// A deliberate protocol violation, for tests.
     #[cfg(feature = "mutations")]
     pub mutation: Option<crate::Mutation>,
 }
@@ -122,7 +122,7 @@ pub enum ConfigError {
     /// The replica is not in its own group.
     #[error("{0} is not among the members")]
     NotAMember(ReplicaId),
-    /// The group has no two pilots and a majority without one of them.
+    /// The number of replicas is not an odd number of at least three.
     #[error("the group has {0} replicas; expected an odd number of at least 3, such as 3, 5 or 7")]
     Size(usize),
     /// The group is too large to recover from fast commits by a majority.
@@ -130,17 +130,17 @@ pub enum ConfigError {
         "the fast quorum `majority` is safe only with 3 or 5 replicas, and the group has {0}; use `all-but-one`"
     )]
     FastQuorum(usize),
-    /// Heartbeats and suspicion do not go together.
+    /// The heartbeat interval and the suspicion timeout are inconsistent.
     #[error(
         "the suspicion timeout ({suspicion:?}) must be at least three heartbeats of {heartbeat:?}"
     )]
     Timing {
-        /// When a silent pilot loses its role.
+        /// The time after which a silent pilot loses its role.
         suspicion: Duration,
         /// The configured interval between heartbeats.
         heartbeat: Duration,
     },
-    /// A time that must not be zero.
+    /// The named duration must not be zero.
     #[error("the {0} time is zero; expected a time such as 10ms")]
     Zero(&'static str),
 }

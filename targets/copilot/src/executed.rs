@@ -1,6 +1,6 @@
-//! Which commands of plain clients were executed, so that none is executed twice.
+//! Tracks which commands of plain clients were executed, so that none is executed twice.
 //!
-//! Every command normally comes through both logs, and more often when its sender repeats it. What is known depends only
+//! Every command normally comes through both logs, and more often when its sender repeats it. This state depends only
 //! on the commands that were executed and on their order, so it is the same on all replicas. (Commands of sessions are
 //! known to the store by their stamps.)
 //!
@@ -16,14 +16,14 @@ use bytes::{Bytes, BytesMut};
 use crate::batch::{BatchCommand, ClientId, CommandRun};
 use crate::wire::Wire;
 
-/// How far apart the numbers of a sender's commands under way may be. What is further behind the latest one counts as
-/// executed.
+/// The maximum spread of the sequence numbers that a sender has in flight. Commands that are further behind the latest
+/// one count as executed.
 pub const WINDOW: u64 = 1 << 16;
 
 /// The commands of one sender.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Sender {
-    /// Everything below is executed.
+    /// All commands below this sequence number are executed.
     low: u64,
     executed: VecDeque<bool>,
 }
@@ -87,7 +87,7 @@ impl ExecutedCommands {
             })
     }
 
-    /// Notes that a command is executed; false if it was before, which changes nothing.
+    /// Marks a command as executed. Returns false, and changes nothing, if it already was.
     pub fn note(&mut self, command: &BatchCommand<'_>) -> bool {
         let sender = self.0.entry(command.client).or_default();
         if sender.is_executed(command.seq) {

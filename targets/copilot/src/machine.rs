@@ -15,7 +15,7 @@ use kv::store::Applied;
 use crate::batch::{Batch, BatchCommand, ClientId, CommandRun};
 use crate::executed::ExecutedCommands;
 
-/// Stands for the clients with sessions: their commands carry stamps, by which the store knows them.
+/// The sender ID that all clients with sessions share. The store identifies their commands by their stamps.
 pub const STAMPED: ClientId = ClientId(0);
 
 /// A key-value store that executes every command once.
@@ -27,9 +27,9 @@ pub struct StateMachine {
     pub executed_commands: ExecutedCommands,
     /// How many commands were executed.
     pub applied: u64,
-    /// Stands for the commands executed and their order: replicas that have executed equally many have the same.
+    /// A hash of the executed commands and their order. It is equal on replicas that have executed equally many.
     pub digest: u64,
-    /// Whether it commits [`Mutation::CountRefusedCommands`](crate::Mutation::CountRefusedCommands).
+    /// Whether [`Mutation::CountRefusedCommands`](crate::Mutation::CountRefusedCommands) is enabled.
     pub counts_refusals: bool,
 }
 
@@ -59,8 +59,8 @@ impl StateMachine {
         cfg!(feature = "mutations") && self.counts_refusals
     }
 
-    /// Executes what is new of a batch. `executed` gets each command and its result, right when it is executed; of
-    /// sessions also those that were executed before, with an empty result.
+    /// Executes the new commands of a batch, and calls `executed` with each command and its result right away.
+    /// Duplicates of session commands are passed too, with an empty result.
     ///
     /// An empty command changes nothing: it marks a point in the order, at which its sender reads.
     pub fn execute(

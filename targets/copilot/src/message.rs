@@ -51,7 +51,7 @@ pub struct FastAccept {
     pub value: Value,
     /// The last entry of the other log that the pilot knows.
     pub dep: Index,
-    /// The view of the other role in which it knows it.
+    /// The view of the other role in which the pilot knows the dependency.
     pub dep_view: View,
 }
 
@@ -101,7 +101,7 @@ pub struct Decided {
     pub role: PilotRole,
     /// The position of the entry in its pilot's log.
     pub index: Index,
-    /// The batch, or nothing: a no-op.
+    /// The view that identifies the batch, or `None` for a no-op.
     pub origin: Option<View>,
     /// The final dependency, which may be later than the proposed one.
     pub dep: Index,
@@ -118,7 +118,7 @@ pub struct Learn {
     pub from: Index,
 }
 
-/// Decisions, the first one for the index that was asked for.
+/// Consecutive decisions, starting at the requested index.
 pub type Decisions = Vec<Commit>;
 
 /// Every replica sends heartbeats to all others.
@@ -126,13 +126,13 @@ pub type Decisions = Vec<Commit>;
 pub struct Heartbeat {
     /// The sender's current and promised view of each role.
     pub views: PerPilot<ViewState>,
-    /// Which of them it serves as pilot.
+    /// Whether the sender currently holds each role.
     pub serves: PerPilot<bool>,
-    /// Up to where it knows everything decided.
+    /// The index up to which the sender knows all decisions of each log.
     pub committed: PerPilot<Index>,
-    /// Up to where it has executed everything.
+    /// The index up to which the sender has executed each log.
     pub executed: PerPilot<Index>,
-    /// The logs by which it knows its peers.
+    /// The log incarnation that the sender knows for each peer.
     pub incarnations: Vec<(ReplicaId, Incarnation)>,
 }
 
@@ -141,7 +141,7 @@ pub struct Heartbeat {
 pub struct SnapshotRequest {
     /// Identifies the transfer, so that a repeated request gets the same piece.
     pub attempt: u64,
-    /// Which piece; the first one is number 0, and makes the snapshot.
+    /// The number of the requested piece. The request for piece 0 creates the snapshot.
     pub piece: u64,
 }
 
@@ -156,18 +156,18 @@ pub struct SnapshotPiece {
     pub is_last: bool,
 }
 
-/// Asks for a role.
+/// A candidate's request for a view change.
 #[derive(Clone, Copy, Debug)]
 pub struct ViewRequest {
     /// The role that the sender wants to take over.
     pub role: PilotRole,
     /// The number of the view that is to begin; its pilot is the sender.
     pub number: u64,
-    /// Whether it only asks if the promise would be given. No state changes then.
+    /// Whether the sender only asks if the promise would be given. No state changes then.
     pub trial: bool,
 }
 
-/// The answer: the index after everything seen.
+/// The reply to a [`ViewRequest`]: the index after all entries that the replica has seen.
 pub type ViewReply = Index;
 
 fields!(FastAccept: role, index, value, dep, dep_view);

@@ -1,4 +1,4 @@
-//! Which log each member has, so that a member that has lost its log is recognised.
+//! Tracks which log each member has, so that a member that has lost its log is recognised.
 //!
 //! A replica without its log has forgotten its votes. If it voted again, a majority could decide an entry for the second time.
 //! Each log therefore gets a random ID, which is durable before the replica sends anything. Peers log the first ID that they
@@ -34,14 +34,14 @@ pub struct Envelope {
     pub recipient: Option<Incarnation>,
 }
 
-/// What a replica knows of the logs of its group. It is kept in the log file.
+/// The log incarnations that a replica knows for its group. They are kept in the log file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Roster {
     /// This replica's log.
     pub own: Incarnation,
     /// Whether the replica votes. A replacement does not until it has caught up.
     pub is_voter: bool,
-    /// The latest log of each peer that it has heard of.
+    /// The latest known log of each peer.
     pub peers: Vec<(ReplicaId, Incarnation)>,
     /// Whether the group's fast quorum is three of five. A recovery that assumed the other quorum could lose writes.
     pub is_three_of_five: bool,
@@ -75,12 +75,12 @@ impl Wire for Roster {
 /// The replica was started with a fast quorum that it must not use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum QuorumMismatch {
-    /// Its log was written with this one.
+    /// The replica's log was written with the given quorum.
     #[error(
         "the log was written with `--fast-quorum {0}`, and another quorum could lose acknowledged writes. Start the replica with that setting"
     )]
     Log(FastQuorum),
-    /// A majority of its group uses this one.
+    /// A majority of the group uses the given quorum.
     #[error(
         "most members of the group run with `--fast-quorum {0}`. Start the replica with that setting and a new data directory"
     )]

@@ -37,7 +37,7 @@ impl Wire for Index {
     }
 
     fn take(from: &mut Bytes) -> Option<Self> {
-        // Room to count on from any index.
+        // The limit leaves room to increment any index without overflow.
         u64::take(from).filter(|index| *index < 1 << 62).map(Self)
     }
 }
@@ -79,7 +79,7 @@ impl<T: Wire> Wire for PerPilot<T> {
     }
 }
 
-/// Appends one of several choices: its tag, and what belongs to it.
+/// Appends an enum variant as its tag followed by its content.
 fn put_choice(out: &mut BytesMut, tag: u8, content: &impl Wire) {
     out.put_u8(tag);
     content.put(out);

@@ -5,8 +5,8 @@
 //! cargo run -p depfast --example register
 //! ```
 //!
-//! prints how long reads and writes took, which coroutines of the other members served one write, and whom the nodes waited
-//! for as a graph for Graphviz.
+//! This prints the latency of reads and writes, the coroutines of the other members that served one write, and a
+//! Graphviz graph of which node waited for which.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -22,25 +22,25 @@ use depfast::trace::{Links, Recording};
 use depfast::{Endpoint, Env, NodeId, Outcome, QuorumEvent, Rpc, Verdict, real};
 
 const LIMIT: Duration = Duration::from_secs(5);
-/// Stands for the time that a disk would take.
+/// A delay that stands in for a disk write.
 const STORAGE: Duration = Duration::from_micros(200);
 
 /// A version and its value.
 type Versioned = (u64, u64);
 
 depfast::service! {
-    /// What the members do for each other.
+    /// The RPC service of a member.
     trait Store, stub StoreStub {
-        /// What the member holds.
+        /// Returns the member's current version and value.
         1 => fn read() -> Versioned;
-        /// Has the member take a value unless it has a later one, and returns what it then holds.
+        /// Stores the offered value unless the member has a later one, and returns the stored value.
         2 => fn write(offered: Versioned) -> Versioned;
     }
 }
 
 struct Member {
     env: Env,
-    /// The value with the highest version that it has heard of.
+    /// The value with the highest version that the member has received.
     held: Cell<Versioned>,
 }
 
@@ -112,7 +112,7 @@ impl Register {
         }
     }
 
-    /// Writes what a majority then holds; `None` says that it is not known whether it does.
+    /// Writes a value to a majority. Returns `None` if the outcome is unknown.
     async fn write(&self, value: u64) -> Option<()> {
         let (version, _) = self.ask("versions", self.peers.read()).await?;
         let next = (version + 1, value);
@@ -121,7 +121,7 @@ impl Register {
         Some(())
     }
 
-    /// The latest value; nobody will read an older one after this.
+    /// Returns the latest value. No later read will return an older one.
     async fn read(&self) -> Option<u64> {
         let latest = self.ask("read", self.peers.read()).await?;
         self.member.write(self.me, latest).await;
@@ -206,7 +206,7 @@ fn on_this_machine() -> Result<Duration, Box<dyn Error>> {
     }
     for id in [NodeId(2), NodeId(3)] {
         let members = members.clone();
-        // They end with the process.
+        // These threads end with the process.
         std::thread::spawn(move || {
             real::run(real::Options::new(std::env::temp_dir()), |env| async move {
                 let _register = Register::join(&env, id, &members).await;

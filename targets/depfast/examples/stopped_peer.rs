@@ -1,12 +1,12 @@
-//! What a leader's memory does while one of its two peers is stopped (SIGSTOP) under full load.
+//! Measures a leader's memory while one of its two peers is stopped (SIGSTOP) under full load.
 //!
 //! ```text
 //! cargo run --release -p depfast --example stopped_peer -- 600
 //! ```
 //!
-//! runs each of two ways to broadcast for 600 seconds. `dropping` drops what the stopped peer no longer needs, `keeping`
-//! lets it queue up to the limit. The bound is stated and checked: the queue's limit, and 24 MiB for everything else that
-//! is bounded (4096 open calls with their closures, what is ready to be written, what the allocator keeps).
+//! This runs each of two broadcast modes for 600 seconds. `dropping` drops the messages that the stopped peer no longer
+//! needs, and `keeping` queues them up to the limit. Memory is checked against a bound: the queue's limit, plus 24 MiB
+//! for 4096 pending calls with their closures, the write buffer and the memory that the allocator retains.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -22,7 +22,7 @@ use depfast::{
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-/// Tells a process that it is a peer: its id, and all addresses.
+/// The environment variable that makes a process a peer. It holds the peer's ID and all addresses.
 const PEER: &str = "STOPPED_PEER";
 const LEADER: NodeId = NodeId(1);
 const STOPPED: NodeId = NodeId(3);
@@ -32,34 +32,34 @@ const MESSAGE: usize = 4 << 10;
 /// Broadcasts in flight.
 const CLIENTS: usize = 64;
 
-/// How broadcasts treat a peer that does not take them.
+/// How broadcasts treat a peer that does not read them.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Mode {
-    /// What it no longer needs is dropped.
+    /// Messages that the peer no longer needs are dropped.
     Dropping,
     /// Everything queues up to the limit, as for a protocol that needs its messages in order.
     Keeping,
 }
 
-/// When to end: whatever comes first.
+/// The limits of a run, which ends when either is reached.
 #[derive(Clone, Copy)]
 pub(crate) struct Limit {
-    /// So much time has passed.
+    /// The maximum duration.
     pub(crate) time: Duration,
-    /// So many bytes were broadcast.
+    /// The maximum number of bytes to broadcast.
     pub(crate) offered: u64,
 }
 
-/// What happened.
+/// The results of a run.
 #[derive(Debug)]
 pub(crate) struct Report {
     /// Broadcasts that a quorum acknowledged while the peer was stopped.
     pub(crate) broadcasts: u64,
-    /// Bytes that the stopped peer was to be sent.
+    /// The number of bytes that were addressed to the stopped peer.
     pub(crate) offered: u64,
-    /// Memory of the leader before the peer was stopped, and the most while it was.
+    /// The leader's memory before the peer was stopped.
     pub(crate) before: u64,
-    /// See `before`.
+    /// The leader's peak memory while the peer was stopped.
     pub(crate) most: u64,
     /// Why calls to the stopped peer failed, and how many did.
     pub(crate) errors: BTreeMap<String, u64>,
@@ -77,7 +77,7 @@ impl Report {
     }
 }
 
-/// Takes calls and says no more than that.
+/// A service that only acknowledges each call.
 struct Acknowledge;
 
 impl Service for Acknowledge {
@@ -117,7 +117,7 @@ async fn join(env: &Env, me: NodeId, addresses: &[String]) -> Rpc {
     rpc
 }
 
-/// Is a peer, if the environment says so, until it is killed.
+/// Runs as a peer until the process is killed, if the environment variable asks for that.
 pub(crate) fn be_peer_if_told() {
     let Ok(told) = std::env::var(PEER) else {
         return;
@@ -219,7 +219,7 @@ struct Load {
 impl Load {
     async fn drive(self: Rc<Self>, env: &Env, rpc: &Rpc, mode: Mode) {
         while !self.over.get() {
-            // Each has memory of its own, as the batches of a protocol have.
+            // Each message has its own allocation, like the batches of a real protocol.
             let body = [Bytes::from(vec![7; MESSAGE])];
             let quorum = QuorumEvent::majority(env, 3);
             quorum.vote(LEADER, Verdict::Accept);

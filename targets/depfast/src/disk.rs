@@ -12,14 +12,14 @@ use crate::event::{Completion, DiskEvent};
 
 pub(crate) type Done<T> = Box<dyn FnOnce(io::Result<T>)>;
 
-/// A data directory of some environment. Operations are carried out in the order of submission.
+/// A data directory of the real or the simulated environment. Operations are carried out in the order of submission.
 pub(crate) trait DiskBackend {
     fn open(&self, name: String, missing: Missing, done: Done<OpenFile>);
     fn list(&self, done: Done<Vec<String>>);
     fn change(&self, change: DirectoryChange, done: Done<()>);
 }
 
-/// What to do if a file that is to be opened does not exist.
+/// The behaviour when a file to be opened does not exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Missing {
     /// Create the file and make its directory entry durable.
@@ -38,7 +38,7 @@ pub(crate) enum DirectoryChange {
 /// An open file and its length.
 pub(crate) type OpenFile = (Rc<dyn FileBackend>, u64);
 
-/// An open file of some environment. Operations are carried out in the order of submission.
+/// An open file of the real or the simulated environment. Operations are carried out in the order of submission.
 pub(crate) trait FileBackend {
     fn submit(&self, operation: FileOp, done: Done<Bytes>);
 }
@@ -65,7 +65,7 @@ pub(crate) enum FileOp {
 /// Whether a write also makes everything before it durable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Flush {
-    /// It may be lost in a crash.
+    /// The data may be lost in a crash.
     No,
     /// The data is on stable storage when the event is triggered (`fdatasync`).
     Data,
@@ -112,7 +112,7 @@ impl Disk {
         event
     }
 
-    /// Gives the file `from` the name `to`, at once and durably; a file that had that name is gone.
+    /// Renames `from` to `to` atomically and durably, replacing any file of that name.
     pub fn rename(&self, from: &str, to: &str) -> DiskEvent<()> {
         self.change(DirectoryChange::Rename {
             from: from.to_owned(),
@@ -120,7 +120,7 @@ impl Disk {
         })
     }
 
-    /// Removes a file if there is one, durably. Those who have it open can go on using it.
+    /// Durably removes a file if it exists. Open handles to it remain usable.
     pub fn remove(&self, name: &str) -> DiskEvent<()> {
         self.change(DirectoryChange::Remove {
             name: name.to_owned(),
@@ -133,7 +133,7 @@ impl Disk {
         event
     }
 
-    /// An event, and what completes it.
+    /// Returns a completion callback and the event that it triggers.
     fn event<T: 'static, R: 'static>(
         &self,
         map: impl FnOnce(R) -> T + 'static,
@@ -180,15 +180,16 @@ impl File {
         )
     }
 
-    /// Cuts or extends the file to `length`, durably.
+    /// Durably truncates or extends the file to `length`.
     pub fn truncate(&self, length: u64) -> DiskEvent<()> {
         self.submit(FileOp::Truncate { length }, |_| ())
     }
 
-    /// Reserves space for `length` bytes, durably: writes into it do not run out of space. What is added reads as zeros.
+    /// Durably reserves space for `length` bytes, so that writes within it cannot run out of space. The added bytes
+    /// read as zeros.
     ///
     /// An error of kind [`StorageFull`](io::ErrorKind::StorageFull) or [`QuotaExceeded`](io::ErrorKind::QuotaExceeded)
-    /// leaves what was in the file as it was.
+    /// leaves the file's contents unchanged.
     pub fn allocate(&self, length: u64) -> DiskEvent<()> {
         self.submit(FileOp::Allocate { length }, |_| ())
     }

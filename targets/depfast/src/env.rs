@@ -28,19 +28,19 @@ use crate::trace::{Trace, WaitGuard, WaitsOn};
 
 pub(crate) type LocalFuture<T> = Pin<Box<dyn Future<Output = T>>>;
 
-/// What an implementation of the environment provides.
+/// The operations that the real and the simulated environment implement.
 pub(crate) trait EnvBackend {
     fn now(&self) -> Instant;
     fn timers(&self) -> &Timers;
-    /// When a deadline on the node's clock falls due on that of its timers.
+    /// Converts a deadline from the node's clock to the clock of its timers.
     fn due(&self, at: Instant) -> Instant {
         at
     }
-    /// Is told that a deadline was registered, so that it can wake up in time.
+    /// Called when a deadline is registered, so that the backend can wake up in time.
     fn arm(&self, at: Instant);
-    /// Is told that a coroutine is suspended in a wait with this label.
+    /// Called when a coroutine is suspended in a wait with this label.
     fn wait_begins(&self, _label: &'static str) {}
-    /// Is told that the code has reached a rare situation.
+    /// Called when the code reaches a marked rare situation.
     fn mark(&self, _situation: &'static str) {}
     /// Replaces the usual limit on the unanswered calls to one peer.
     fn max_pending_calls(&self) -> Option<usize> {
@@ -63,7 +63,7 @@ pub(crate) trait EnvBackend {
 /// Carries frames to peers, without ever waiting for one.
 pub(crate) trait Transport {
     fn send(&self, to: NodeId, frame: Frame) -> Result<FrameId, SendError>;
-    /// Takes a frame back, if it waits in this node's queue; returns whether it did.
+    /// Removes a frame that is still in this node's send queue. Returns whether it was there.
     fn withdraw(&self, to: NodeId, frame_id: FrameId) -> bool;
     /// Keeps a connection to `id` from now on; it replaces an earlier one.
     fn add_peer(&self, id: NodeId, address: String);
@@ -73,7 +73,7 @@ pub(crate) trait Transport {
 /// A framed message: the four-byte length first, then header and body in pieces.
 pub(crate) type Frame = Vec<Bytes>;
 
-/// Names a frame that was sent. Later frames have larger ids.
+/// Identifies a frame that was sent. Later frames have larger ids.
 pub(crate) type FrameId = u64;
 
 /// Why a frame was dropped at once.
@@ -83,12 +83,12 @@ pub(crate) enum SendError {
     Disconnected,
 }
 
-/// Where a transport delivers what peers send.
+/// The receiver to which a transport delivers the frames of peers.
 pub(crate) trait Inbox {
     fn deliver(&self, from: NodeId, frame: Bytes);
     fn disconnected(&self, peer: NodeId);
 
-    /// The node is gone, and what it awaited from others with it. Nothing of it runs any more.
+    /// Called when the node has shut down. Its pending calls are discarded, and none of its code runs any more.
     fn closed(&self);
 }
 
@@ -118,7 +118,7 @@ impl Env {
         }))
     }
 
-    /// The present, on a clock that never goes back.
+    /// Returns the current time on a monotonic clock.
     pub fn now(&self) -> Instant {
         self.0.backend.now()
     }
@@ -147,7 +147,7 @@ impl Env {
         TimeoutEvent::new(self.clone(), label, at)
     }
 
-    /// Waits for `event`, at most for `limit`; `None` says that the limit was reached.
+    /// Waits up to `limit` for `event`. Returns `None` on a timeout.
     pub async fn within<F: Future>(
         &self,
         label: &'static str,
@@ -224,22 +224,22 @@ impl Env {
         self.0.trace.begin(label, on)
     }
 
-    /// What detectors have found; see [`detect`](crate::detect).
+    /// Returns the alerts that detectors have raised; see [`detect`](crate::detect).
     pub fn alerts(&self) -> Rc<Alerts> {
         Rc::clone(&self.0.alerts)
     }
 
-    /// What the worker thread did with its time since it was started.
+    /// Returns the CPU times of the worker thread since it started.
     pub fn cpu_times(&self) -> CpuTimes {
         self.0.backend.cpu_times()
     }
 
-    /// How often the worker thread has waited for its memory to be read from a disk; never in a simulation.
+    /// Returns the number of major page faults of the worker thread, which is zero in a simulation.
     pub fn major_faults(&self) -> u64 {
         self.0.backend.major_faults()
     }
 
-    /// Memory that the process occupies, in bytes; zero if that is unknown, as in simulation.
+    /// Returns the resident memory of the process in bytes, or zero if it is unknown, as in a simulation.
     pub fn resident_memory(&self) -> u64 {
         self.0.backend.resident_memory()
     }
@@ -264,7 +264,7 @@ impl Env {
     }
 }
 
-/// What `event` gives; `None` if `over` ends before it.
+/// Returns the output of `event`, or `None` if `over` finishes first.
 pub(crate) async fn unless_over<F: Future>(
     event: F,
     over: impl Future<Output = ()>,
@@ -278,5 +278,5 @@ pub(crate) async fn unless_over<F: Future>(
     .await
 }
 
-/// The members of a group and where each is reached.
+/// The address of each member of a group.
 pub type Addresses = BTreeMap<NodeId, String>;

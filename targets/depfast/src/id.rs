@@ -1,10 +1,10 @@
-//! The name of a node.
+//! The identifier of a node.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// A node of the system, as its peers know it.
+/// The number by which peers identify a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct NodeId(pub u32);

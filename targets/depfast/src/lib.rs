@@ -5,9 +5,9 @@
 //! | module | what it holds |
 //! |---|---|
 //! | [`event`] | what a coroutine may wait for: values, replies, disk, time, quorums |
-//! | [`env`](mod@env) | the seam: time, randomness, spawning, files, streams, peers |
+//! | [`env`](mod@env) | the interface for all I/O: time, randomness, spawning, files, streams, peers |
 //! | [`rpc`] | calls between nodes, with bounded queues; [`service!`] gives them types |
-//! | [`wire`] | the bytes of messages |
+//! | [`wire`] | the encoding of messages |
 //! | [`disk`], [`stream`] | files and client connections as protocol code sees them |
 //! | [`trace`] | every wait, counted and timed, and its links to other nodes |
 //! | [`spg`] | the slowness propagation graph made of them |

@@ -23,7 +23,7 @@ impl Rng {
         z ^ (z >> 31)
     }
 
-    /// A number in `range`; its start if the range is empty.
+    /// Returns a number in `range`, or the start of the range if it is empty.
     pub const fn below(&mut self, range: Range<u64>) -> u64 {
         let width = range.end.saturating_sub(range.start);
         if width == 0 {

@@ -7,13 +7,13 @@ use std::task::{Context, Poll};
 
 use bytes::BytesMut;
 
-/// Waits for clients of some environment.
+/// A listener of the real or the simulated environment.
 pub(crate) trait ListenerBackend {
     fn poll_accept(&self, cx: &mut Context<'_>) -> Poll<io::Result<Stream>>;
     fn address(&self) -> String;
 }
 
-/// A connection of some environment.
+/// A connection of the real or the simulated environment.
 pub(crate) trait StreamBackend {
     fn poll_read(&self, cx: &mut Context<'_>, into: &mut BytesMut) -> Poll<io::Result<usize>>;
     fn try_write(&self, bytes: &[u8]) -> io::Result<usize>;
@@ -45,13 +45,14 @@ impl Listener {
 pub struct Stream(pub(crate) Rc<dyn StreamBackend>);
 
 impl Stream {
-    /// Appends what has arrived to `into`, waiting until there is something; zero says that the other side is done.
+    /// Waits for data and appends it to `into`. Returns the number of bytes read, which is zero at the end of the
+    /// stream.
     ///
     /// At most the spare capacity of `into` is filled, or a few KiB if it has none.
     ///
     /// # Errors
     ///
-    /// The connection is broken.
+    /// Fails if the connection is broken.
     pub async fn read(&self, into: &mut BytesMut) -> io::Result<usize> {
         poll_fn(|cx| self.0.poll_read(cx, into)).await
     }
@@ -60,7 +61,7 @@ impl Stream {
     ///
     /// # Errors
     ///
-    /// [`io::ErrorKind::WouldBlock`] if nothing fits now, anything else if the connection is broken.
+    /// Returns [`io::ErrorKind::WouldBlock`] if nothing fits now, and another error if the connection is broken.
     pub fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
         self.0.try_write(bytes)
     }
@@ -69,7 +70,7 @@ impl Stream {
     ///
     /// # Errors
     ///
-    /// The connection is broken.
+    /// Fails if the connection is broken.
     pub async fn writable(&self) -> io::Result<()> {
         poll_fn(|cx| self.0.poll_writable(cx)).await
     }
@@ -78,7 +79,7 @@ impl Stream {
     ///
     /// # Errors
     ///
-    /// The connection is broken.
+    /// Fails if the connection is broken.
     pub async fn write_all(&self, mut bytes: &[u8]) -> io::Result<()> {
         while !bytes.is_empty() {
             match self.try_write(bytes) {

@@ -8,7 +8,7 @@ use crate::time::Instant;
 
 pub(crate) type TimerKey = (Instant, u64);
 
-/// Deadlines and whom to wake at each. Ties fire in the order of registration.
+/// Deadlines and their wakers. Ties fire in the order of registration.
 #[derive(Default)]
 pub(crate) struct Timers {
     queue: RefCell<BTreeMap<TimerKey, Waker>>,
@@ -23,7 +23,7 @@ impl Timers {
         (at, serial)
     }
 
-    /// Replaces the waker of a deadline; returns whether that has not fired yet.
+    /// Replaces the waker of a deadline. Returns whether the deadline is still pending.
     pub(crate) fn refresh(&self, key: TimerKey, waker: &Waker) -> bool {
         let mut queue = self.queue.borrow_mut();
         let Some(old) = queue.get_mut(&key) else {

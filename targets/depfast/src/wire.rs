@@ -1,4 +1,4 @@
-//! The bytes of messages and records: little-endian numbers of fixed width, one tag byte for each choice.
+//! The encoding of messages and records: little-endian numbers of fixed width, one tag byte for each choice.
 //!
 //! ```
 //! use depfast::NodeId;
@@ -20,12 +20,12 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 use crate::id::NodeId;
 
-/// Something that can be sent and stored.
+/// A type with a binary encoding for messages and storage.
 pub trait Wire: Sized {
     /// Appends the encoding of this value to `out`.
     fn put(&self, out: &mut BytesMut);
 
-    /// Takes the bytes off the front; `None` if they are something else.
+    /// Decodes a value from the front of `from` and consumes its bytes. Returns `None` if they are invalid.
     fn take(from: &mut Bytes) -> Option<Self>;
 
     /// Encodes this value into a new buffer.
@@ -35,7 +35,7 @@ pub trait Wire: Sized {
         out.freeze()
     }
 
-    /// Reads a whole message; `None` if it is not one.
+    /// Decodes a whole message. Returns `None` if it is invalid or has trailing bytes.
     fn decode(mut bytes: Bytes) -> Option<Self> {
         Self::take(&mut bytes).filter(|_| bytes.is_empty())
     }

@@ -15,7 +15,7 @@ fn peer_process() {
 }
 
 fn run(mode: Mode) -> Report {
-    // Four times what would fit, so that it would show if anything were kept.
+    // Four times the bound is sent, so that retained messages would be noticed.
     let limit = Limit {
         time: Duration::from_secs(60),
         offered: 4 * Report::BOUND,

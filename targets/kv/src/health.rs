@@ -5,18 +5,20 @@ use std::time::Duration;
 use depfast::Env;
 use depfast::detect::{Alert, CpuDetector, Finding, Monitor, Observation, WaitDetector};
 
-/// How often the detectors look, and how many bad observations in a row they want.
+/// The sampling period of the detectors, and the number of consecutive bad samples that raise an alert.
 const PERIOD: Duration = Duration::from_millis(100);
 const PATIENCE: u32 = 10;
 const CPU_SHARE: f64 = 0.2;
-/// The wait for a flush of the log.
+/// The label of the wait for a flush of the log.
 const FLUSH: &str = "log flush";
 const SLOW_FLUSH: Duration = Duration::from_millis(50);
-/// Major page faults a second. They come in bursts, so they are counted over half of the patience.
+/// The threshold for major page faults per second. They come in bursts, so they are counted over half the time that an
+/// alert takes.
 const PAGING: f64 = 200.0;
 
-/// Starts detectors: the replica's thread gets a fifth or less of the CPU that it wants, it is paging, or a flush of its log takes
-/// longer than half of a usual heartbeat, for a second in a row. What they find are the node's alerts.
+/// Starts detectors that raise an alert if one of these holds for a whole second: the replica's thread gets a fifth or
+/// less of the CPU time that it wants, it is paging, or a flush of its log takes longer than half a usual heartbeat
+/// interval.
 pub fn watch(env: &Env) {
     let monitor = Monitor::start(env, PERIOD);
     monitor.register(CpuDetector::new(CPU_SHARE, PATIENCE));
@@ -62,7 +64,7 @@ pub fn is_own_slowness(alert: &Alert) -> bool {
     alert.label.starts_with(FLUSH) || [CPU, MEMORY].contains(&alert.detector.as_str())
 }
 
-/// How the alerts of these detectors are named.
+/// The detector names that appear in alerts.
 const CPU: &str = "cpu";
 const MEMORY: &str = "memory";
 

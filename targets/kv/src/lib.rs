@@ -4,11 +4,11 @@
 //! |---|---|
 //! | [`command`] | the commands in log entries |
 //! | [`store`] | the state machine: keys, values and sessions; its snapshots |
-//! | [`replica`] | what a replication protocol offers to the front end |
+//! | [`replica`] | the interface between a replication protocol and the front end |
 //! | [`front`] | the Redis protocol: connections, commands, replies in order |
 //! | [`health`] | detectors for a replica that is slow itself |
-//! | [`owner`] | whose a data directory is |
-//! | [`server`] | what every replica needs as a process |
+//! | [`owner`] | the ownership of a data directory |
+//! | [`server`] | the set-up of a replica's process |
 //! | [`wal`] | what the write-ahead logs of the protocols have in common |
 //!
 //! All I/O goes through [`depfast`], so the same code runs in a simulation and as a real process.

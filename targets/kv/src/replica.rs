@@ -1,4 +1,4 @@
-//! What a replication protocol offers to the front end.
+//! The interface between a replication protocol and the front end.
 
 use std::fmt;
 
@@ -64,16 +64,16 @@ pub trait Replica {
 /// A change of the group, by one member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MemberChange {
-    /// Takes a new member in; it must already run, started to join.
+    /// Adds a member, which must already be running with `--join`.
     Add {
         /// The new member's number, which the group must never have used before.
         id: NodeId,
-        /// Where its peers reach it, `host:port`.
+        /// The address for peers, as `host:port`.
         peer: String,
-        /// Where clients reach it, `host:port`.
+        /// The address for clients, as `host:port`.
         client: String,
     },
-    /// Leaves a member out.
+    /// Removes a member.
     Remove(NodeId),
 }
 
@@ -82,11 +82,11 @@ pub enum MemberChange {
 pub struct MemberInfo {
     /// The number that identifies the replica within its group.
     pub id: NodeId,
-    /// Where its peers reach it, `host:port`.
+    /// The address for peers, as `host:port`.
     pub peer: String,
-    /// Where clients reach it, `host:port`.
+    /// The address for clients, as `host:port`.
     pub client: String,
-    /// Whether it counts in quorums; one that does not is still learning.
+    /// Whether the member counts in quorums. Otherwise it is a learner.
     pub voter: bool,
 }
 
@@ -99,11 +99,11 @@ pub enum ReplicaRole {
     Follower,
     /// The replica is asking for votes to become the leader.
     Candidate,
-    /// It catches up and does not vote yet.
+    /// The replica is catching up, and does not vote yet.
     Learner,
-    /// It orders writes, together with a copilot.
+    /// The replica orders writes, together with a copilot.
     Pilot,
-    /// It orders writes, together with a pilot.
+    /// The replica orders writes, together with a pilot.
     Copilot,
 }
 
@@ -127,17 +127,17 @@ pub struct ReplicaStatus {
     pub id: NodeId,
     /// The role that the replica currently believes it has.
     pub role: ReplicaRole,
-    /// The leader that it knows.
+    /// The leader, if the replica knows one.
     pub leader: Option<NodeId>,
-    /// Its term, view or ballot.
+    /// The current term, view or ballot.
     pub term: u64,
-    /// Up to where it knows the log to be committed.
+    /// The highest log index that is known to be committed.
     pub commit: u64,
-    /// Up to where it has applied the log.
+    /// The highest log index that has been applied.
     pub applied: u64,
-    /// The last entry of its log.
+    /// The index of the last log entry.
     pub last: u64,
-    /// How many keys it holds.
+    /// The number of keys in the store.
     pub keys: usize,
 }
 
@@ -164,16 +164,16 @@ impl fmt::Display for ReplicaStatus {
 /// Why a request is not served.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refusal {
-    /// Another member leads, or nobody is known to. The request had no effect here.
+    /// Another member is the leader, or no leader is known. The request had no effect here.
     NotLeader(Option<NodeId>),
     /// Too many requests are under way. The request had no effect.
     Busy,
     /// Leadership was lost meanwhile: the request may or may not have taken effect, or may still.
     Unknown,
-    /// The disk is full: changes are refused until there is room, questions are answered. The request had no effect.
+    /// The disk is full, so writes are refused until there is space, but reads are served. The request had no effect.
     NoSpace,
     /// This member's disk is full, and another member may still take the request. It had no effect.
     NoLocalSpace,
-    /// It cannot be done, for this reason. The request had no effect.
+    /// The request was rejected for the given reason, and had no effect.
     Rejected(&'static str),
 }

@@ -1,4 +1,4 @@
-//! What every replica needs as a process: the addresses of members, durability, the client port, the shutdown.
+//! The set-up that every replica's process needs: member addresses, durability, the client port and shutdown.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -16,24 +16,24 @@ use crate::replica::Replica;
 /// The two addresses of a member: one for its peers and one for clients.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MemberEndpoints {
-    /// Where its peers reach it, `host:port`.
+    /// The address for peers, as `host:port`.
     pub peer: String,
-    /// Where clients reach it, `host:port`.
+    /// The address for clients, as `host:port`.
     pub client: String,
 }
 
 /// Whether a write is flushed to disk before it is acknowledged.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Durability {
-    /// It is on stable storage of a majority.
+    /// An acknowledged write is on the stable storage of a majority.
     #[default]
     Fsync,
-    /// It is in the memory of a majority, as in the papers. A replica that restarts has lost everything, its votes included,
-    /// so it must not rejoin a running group.
+    /// An acknowledged write is in the memory of a majority, as in the papers. A replica that restarts has lost
+    /// everything, its votes included, so it must not rejoin a running group.
     Memory,
 }
 
-/// Not a kind of durability.
+/// The error for an unknown durability setting.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("unknown durability `{0}` (known: fsync, memory)")]
 pub struct UnknownDurability(String);
@@ -62,10 +62,10 @@ impl FromStr for Durability {
 /// Why a replica does not start, or had to stop.
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError<C: Error + 'static> {
-    /// The configuration cannot work.
+    /// The configuration is invalid.
     #[error(transparent)]
     Config(#[from] C),
-    /// The data directory is somebody else's, the log cannot be read, or an address is not available.
+    /// The data directory belongs to another replica, the log cannot be read, or an address is not available.
     #[error("failed to start replica {id}")]
     Start {
         /// The replica that failed to start.
@@ -74,17 +74,17 @@ pub enum ServeError<C: Error + 'static> {
         #[source]
         source: io::Error,
     },
-    /// The log cannot be written. What was acknowledged is on a majority; the replica recovers when it is restarted.
+    /// The log cannot be written. Acknowledged writes are on a majority, and the replica recovers when it is restarted.
     #[error("replica stopped because its log could not be made durable")]
     Log(#[source] Rc<io::Error>),
 }
 
-/// Runs `main` on this thread, as the only process in its data directory. A replica that keeps nothing does not use the
+/// Runs `main` on this thread, as the only process in its data directory. An in-memory replica does not use the
 /// directory, and does not lock it.
 ///
 /// # Errors
 ///
-/// Another process uses the directory, or the system refuses what is needed.
+/// Fails if another process uses the directory, or if the system denies a required resource.
 pub fn run_process<T: 'static, F: Future<Output = T> + 'static>(
     options: real::Options,
     durability: Durability,
@@ -105,7 +105,7 @@ pub fn run_process<T: 'static, F: Future<Output = T> + 'static>(
 ///
 /// # Errors
 ///
-/// The address is not available, or as for [`Owner::check`].
+/// Fails if the address is not available, or if [`Owner::check`] fails.
 pub async fn admit(
     env: &Env,
     claimant: Owner,
@@ -133,7 +133,7 @@ fn client_address<'a>(
     listen.or(own).unwrap_or_default()
 }
 
-/// Serves the clients of a replica from then on, at its member's address unless `listen` differs.
+/// Starts to serve a replica's clients at `listen`, or by default at its client address in `members`.
 ///
 /// # Errors
 ///
@@ -163,7 +163,7 @@ pub async fn serve_clients(
 ///
 /// # Errors
 ///
-/// Says how the replica failed.
+/// Returns the error with which the replica failed.
 pub async fn until_shutdown(
     env: &Env,
     before_exit: impl Future<Output = ()> + 'static,

@@ -1,4 +1,4 @@
-//! The Redis front end before a replica that answers as late and in whatever order it likes.
+//! Tests of the Redis front end, with a mock replica that can answer late and in any order.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -18,7 +18,7 @@ use resp::encode;
 
 const MOMENT: Duration = Duration::from_millis(10);
 
-/// Keeps every request until the test decides.
+/// A mock replica that holds every request until the test answers it.
 #[derive(Default)]
 struct Holding {
     tickets: RefCell<Vec<Ticket>>,
@@ -179,7 +179,7 @@ fn the_replica_and_its_group_are_described() {
     let slots =
         format!("*1\r\n*3\r\n:0\r\n:16383\r\n*4\r\n$3\r\ntwo\r\n:1\r\n$40\r\n{id}\r\n*0\r\n");
     for (request, part) in [
-        // What depbench polls.
+        // depbench polls these fields.
         (
             "INFO",
             "\r\nrole:follower\r\nleader:2\r\nleader_address:two:1\r\nterm:3\r\ncommit:4\r\n",
@@ -297,7 +297,7 @@ fn a_client_that_reads_too_little_is_let_go_alone() {
     });
     let (_other, well) = server.connect("PING\r\n");
     let (_stream, received) = server.connect(&"GET a\r\n".repeat(4));
-    // Out of turn or in turn, and before anything could be sent.
+    // The replies become ready both in and out of order, before any could be sent.
     let mut tickets = server.replica.tickets.take();
     tickets.swap(0, 2);
     for ticket in tickets {

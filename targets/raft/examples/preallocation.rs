@@ -1,4 +1,4 @@
-//! What it costs to flush a log into space that was prepared in different ways.
+//! Measures the cost of flushing a log with different kinds of preallocation.
 //!
 //! ```text
 //! cargo run --release -p depfast-raft --example preallocation -- DIRECTORY [BATCH_BYTES [FLUSHES]]
@@ -6,8 +6,8 @@
 //!
 //! Writes batches one after the other into a file in DIRECTORY, each followed by one `fdatasync`: into a file that
 //! grows, into one whose space was allocated (`fallocate`), into one where zeros are written ahead, and into one that
-//! was written before (a segment that is used again). The ways take turns, so that a busy machine slows all alike.
-//! What is written is counted at the block device, so DIRECTORY should have one for itself.
+//! was written before (a segment that is used again). The methods take turns, so that a busy machine slows all alike.
+//! Written bytes are counted at the block device, so DIRECTORY should have one for itself.
 
 use std::error::Error;
 use std::io;
@@ -38,7 +38,7 @@ const WAYS: [(Way, &str); 4] = [
     (Way::Reused, "used again"),
 ];
 
-/// What all flushes in one way have cost.
+/// The total cost of the flushes with one method.
 #[derive(Clone, Copy, Default)]
 struct Cost {
     time: Duration,
@@ -122,7 +122,8 @@ async fn flush_all(file: &File, way: Way, batch: usize, flushes: usize) -> io::R
     Ok(())
 }
 
-/// What was written so far to the block device that holds `directory`, by anybody, the file system's journal included.
+/// Returns the bytes written so far to the block device that holds `directory`, by all processes and the file system's
+/// journal.
 fn bytes_written(directory: &Path) -> io::Result<u64> {
     let device = std::fs::metadata(directory)?.dev();
     let (major, minor) = (stat::major(device), stat::minor(device));

@@ -21,11 +21,11 @@ pub struct Config {
     /// All members of a new group, this one included. A replica that restarts takes the members from its log, and
     /// only their addresses from here.
     pub members: BTreeMap<ReplicaId, MemberEndpoints>,
-    /// Where to listen for peers; the address in `members` unless it differs.
+    /// The address on which to listen for peers. The default is the one in `members`.
     pub peer_listen: Option<String>,
-    /// Where to listen for clients; the address in `members` unless it differs.
+    /// The address on which to listen for clients. The default is the one in `members`.
     pub client_listen: Option<String>,
-    /// What its clients may ask for, and how many there may be.
+    /// The limits on client requests and connections.
     pub limits: ClientLimits,
     /// The directory for this replica's log. No other replica may use it.
     pub data_dir: PathBuf,
@@ -38,12 +38,12 @@ pub struct Config {
     pub log_memory: usize,
     /// How many bytes may wait for the replica's own disk. Beyond that it appends no entries until the disk catches up.
     pub disk_backlog: u64,
-    /// A snapshot is taken whenever the log has grown by so many bytes, or by the size of the snapshot before if that is
-    /// larger; the log is kept back to the snapshot before.
+    /// A snapshot is taken whenever the log has grown by this many bytes, or by the size of the previous snapshot if
+    /// that is larger. The log is kept back to the previous snapshot.
     pub snapshot_bytes: u64,
-    /// The size of a file of the log; at least two of them take space on the disk.
+    /// The size of a log segment. At least two segments take up disk space.
     pub segment_bytes: u64,
-    /// How many bytes of entries one message to a peer carries, if they do not come in one larger batch.
+    /// The maximum bytes of entries in one message to a peer, unless a single batch is larger.
     pub message_bytes: usize,
     /// How many bytes may wait for one peer in the RPC layer.
     pub queue_bytes: usize,
@@ -51,13 +51,13 @@ pub struct Config {
     pub batch_requests: usize,
     /// How many sessions may be open. It must be the same on all replicas, throughout the life of their logs.
     pub max_sessions: usize,
-    /// How a read is known to be current.
+    /// The method that ensures that reads are up to date.
     pub reads: Reads,
     /// Whether a leader that finds itself slow by its detectors transfers its leadership to a healthy follower.
     pub mitigation: bool,
-    /// Whether this replica joins a group that runs already: it belongs to no group until a leader says so.
+    /// Whether this replica joins a running group. It then belongs to no group until a leader adds it.
     pub joins: bool,
-    /// The violation it commits on purpose.
+    /// A deliberate protocol violation, for tests.
     #[cfg(feature = "mutations")]
     pub mutation: Option<crate::Mutation>,
 }
@@ -74,15 +74,15 @@ pub const QUEUE_BYTES: usize = 16 << 20;
 /// The default of [`Config::batch_requests`].
 pub const BATCH_REQUESTS: usize = 1 << 16;
 
-/// How a read is known to be current.
+/// The method that ensures that reads are up to date.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Reads {
     /// A majority has answered the leader since the read arrived (read index).
     #[default]
     Quorum,
-    /// Or a majority has answered it within nine tenths of the shortest election timeout, so that no other leader can
-    /// have been elected. This is safe only if the *rates* of the members' clocks differ by less than a tenth. Their
-    /// offsets do not matter.
+    /// A read is also served if a majority has answered the leader within nine tenths of the shortest election timeout,
+    /// so that no other leader can have been elected. This is safe only if the *rates* of the members' clocks differ by
+    /// less than a tenth. Their offsets do not matter.
     Lease,
 }
 
@@ -121,7 +121,7 @@ pub struct Timing {
 }
 
 impl Timing {
-    /// Elections after `timeout` to twice that.
+    /// Creates a timing whose election timeout ranges from `timeout` to twice that.
     pub fn new(timeout: Duration, heartbeat: Duration) -> Self {
         Self {
             election_timeout: timeout..timeout * 2,
@@ -142,7 +142,7 @@ pub enum ConfigError {
     /// The replica is not in its own group.
     #[error("{0} is not among the members")]
     NotAMember(ReplicaId),
-    /// Heartbeats and election timeouts do not go together.
+    /// The heartbeat interval and the election timeout are inconsistent.
     #[error(
         "the election timeout ({timeout:?}) must be at least three heartbeats of {heartbeat:?}, the heartbeat must not be zero, and the range of timeouts must not be empty"
     )]
@@ -152,13 +152,13 @@ pub enum ConfigError {
         /// The configured interval between heartbeats.
         heartbeat: Duration,
     },
-    /// Not a kind of reads.
+    /// The read mode is unknown.
     #[error("unknown kind of reads `{0}` (known: quorum, lease)")]
     Reads(String),
 }
 
 impl Config {
-    /// A replica with the defaults: durable, patient, reads by quorum, and a slow leader stays.
+    /// Creates the default configuration: a durable log, the default timing, quorum reads and no mitigation.
     pub fn new(
         id: ReplicaId,
         members: BTreeMap<ReplicaId, MemberEndpoints>,

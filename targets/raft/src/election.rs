@@ -103,7 +103,8 @@ impl Raft {
             .then(|| self.start_campaign(&mut state, ElectionKind::Real))
     }
 
-    /// Enters the next term and asks for votes, under the borrow in which the caller has found that it may.
+    /// Enters the next term and asks for votes. The caller must have checked, under the same borrow of the state, that
+    /// this replica may campaign.
     fn start_campaign(self: &Rc<Self>, state: &mut RaftState, ballot: ElectionKind) -> Campaign {
         let term = state.term().next();
         state.hard = HardState {
@@ -265,7 +266,7 @@ impl Raft {
         true
     }
 
-    /// The leader asks this replica to take over.
+    /// Handles the leader's request that this replica take over.
     pub(crate) fn on_timeout_now(self: &Rc<Self>, body: Bytes) {
         let Some(request) = TimeoutNow::decode(body) else {
             return;

@@ -101,7 +101,7 @@ impl Raft {
     }
 }
 
-/// The batches of a message, if they are sound and follow each other.
+/// Decodes the batches of a message. Returns `None` unless they are valid and consecutive.
 fn take_batches(mut body: Bytes, mut previous: LogIndex) -> Option<Vec<Batch>> {
     let mut batches = Vec::new();
     while !body.is_empty() {

@@ -21,23 +21,23 @@ use crate::config::MemberEndpoints;
 use crate::storage::Batch;
 use crate::types::{LogIndex, ReplicaId};
 
-/// The members and how each is reached.
+/// The members and their addresses.
 pub(crate) type GroupMembers = Rc<BTreeMap<ReplicaId, MemberEndpoints>>;
 
-/// What an entry that sets the members begins with; no entry of the state machine does.
+/// The first byte of a membership entry. No entry of the state machine begins with it.
 const MEMBERS: u8 = 0;
 
 /// The members at each point of the log.
 #[derive(Debug)]
 pub(crate) struct Membership {
-    /// By the entry that set them. The last one is in force. Never empty.
+    /// The groups, each with the index of the entry that set it. The last one is in force, and the list is never empty.
     groups: Vec<(LogIndex, GroupMembers)>,
     /// The addresses that replace those in the log and in snapshots.
     configured: BTreeMap<ReplicaId, MemberEndpoints>,
 }
 
 impl Membership {
-    /// A log after `index`, up to which this group is in force.
+    /// Creates the membership of a log in which `group` is in force at `index`.
     pub(crate) fn new(index: LogIndex, group: BTreeMap<ReplicaId, MemberEndpoints>) -> Self {
         Self {
             groups: vec![(index, Rc::new(group))],
@@ -76,8 +76,8 @@ impl Membership {
         self.groups[0].0 = self.groups[0].0.max(index);
     }
 
-    /// Begins with the group of a snapshot that ends at `index`; changes between there and `last`, the end of the log,
-    /// stay.
+    /// Resets the membership to that of a snapshot that ends at `index`, keeping the changes between there and `last`,
+    /// the end of the log.
     pub(crate) fn install(
         &mut self,
         index: LogIndex,
@@ -153,7 +153,7 @@ pub(crate) fn encode(group: &BTreeMap<ReplicaId, MemberEndpoints>, entry: &mut B
     }
 }
 
-/// Reads an entry that sets the members; `None` if it is another one.
+/// Decodes a membership entry. Returns `None` for any other entry.
 pub(crate) fn decode(entry: &[u8]) -> Option<BTreeMap<ReplicaId, MemberEndpoints>> {
     let (MEMBERS, mut rest) = entry.split_first().map(|(kind, rest)| (*kind, rest))? else {
         return None;
@@ -179,7 +179,7 @@ fn take_text(bytes: &mut &[u8]) -> Option<String> {
     String::from_utf8(text.to_vec()).ok()
 }
 
-/// The members as a snapshot keeps them.
+/// Encodes the members for a snapshot.
 pub(crate) fn to_bytes(group: &BTreeMap<ReplicaId, MemberEndpoints>) -> Bytes {
     let mut bytes = BytesMut::new();
     encode(group, &mut bytes);

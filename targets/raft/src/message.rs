@@ -20,14 +20,14 @@ pub const PING: u8 = 5;
 /// The number of an empty call that is answered with the round trip to a majority, in microseconds.
 pub const MEASURE: u8 = 6;
 
-/// Whether an election is real.
+/// The kind of a vote request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ElectionKind {
-    /// Would you vote for me? Nobody's state changes.
+    /// A pre-vote, which asks whether the vote would be granted and changes no state.
     Pre,
     /// A binding request for a vote, as opposed to a pre-vote.
     Real,
-    /// Vote for me, even if you hear the leader: it asked me to take over.
+    /// A request during a leadership transfer, which is granted even by a voter that still hears the leader.
     Transfer,
 }
 
@@ -36,11 +36,11 @@ pub enum ElectionKind {
 pub struct VoteRequest {
     /// The term to be elected for.
     pub term: Term,
-    /// Whether it is real.
+    /// Whether this is a pre-vote, a regular election or a transfer.
     pub ballot: ElectionKind,
     /// The end of the candidate's log.
     pub last_index: LogIndex,
-    /// The term of its last entry.
+    /// The term of the candidate's last entry.
     pub last_term: Term,
 }
 
@@ -49,7 +49,7 @@ pub struct VoteRequest {
 pub struct VoteReply {
     /// The voter's term, from which a candidate learns that it is out of date.
     pub term: Term,
-    /// Whether the candidate has its vote.
+    /// Whether the vote is granted.
     pub granted: bool,
 }
 
@@ -62,16 +62,16 @@ pub struct TimeoutNow {
     pub slow_leaders: u32,
 }
 
-/// A leader extends the log, or says that it lives.
+/// A leader's request to append entries. Without entries, it is a heartbeat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AppendRequest {
     /// The sender's term, by which the receiver recognizes a deposed leader.
     pub term: Term,
     /// The position before the entries that follow.
     pub previous: LogIndex,
-    /// The term of the entry there.
+    /// The term of the entry at `previous`.
     pub previous_term: Term,
-    /// Up to where the leader has committed.
+    /// The leader's commit index.
     pub commit: LogIndex,
     /// The leader's latest round; an answer shows that it still led when that round began.
     pub round: u64,
@@ -86,16 +86,16 @@ pub struct AppendReply {
     pub round: u64,
     /// How far the follower's log matches, or where the leader must resume.
     pub held: FollowerLog,
-    /// Whether its disk is full.
+    /// Whether the follower's disk is full.
     pub full: bool,
 }
 
-/// What a follower holds of its leader's log.
+/// The state of a follower's log relative to the leader's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FollowerLog {
-    /// Everything up to here, durably.
+    /// The log matches and is durable up to this index.
     UpTo(LogIndex),
-    /// Not what precedes the entries sent; the leader should send from here.
+    /// The log lacks the entry before those that were sent, so the leader should resume from this index.
     LacksFrom(LogIndex),
 }
 
@@ -106,7 +106,7 @@ pub struct SnapshotRequest {
     pub term: Term,
     /// Identifies the snapshot, so that chunks of different snapshots are never mixed.
     pub meta: SnapshotMeta,
-    /// The place of the part.
+    /// The offset of the part in the snapshot.
     pub offset: u64,
     /// Whether the message carries a chunk or ends the transfer.
     pub part: Part,
@@ -117,7 +117,7 @@ pub struct SnapshotRequest {
 pub enum Part {
     /// A chunk of the snapshot follows the request.
     Chunk,
-    /// There is no more.
+    /// All chunks have been sent.
     End,
 }
 
@@ -130,12 +130,12 @@ pub struct SnapshotReply {
     pub expects: SnapshotGap,
 }
 
-/// What a follower lacks of a snapshot.
+/// The part of a snapshot that a follower still needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SnapshotGap {
-    /// The part at this place; zero says the first one, wherever that is.
+    /// The follower needs the part at this offset. Zero stands for the first part, whatever its offset.
     From(u64),
-    /// It holds, and has applied, everything that the snapshot covers.
+    /// The follower holds, and has applied, everything that the snapshot covers.
     Nothing,
 }
 
@@ -231,7 +231,7 @@ mod tests {
 
     use super::*;
 
-    /// A message is read as it was written, and what follows it is left.
+    /// Checks that a message round-trips, and that decoding leaves the following bytes.
     fn expect_read<M: Wire + PartialEq + Debug>(message: M) {
         let mut bytes = Bytes::from([&message.encode()[..], b"rest"].concat());
         assert_eq!(M::take(&mut bytes), Some(message));

@@ -28,7 +28,7 @@ impl Service for PeerService {
             SNAPSHOT => self.0.on_snapshot(from, body, respond),
             TIMEOUT_NOW => self.0.on_timeout_now(body),
             MEASURE => self.0.on_measure(respond),
-            // The message of a later version. Peers must be ready for calls that are not answered.
+            // This message is from a later version. Peers must tolerate unanswered calls.
             _ => {}
         }
     }

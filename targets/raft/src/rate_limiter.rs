@@ -7,7 +7,7 @@ use depfast::{Env, Instant};
 /// Work may be ahead of the rate by this much.
 const BURST: Duration = Duration::from_millis(10);
 
-/// Allows so many bytes per second.
+/// Limits work to a number of bytes per second.
 pub(crate) struct RateLimiter {
     env: Env,
     rate: u64,
@@ -16,7 +16,7 @@ pub(crate) struct RateLimiter {
 }
 
 impl RateLimiter {
-    /// `rate` bytes a second.
+    /// Creates a limiter for `rate` bytes per second.
     pub(crate) fn new(env: &Env, rate: u64) -> Self {
         Self {
             env: env.clone(),

@@ -45,19 +45,19 @@ pub struct Raft {
     pub(crate) state: RefCell<RaftState>,
     /// A copy of the members outside of the state, because the front end reads them while the state is borrowed.
     pub(crate) group: RefCell<GroupMembers>,
-    /// Is set when that copy may have changed.
+    /// Signals that `group` may have changed.
     pub(crate) members_changed: ValueEvent<()>,
     /// Wakes the leader's coroutines: there may be work, or the replica has stepped down.
     pub(crate) work: ValueEvent<()>,
-    /// Is set when the commit index of a follower has advanced.
+    /// Signals that the commit index of a follower has advanced.
     pub(crate) committed: ValueEvent<()>,
-    /// Is set when the replica stops leading.
+    /// Signals that the replica has stopped leading.
     pub(crate) stepped_down: ValueEvent<()>,
     pub(crate) promises: Promises<Lsn>,
 }
 
 impl Raft {
-    /// Recovers a replica from its disk and has it take part in its group from then on.
+    /// Recovers a replica from its disk, and starts it as a member of its group.
     ///
     /// # Errors
     ///
@@ -189,27 +189,27 @@ impl Raft {
         }
     }
 
-    /// The term of the last entry of its log, or of its snapshot if the log is empty. For tests.
+    /// Returns the term of the last log entry, or of the snapshot if the log is empty. This is meant for tests.
     pub fn last_term(&self) -> Term {
         self.state.borrow().log.last_term()
     }
 
-    /// Its term and its vote. For tests.
+    /// Returns the current term and vote. This is meant for tests.
     pub fn hard_state(&self) -> storage::HardState {
         self.state.borrow().hard
     }
 
-    /// How many snapshots it has installed since it started.
+    /// How many snapshots the replica has installed since it started.
     pub fn installed(&self) -> u64 {
         self.state.borrow().installed
     }
 
-    /// Shows the state machine to tests.
+    /// Calls `see` with the state machine. This is meant for tests.
     pub fn inspect_store<R>(&self, see: impl FnOnce(&Store) -> R) -> R {
         see(&self.state.borrow().store)
     }
 
-    /// Whether it is to commit this violation on purpose.
+    /// Whether this deliberate violation is enabled.
     pub(crate) fn mutates(&self, mutation: Mutation) -> bool {
         #[cfg(feature = "mutations")]
         return self.mutation == Some(mutation);
@@ -220,7 +220,7 @@ impl Raft {
         }
     }
 
-    /// Suspends the coroutine until the replica cannot go on; it must then be dropped or its process ended.
+    /// Waits for a fatal error and returns it. The caller must then drop the replica or end its process.
     pub async fn failed(&self) -> Rc<io::Error> {
         let failure = self.wal.failure();
         failure.wait("failure", Option::is_some).await;

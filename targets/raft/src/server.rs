@@ -17,7 +17,7 @@ use crate::roster::LostLog;
 /// How long the last replies have to reach their clients.
 const REPLY_TIME: Duration = Duration::from_millis(20);
 
-/// How often a change of the members is looked at until it is committed.
+/// The interval at which a membership change is polled until it is committed.
 const COMMIT_POLL: Duration = Duration::from_millis(10);
 
 /// Why a replica does not start, or had to stop.
@@ -88,8 +88,8 @@ pub async fn run(env: Env, config: Config) -> Result<(), ServeError> {
         })
 }
 
-/// Names the replica in its data directory, and notes there when the log has committed other members. From then on the
-/// replica may be restarted with the old list of members or a new one.
+/// Records the replica as the owner of its data directory, and notes there when the log has committed other members.
+/// From then on the replica may be restarted with the old list of members or a new one.
 async fn record_owner(raft: Rc<Raft>, owner: Owner) {
     owner.record(&raft.env).await;
     let differs = |group: &GroupMembers| owner.is_changed_by(group);

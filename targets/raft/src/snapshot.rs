@@ -19,7 +19,8 @@ use crate::replica::Raft;
 use crate::storage::{DiskSpace, SnapshotMeta, SnapshotReader, is_full};
 use crate::types::LogIndex;
 
-/// Bytes a second at which snapshots are written and sent, so that the log keeps most of disk and network.
+/// The rate in bytes per second at which snapshots are written and sent. It leaves most of the disk and the network to
+/// the log.
 pub(crate) const RATE: u64 = 64 << 20;
 /// How long to wait before a full disk is tried again.
 const FULL_DISK_PAUSE: Duration = Duration::from_secs(1);
@@ -79,7 +80,7 @@ impl Raft {
         }
     }
 
-    /// Writes a snapshot of what is applied now.
+    /// Writes a snapshot of the currently applied state.
     async fn take_snapshot(&self) -> io::Result<LogIndex> {
         let (meta, chunks) = {
             let state = self.state.borrow();
@@ -126,7 +127,7 @@ impl Raft {
     }
 }
 
-/// The store as a snapshot has it.
+/// Restores the store from a snapshot.
 pub(crate) async fn restore(reader: &SnapshotReader) -> io::Result<Store> {
     let (mut restoring, mut place) = (Restoring::default(), reader.first());
     while let Some(chunk) = reader.chunk_at(place).await? {

@@ -1,4 +1,4 @@
-//! Terms, log positions and the names of members.
+//! Terms, log positions and the IDs of members.
 
 use std::fmt;
 

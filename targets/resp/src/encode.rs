@@ -4,7 +4,7 @@ use bytes::BufMut;
 
 use crate::RespVersion;
 
-/// A request: an array of bulk strings.
+/// Appends a request, which is an array of bulk strings.
 pub fn command<const N: usize>(out: &mut impl BufMut, args: [&[u8]; N]) {
     array(out, N);
     for arg in args {
@@ -12,12 +12,12 @@ pub fn command<const N: usize>(out: &mut impl BufMut, args: [&[u8]; N]) {
     }
 }
 
-/// A simple string reply; `text` must hold no line break.
+/// Appends a simple string reply. `text` must not contain a line break.
 pub fn simple(out: &mut impl BufMut, text: &str) {
     line(out, b'+', text);
 }
 
-/// An error reply; `text` starts with its upper-case kind (`ERR …`, `MOVED …`). Line breaks become blanks.
+/// Appends an error reply. `text` starts with its upper-case kind (`ERR …`, `MOVED …`). Line breaks become blanks.
 pub fn error(out: &mut impl BufMut, text: &str) {
     out.put_u8(b'-');
     for part in text.split_inclusive(['\r', '\n']) {
@@ -38,7 +38,7 @@ pub fn integer(out: &mut impl BufMut, value: i64) {
     number(out, value);
 }
 
-/// A bulk string: the reply that carries any bytes, and the argument of a request.
+/// Appends a binary-safe bulk string, as a reply or as an argument of a request.
 pub fn bulk(out: &mut impl BufMut, value: &[u8]) {
     match u8::try_from(value.len()) {
         // Most lengths are short, and one append of a known size is much faster than three.
@@ -53,18 +53,19 @@ pub fn bulk(out: &mut impl BufMut, value: &[u8]) {
     out.put_slice(b"\r\n");
 }
 
-/// The reply for "no such value".
+/// Appends the null reply.
 pub fn nil(out: &mut impl BufMut) {
     out.put_slice(b"$-1\r\n");
 }
 
-/// The head of an array; its `elements` messages follow.
+/// Appends the header of an array. The caller appends its `elements` messages.
 pub fn array(out: &mut impl BufMut, elements: usize) {
     out.put_u8(b'*');
     number(out, elements as i64);
 }
 
-/// The head of a map; its `pairs` of messages follow. In RESP2 that is an array of twice as many.
+/// Appends the header of a map. The caller appends its `pairs` pairs of messages. In RESP2, a map is an array with
+/// twice as many elements.
 pub fn map(out: &mut impl BufMut, pairs: usize, protocol: RespVersion) {
     match protocol {
         RespVersion::V2 => array(out, 2 * pairs),

@@ -3,7 +3,7 @@
 //! A server reads requests with a [`RequestParser`] and appends replies with the functions of [`encode`]; a client
 //! appends requests with [`encode::command`] and reads replies with [`parse_reply`], or with [`scan_reply`] when it
 //! only needs to know where the reply ends and whether it is an error. Nothing here does input or output: a parser
-//! looks at bytes that were read and says "not all there yet" by `None`, "never will be" by [`Malformed`].
+//! takes bytes that were already read, and returns `None` if they are incomplete or [`Malformed`] if they are invalid.
 //!
 //! ```
 //! use depbench_resp::{Limits, RequestParser, encode};

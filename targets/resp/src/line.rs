@@ -5,10 +5,10 @@ use crate::Malformed;
 /// No number that fits into 64 bits needs a longer line.
 const NUMBER_LINE: usize = 32;
 
-/// What stands at a place and the position behind it; `None` while it is not complete.
+/// A parsed value and the position after it, or `None` if the input is incomplete.
 pub(crate) type Parsed<T> = Result<Option<(T, usize)>, Malformed>;
 
-/// Reads the number that starts at `from` and ends with CR LF; `wrong` when it is not a number.
+/// Reads the number that starts at `from` and ends with CR LF. Returns the error `wrong` if it is not a number.
 #[inline]
 pub(crate) fn number(input: &[u8], from: usize, wrong: Malformed) -> Parsed<i64> {
     if let Some((value, length)) = short(&input[from..]) {
@@ -25,7 +25,7 @@ fn long(input: &[u8], from: usize, wrong: Malformed) -> Parsed<i64> {
     Ok(Some((integer(digits).ok_or(wrong)?, end)))
 }
 
-/// A number of one or two digits, as nearly all are, and the length of its line.
+/// The fast path for numbers of one or two digits, which nearly all are. Returns the number and the length of its line.
 #[inline]
 fn short(input: &[u8]) -> Option<(i64, usize)> {
     let digit = |byte: u8| i64::from(byte - b'0');
@@ -50,10 +50,10 @@ pub(crate) fn text(input: &[u8], from: usize, limit: usize) -> Parsed<&[u8]> {
     }
 }
 
-/// The decimal number `digits` stands for, if it stands for one of 64 bits.
+/// Parses a decimal number that fits in 64 bits.
 fn integer(digits: &[u8]) -> Option<i64> {
     let digits = std::str::from_utf8(digits).ok()?;
-    // The standard library takes a plus sign, too.
+    // Unlike the protocol, the standard library accepts a plus sign.
     digits.parse().ok().filter(|_| !digits.starts_with('+'))
 }
 

@@ -3,10 +3,10 @@
 /// The texts are the ones Redis gives, so a server can answer with `-ERR ` and the error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Malformed {
-    /// The number of arguments is no number, or above [`crate::Limits::args`]; or the arrays of a reply are too long.
+    /// The number of arguments is invalid or exceeds [`crate::Limits::args`], or the arrays of a reply are too long.
     #[error("Protocol error: invalid multibulk length")]
     ArrayLength,
-    /// The length of an argument or of a value is no number, or above its limit.
+    /// The length of an argument or of a value is invalid or exceeds its limit.
     #[error("Protocol error: invalid bulk length")]
     BulkLength,
     /// The whole request is longer than [`crate::Limits::request_bytes`].
@@ -27,10 +27,10 @@ pub enum Malformed {
     /// A reply that starts with none of `+ - : $ *`.
     #[error("Protocol error: '{}' starts no reply", .0.escape_ascii())]
     ReplyType(u8),
-    /// An integer reply without an integer.
+    /// An integer reply whose value is invalid.
     #[error("Protocol error: invalid integer")]
     Integer,
-    /// Arrays in arrays, deeper than any command answers.
+    /// Arrays are nested more deeply than in the reply of any command.
     #[error("Protocol error: arrays nested too deep")]
     Depth,
 }

@@ -11,7 +11,7 @@ pub enum RespVersion {
 }
 
 impl RespVersion {
-    /// Its number, as HELLO gives it.
+    /// Returns the version number, as `HELLO` reports it.
     pub const fn number(self) -> i64 {
         match self {
             RespVersion::V2 => 2,
@@ -19,9 +19,9 @@ impl RespVersion {
         }
     }
 
-    /// Appends a reply that was encoded for version 2 as this version has it: its nulls differ.
+    /// Converts a RESP2 reply to this version and appends it. Only the encoding of nulls differs.
     ///
-    /// What is no sequence of complete replies is appended as it is.
+    /// Input that is not a sequence of complete replies is appended unchanged.
     pub fn translate(self, reply: &[u8], out: &mut impl BufMut) {
         if self == RespVersion::V2 {
             out.put_slice(reply);

@@ -8,10 +8,11 @@ use crate::line::{self, Parsed};
 /// The longest line of a reply (a status or an error).
 const LINE_BYTES: usize = 64 << 10;
 
-/// The longest value of a reply, as Redis has it.
+/// The maximum length of a value in a reply, which is the same as in Redis.
 const BULK_BYTES: usize = 512 << 20;
 
-/// The most elements of a reply, in all of its arrays together: enough to list each slot of a cluster with its members.
+/// The maximum number of elements in a reply, in all of its arrays together: enough to list each slot of a cluster with
+/// its members.
 const ARRAY_ELEMENTS: usize = 1 << 18;
 
 /// The longest reply that is an array. Without a limit, a client would keep whatever a broken server sends.
@@ -19,12 +20,12 @@ const ARRAY_BYTES: usize = 64 << 20;
 
 const DEPTH: usize = 16;
 
-/// What a server answered, lent from the bytes it was read from.
+/// A server's reply, which borrows from the input buffer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Reply<'b> {
     /// A status such as `OK`.
     Simple(&'b [u8]),
-    /// An error, with its kind in front: `ERR …`, `MOVED …`; [`ErrorReply::read`] tells which.
+    /// An error, with its kind in front: `ERR …`, `MOVED …`; [`ErrorReply::read`] classifies it.
     Error(&'b [u8]),
     /// A signed integer, such as `:42`.
     Integer(i64),
@@ -36,10 +37,11 @@ pub enum Reply<'b> {
     Array(Vec<Reply<'b>>),
 }
 
-/// The reply that `input` starts with and the bytes it takes; `None` while it is not all there.
+/// Parses the reply at the start of `input`. Returns it with its length in bytes, or `None` if it is incomplete.
 ///
 /// # Errors
-/// What can never become a reply.
+///
+/// Fails if the input is not the start of a valid reply.
 pub fn parse_reply(input: &[u8]) -> Result<Option<(Reply<'_>, usize)>, Malformed> {
     // An array is measured first, so that nothing is built for one that is too long.
     if input.starts_with(b"*") {
@@ -86,7 +88,7 @@ fn parse_array(input: &[u8], at: usize, depth: usize) -> Parsed<Reply<'_>> {
     Ok(Some((Reply::Array(elements), at)))
 }
 
-/// The bulk string that starts at `at`; its value is `None` when there is none.
+/// Parses the bulk string at `at`. The value of a null string is `None`.
 fn bulk(input: &[u8], at: usize) -> Parsed<Option<&[u8]>> {
     let Some((length, start)) = line::number(input, at + 1, Malformed::BulkLength)? else {
         return Ok(None);
@@ -108,17 +110,18 @@ fn bulk(input: &[u8], at: usize) -> Parsed<Option<&[u8]>> {
 /// Where a reply ends, and whether it is an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Scanned<'b> {
-    /// Bytes it takes; what follows is the next reply.
+    /// The length of the reply in bytes. The next reply starts there.
     pub length: usize,
-    /// The text of an error reply, without its `-`; [`ErrorReply::read`] tells which.
+    /// The text of an error reply, without its `-`; [`ErrorReply::read`] classifies it.
     pub error: Option<&'b [u8]>,
 }
 
-/// The extent of the reply that `input` starts with, without looking into its values; `None` while it is not all
-/// there. An error inside an array is not reported.
+/// Finds the end of the reply at the start of `input`, without parsing its values. Returns `None` if it is incomplete.
+/// An error inside an array is not reported.
 ///
 /// # Errors
-/// What can never become a reply.
+///
+/// Fails if the input is not the start of a valid reply.
 pub fn scan_reply(input: &[u8]) -> Result<Option<Scanned<'_>>, Malformed> {
     let plain = |length| {
         Some(Scanned {
@@ -180,14 +183,14 @@ fn walk(input: &[u8]) -> Result<Option<usize>, Malformed> {
     Ok(Some(at))
 }
 
-/// What kind of error a server answered, lent from its text.
+/// A classified error reply, which borrows from the error's text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ErrorReply<'b> {
     /// Another member serves this key; `address` is `host:port`.
     Moved {
         /// The hash slot of the key.
         slot: u16,
-        /// Where to go, as the server wrote it.
+        /// The address to redirect to, as the server wrote it.
         address: &'b str,
     },
     /// The cluster cannot serve writes now (no leader).

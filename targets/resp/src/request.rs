@@ -4,16 +4,16 @@ use bytes::{Bytes, BytesMut};
 
 use crate::{Malformed, line};
 
-/// How much a server takes from one client at a time; the defaults are those of Redis.
+/// The size limits for a request. The defaults are those of Redis.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
-    /// Arguments of one request, its name included.
+    /// The maximum number of arguments, including the command name.
     pub args: usize,
-    /// Bytes of one argument.
+    /// The maximum length of an argument in bytes.
     pub bulk_bytes: usize,
-    /// Bytes of one request as sent.
+    /// The maximum length of an encoded request in bytes.
     pub request_bytes: usize,
-    /// Bytes of one inline request, its line end included.
+    /// The maximum length of an inline request in bytes, including its line ending.
     pub inline_bytes: usize,
 }
 
@@ -30,16 +30,16 @@ impl Default for Limits {
 
 /// Reads the requests of one connection.
 ///
-/// It remembers how far it came in a request that has not arrived completely, so that a long one is not read again
-/// from its start with every packet; it allocates only when a request has more arguments than any before it.
+/// The parser remembers its position in an incomplete request, so that a long request is not parsed again for every
+/// packet. It allocates only when a request has more arguments than any earlier one.
 #[derive(Debug)]
 pub struct RequestParser {
     limits: Limits,
-    /// Where the arguments found so far lie, from the start of the request.
+    /// The byte ranges of the arguments parsed so far, relative to the start of the request.
     args: Vec<Range<usize>>,
     /// How far the request has been read.
     at: usize,
-    /// Arguments still to come; `None` before the array's head was read.
+    /// The number of remaining arguments, or `None` before the array header has been read.
     missing: Option<usize>,
 }
 
@@ -54,11 +54,13 @@ impl RequestParser {
         }
     }
 
-    /// The request that `input` starts with; `None` while it is not all there. Then call again with the same bytes
-    /// and more behind them; after a request, with what follows its [`Request::length`].
+    /// Parses the request at the start of `input`. Returns `None` if it is incomplete, in which case the next call must
+    /// pass the same bytes with more appended. After a complete request, pass the bytes that follow its
+    /// [`Request::length`].
     ///
     /// # Errors
-    /// What can never become a request; the parser must not be used any further.
+    ///
+    /// Fails if the input is not the start of a valid request. The parser must not be used after that.
     pub fn next<'b>(&'b mut self, input: &'b [u8]) -> Result<Option<Request<'b>>, Malformed> {
         if self.at == 0 {
             self.args.clear();
@@ -79,11 +81,12 @@ impl RequestParser {
         }))
     }
 
-    /// As [`RequestParser::next`], but cuts the request off the front of `buffer`, so that arguments can be kept
-    /// without copying them: [`KeptRequest::keep`].
+    /// Like [`RequestParser::next`], but splits the request off the front of `buffer`, so that [`KeptRequest::keep`]
+    /// can retain arguments without copying them.
     ///
     /// # Errors
-    /// As [`RequestParser::next`].
+    ///
+    /// Fails in the same cases as [`RequestParser::next`].
     pub fn cut(&mut self, buffer: &mut BytesMut) -> Result<Option<KeptRequest<'_>>, Malformed> {
         let Some(length) = self.next(buffer)?.map(|request| request.length()) else {
             return Ok(None);
@@ -174,9 +177,9 @@ impl RequestParser {
     }
 }
 
-/// A request, lent from the bytes it was read from.
+/// A request that borrows from the input buffer.
 ///
-/// It may have no argument at all (an empty line, an empty array): a server passes over it without an answer.
+/// An empty line or an empty array is a request without arguments, which a server skips without replying.
 #[derive(Debug, Clone, Copy)]
 pub struct Request<'b> {
     wire: &'b [u8],
@@ -184,12 +187,12 @@ pub struct Request<'b> {
 }
 
 impl<'b> Request<'b> {
-    /// Bytes it took; what follows is the next request.
+    /// Returns the length of the request in bytes. The next request starts there.
     pub fn length(&self) -> usize {
         self.wire.len()
     }
 
-    /// How many arguments it has, its name included.
+    /// Returns the number of arguments, including the command name.
     pub fn arg_count(&self) -> usize {
         self.args.len()
     }
@@ -197,7 +200,8 @@ impl<'b> Request<'b> {
     /// The argument at `index`; 0 is the name.
     ///
     /// # Panics
-    /// When there are not that many.
+    ///
+    /// Panics if `index` is out of range.
     pub fn arg(&self, index: usize) -> &'b [u8] {
         &self.wire[self.args[index].clone()]
     }
@@ -208,7 +212,7 @@ impl<'b> Request<'b> {
         self.args.iter().map(move |range| &wire[range.clone()])
     }
 
-    /// Whether the name is `name`, in whatever case.
+    /// Whether the command name is `name`, ignoring case.
     pub fn is(&self, name: &str) -> bool {
         !self.args.is_empty() && self.arg(0).eq_ignore_ascii_case(name.as_bytes())
     }
@@ -222,7 +226,7 @@ pub struct KeptRequest<'p> {
 }
 
 impl KeptRequest<'_> {
-    /// As a request that is only looked at.
+    /// Returns a borrowed view of the request.
     pub fn request(&self) -> Request<'_> {
         Request {
             wire: &self.wire,
@@ -233,7 +237,8 @@ impl KeptRequest<'_> {
     /// The argument at `index`, sharing the memory the request was read into.
     ///
     /// # Panics
-    /// When there are not that many.
+    ///
+    /// Panics if `index` is out of range.
     pub fn keep(&self, index: usize) -> Bytes {
         self.wire.slice(self.args[index].clone())
     }

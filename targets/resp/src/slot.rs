@@ -3,7 +3,7 @@
 /// How many slots there are.
 pub const SLOTS: u16 = 16384;
 
-/// The slot of a key: CRC-16 (XMODEM) of the key, or of what stands between its first `{` and the next `}` if that is
+/// The slot of a key: CRC-16 (XMODEM) of the key, or of the hash tag between its first `{` and the next `}` if that is
 /// not empty.
 pub fn slot(key: &[u8]) -> u16 {
     let tag = key.iter().position(|byte| *byte == b'{').and_then(|start| {
@@ -14,7 +14,7 @@ pub fn slot(key: &[u8]) -> u16 {
     crc16(tag.unwrap_or(key)) % SLOTS
 }
 
-/// Four bytes at a time, whose parts of the sum do not wait for each other.
+/// Processes four bytes at a time, with table look-ups that do not depend on each other.
 fn crc16(bytes: &[u8]) -> u16 {
     let (fours, rest) = bytes.as_chunks();
     let sum = fours.iter().fold(0_u16, |crc, &[a, b, c, d]| {
@@ -27,7 +27,7 @@ fn crc16(bytes: &[u8]) -> u16 {
     })
 }
 
-/// What a byte adds to the sum when so many zeros follow it.
+/// `TABLES[n]` holds each byte's contribution to the checksum when `n` zero bytes follow it.
 static TABLES: [[u16; 256]; 4] = tables();
 
 const fn tables() -> [[u16; 256]; 4] {

@@ -1,11 +1,11 @@
-//! Everything written can be read again, whatever the network cuts it into, and nothing read can panic.
+//! Property tests: every encoded message can be parsed however it is split, and no input causes a panic.
 
 use bytes::BytesMut;
 use depbench_resp::{Limits, Malformed, Reply, RequestParser, encode, parse_reply, scan_reply};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-/// Bytes that look like the protocol more often than chance would have it.
+/// Generates random bytes that are biased towards the protocol's syntax.
 fn noise() -> impl Strategy<Value = Vec<u8>> {
     let token = prop_oneof![
         4 => prop::sample::select(vec![
@@ -17,7 +17,7 @@ fn noise() -> impl Strategy<Value = Vec<u8>> {
     vec(token, 0..40).prop_map(|tokens| tokens.concat())
 }
 
-/// What a server makes of `chunks`: requests as lists of arguments, then perhaps an error.
+/// Parses `chunks` as a server would. Returns the arguments of each request, and the error that ended parsing, if any.
 fn read_requests(chunks: &[&[u8]]) -> (Vec<Vec<Vec<u8>>>, Option<Malformed>) {
     let limits = Limits {
         args: 100,
@@ -46,7 +46,7 @@ fn read_requests(chunks: &[&[u8]]) -> (Vec<Vec<Vec<u8>>>, Option<Malformed>) {
     (requests, None)
 }
 
-/// What a server may answer; its texts are never freed.
+/// Generates an arbitrary reply. Its strings are leaked.
 fn reply() -> impl Strategy<Value = Reply<'static>> {
     let text = || "[ -~]{0,20}".prop_map(|text| text.leak().as_bytes());
     let leaf = prop_oneof![

@@ -1,4 +1,4 @@
-//! What the tests of the replication protocols share.
+//! Shared test support for the replication protocols.
 //!
 //! | module | what it holds |
 //! |---|---|
@@ -14,11 +14,12 @@ pub mod sim;
 
 use history::{Linearizability, Operation, StepLimit, check};
 
-/// Refuses a history that no single register per key explains. One that is too long to be checked completely passes.
+/// Checks that a history is linearizable, with one register per key. A history that is too long to be checked
+/// completely passes.
 ///
 /// # Errors
 ///
-/// Names the operations that contradict each other.
+/// Returns a message with the operations that contradict each other.
 pub fn expect_linearizable(operations: &[Operation]) -> Result<(), String> {
     match check(operations, StepLimit::default()) {
         Linearizability::Violated(violation) => Err(format!("not linearizable: {violation:?}")),
@@ -26,7 +27,7 @@ pub fn expect_linearizable(operations: &[Operation]) -> Result<(), String> {
     }
 }
 
-/// The number in an environment variable, if it is set to one.
+/// Returns the value of an environment variable, if it is set to a number.
 pub fn number(variable: &str) -> Option<u64> {
     std::env::var(variable).ok()?.parse().ok()
 }

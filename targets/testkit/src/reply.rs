@@ -3,7 +3,7 @@
 use bytes::BytesMut;
 use resp::{Reply, encode};
 
-/// The bytes of a command.
+/// Encodes a command.
 pub fn command(words: &[&str]) -> BytesMut {
     let mut out = BytesMut::new();
     encode::array(&mut out, words.len());

@@ -1,4 +1,4 @@
-//! What one replica votes, accepts, promises and decides.
+//! The acceptor: the rules by which one replica votes, accepts, promises and decides.
 
 use super::choose::PrepareReport;
 use super::entry::{Choice, Commit, Entry, Value, Vote};
@@ -20,12 +20,13 @@ pub struct Acceptor {
     pub(super) views: PerPilot<ViewState>,
     /// The greatest dependency of the copilot's executed entries.
     pub(super) greatest_dep: Index,
-    /// Up to where a majority has seen each log, and in which view: no later view begins before that.
+    /// For each log, a view and the index up to which a majority has seen the log in that view. No later view begins
+    /// before that index.
     pub(super) majority_seen: PerPilot<Option<(View, Index)>>,
     pub(super) last_own_proposal: PerPilot<Index>,
     pub(super) executed_deps: PerPilot<ExecutedDeps>,
     mutation: Option<Mutation>,
-    /// What is not yet in the log file; absent if nothing is to be kept.
+    /// The changes that are not in the log file yet, or `None` for an in-memory replica.
     pub(super) journal: Option<Vec<Record>>,
 }
 
@@ -34,18 +35,18 @@ pub struct Acceptor {
 pub struct Proposal {
     /// The position of the entry in its pilot's log.
     pub index: Index,
-    /// The pilot's own vote: what it proposes.
+    /// The pilot's own vote, which holds the proposed batch and dependency.
     pub vote: Vote,
     /// The view of the other role in which the pilot knows the dependency.
     pub dep_view: View,
 }
 
 impl Acceptor {
-    /// A replica that knows nothing yet. The first two of `members` are pilot and copilot.
+    /// Creates the state of a new replica. The first two of `members` are pilot and copilot.
     ///
     /// # Panics
     ///
-    /// With fewer than two members.
+    /// Panics if there are fewer than two members.
     pub fn new(me: ReplicaId, members: &[ReplicaId], keeps_journal: bool) -> Self {
         let [pilot, copilot, ..] = members else {
             panic!("a group has three members or more")
@@ -73,7 +74,7 @@ impl Acceptor {
     ///
     /// # Panics
     ///
-    /// If it is a majority of more than five members.
+    /// Panics if the fast quorum is a majority and the group has more than five members.
     #[must_use]
     pub fn with_fast_quorum(mut self, fast_quorum: FastQuorum) -> Self {
         self.quorums.fast_quorum = fast_quorum;
@@ -99,22 +100,23 @@ impl Acceptor {
         self.me
     }
 
-    /// The sizes of its group's quorums.
+    /// Returns the group's quorum sizes.
     pub const fn quorums(&self) -> Quorums {
         self.quorums
     }
 
-    /// One of its logs.
+    /// Returns the log of a role.
     pub fn log(&self, role: PilotRole) -> &Log {
         &self.logs[role]
     }
 
-    /// What it knows of the views of a role.
+    /// Returns the current and the promised view of a role.
     pub fn view_state(&self, role: PilotRole) -> &ViewState {
         &self.views[role]
     }
 
-    /// Proposes a batch as the pilot of its role's current view, with its own vote; `None` if it is not that.
+    /// Proposes a batch and votes for it. Returns `None` unless this replica is the active pilot of the role's current
+    /// view.
     pub fn propose(&mut self, role: PilotRole, batch: Batch) -> Option<Proposal> {
         let view_state = self.views[role];
         if view_state.current.pilot != self.me || !view_state.is_active() {
@@ -144,7 +146,7 @@ impl Acceptor {
     ///
     /// # Errors
     ///
-    /// The view is over, the entry is decided, or a higher attempt was promised.
+    /// Rejects the request if the view is over, the entry is decided, or a higher ballot was promised.
     pub fn fast_accept(
         &mut self,
         role: PilotRole,
@@ -191,7 +193,7 @@ impl Acceptor {
             let recorded = other.get(*later).and_then(Entry::recorded_dep);
             recorded.is_some_and(|recorded| recorded < index)
         };
-        // What was forgotten is not known to be compatible.
+        // Truncated entries are not known to be compatible.
         let floor = dep.max(other.base());
         // Rule 5 of `validate.rs`.
         let floor = floor.max(self.last_own_proposal[role.other()]);
@@ -202,7 +204,8 @@ impl Acceptor {
             .unwrap_or(floor)
     }
 
-    /// Whether index `dep` is known of a role's log in this very view, so that no later view can begin before it.
+    /// Whether this replica knows index `dep` of a role's log in exactly this view, so that no later view can begin
+    /// before it.
     pub fn has_seen(&self, role: PilotRole, dep: Index, view: View) -> bool {
         let view_state = &self.views[role];
         view_state.is_active()
@@ -231,11 +234,11 @@ impl Acceptor {
         Ok(AcceptReply { dep_seen })
     }
 
-    /// Promises to refuse lower attempts at an entry and reports what is known of it (Prepare).
+    /// Promises to reject lower ballots for an entry, and reports the replica's vote and acceptance (Prepare).
     ///
     /// # Errors
     ///
-    /// The view is over or a higher attempt was promised.
+    /// Rejects the request if the view is over or a higher ballot was promised.
     pub fn prepare(
         &mut self,
         role: PilotRole,
@@ -255,7 +258,7 @@ impl Acceptor {
         Ok(report)
     }
 
-    /// The undecided entry that an attempt is about, if the attempt may go on.
+    /// Returns the undecided entry that a request refers to, unless its ballot must be rejected.
     fn entry_for(
         &mut self,
         role: PilotRole,
@@ -290,7 +293,8 @@ impl Acceptor {
         }
     }
 
-    /// Whether the pilot of `view` may still decide its proposal by itself: nobody else has tried to.
+    /// Whether the pilot of `view` may still decide its proposal by itself, because no other replica has tried to
+    /// decide it.
     pub fn is_uncontested(&self, role: PilotRole, index: Index, view: View) -> bool {
         let initial = Ballot::initial(view);
         let view_state = &self.views[role];
@@ -302,7 +306,7 @@ impl Acceptor {
             })
     }
 
-    /// Learns a decision; true if it did not know it.
+    /// Records a decision. Returns whether it was new to this replica.
     pub fn commit(&mut self, role: PilotRole, index: Index, commit: Commit) -> bool {
         self.assert_may_commit(role, index, &commit.choice);
         let Some(entry) = self.logs[role].get_or_make(index) else {

@@ -4,17 +4,17 @@ use super::entry::{Choice, Vote};
 use super::types::{Ballot, Quorums, ReplicaId};
 use super::validate::Doubt;
 
-/// What a replica tells the one who recovers an entry.
+/// A replica's reply to the Prepare request of a recovery.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct PrepareReport {
     /// The choice that the replica accepted last, with its ballot.
     pub accepted: Option<(Ballot, Choice)>,
-    /// Its answer to the pilot's proposal.
+    /// The replica's vote on the pilot's proposal.
     pub vote: Option<Vote>,
 }
 
-/// The choice that is safe, given the reports of a majority or more, none of which knows a decision. The one who
-/// recovers reports too.
+/// Returns a safe choice, given the reports of at least a majority, none of which knows a decision. The recovering
+/// replica reports too.
 ///
 /// A pilot that reports has not committed its proposal on the fast path and, having promised, no longer can. Without
 /// its report, the proposal may have been committed if its voters and those who do not report are a fast quorum. With a
@@ -26,7 +26,8 @@ pub fn choose(quorums: Quorums, reports: &[(ReplicaId, PrepareReport)]) -> Choic
     choose_from_votes(quorums, reports, |vote| !vote.is_placeholder()).0
 }
 
-/// What has to be validated, if [`choose`] selects a proposal whose voters are no majority even with its pilot.
+/// Returns the proposal that must be validated, if [`choose`] selects one whose voters are not a majority even with its
+/// pilot.
 pub fn doubt(quorums: Quorums, reports: &[(ReplicaId, PrepareReport)]) -> Option<Doubt> {
     let (proposal, is_doubtful) =
         choose_from_votes(quorums, reports, |vote| !vote.is_placeholder());
@@ -41,7 +42,7 @@ pub fn doubt(quorums: Quorums, reports: &[(ReplicaId, PrepareReport)]) -> Option
     })
 }
 
-/// What [`Mutation::CountPlaceholders`](crate::Mutation::CountPlaceholders) chooses.
+/// Returns the choice that [`Mutation::CountPlaceholders`](crate::Mutation::CountPlaceholders) makes.
 #[cfg(feature = "mutations")]
 pub fn choose_counting_placeholders(
     quorums: Quorums,
@@ -84,7 +85,7 @@ fn choose_from_votes(
     let needed = if proposer_reports {
         quorums.majority()
     } else {
-        // Those who do not report, the pilot among them, may all have agreed.
+        // The replicas that do not report, the pilot among them, may all have agreed.
         quorums.fast() - (quorums.members - reports.len())
     };
     if agreeing.len() >= needed {
@@ -101,7 +102,8 @@ mod tests {
     use super::*;
     use crate::batch::Batch;
 
-    /// Nothing, a vote that agrees or not, a placeholder, and what was accepted first or then.
+    /// Returns an empty report, an agreeing and a disagreeing vote, a placeholder, and an earlier and a later
+    /// acceptance.
     fn kinds_of_reports() -> [PrepareReport; 6] {
         let view = View {
             number: 0,

@@ -1,9 +1,9 @@
-//! What a pilot concludes from the answers to its proposal.
+//! The rules by which a pilot evaluates the votes on its proposal.
 
 use super::types::{Index, Quorums};
 
-/// The dependency for the regular path: of all dependencies answered, the proposer's own included, the `f + 1`-th in
-/// ascending order; `None` with fewer answers.
+/// Returns the dependency for the regular path, which is the `f + 1`-th smallest among the votes, including the
+/// proposer's own. Returns `None` if there are fewer votes.
 ///
 /// Of two conflicting entries each has `f + 1` replicas that voted for it. Whichever entry a common voter saw second got
 /// a dependency that covers the first, so at most `f` answers miss a conflicting entry that is committed.
@@ -13,7 +13,7 @@ pub fn final_dependency(quorums: Quorums, answered: &[Index]) -> Option<Index> {
     answered.get(quorums.faults()).copied()
 }
 
-/// Whether so many saw a dependency that no later view of its role can begin before it.
+/// Whether enough replicas saw a dependency that no later view of its role can begin before it.
 pub const fn majority_saw(quorums: Quorums, saw: usize) -> bool {
     saw >= quorums.majority()
 }

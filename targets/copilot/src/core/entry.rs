@@ -1,4 +1,4 @@
-//! What a replica knows of one entry.
+//! A replica's state for one log entry.
 
 use std::ptr;
 
@@ -9,29 +9,29 @@ use super::types::{Ballot, Index, View};
 /// A batch that a pilot proposed. Within one index its view identifies it: a pilot proposes one batch there.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Value {
-    /// The view in which it was proposed.
+    /// The view in which the batch was proposed.
     pub origin: View,
     /// The client commands, which are executed in this order.
     pub batch: Batch,
 }
 
-/// What may be decided for an entry.
+/// A candidate for the decision on an entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Choice {
-    /// The commands, or nothing: a no-op.
+    /// The commands, or `None` for a no-op.
     pub value: Option<Value>,
-    /// Everything of the other log up to here comes before them.
+    /// The dependency. All entries of the other log up to this index precede the commands.
     pub dep: Index,
 }
 
 impl Choice {
-    /// Nothing at all, which is legal wherever no other choice may have been committed.
+    /// The no-op, which is legal wherever no other choice may have been committed.
     pub const NOOP: Self = Self {
         value: None,
         dep: Index::ZERO,
     };
 
-    /// Whether both say the same; batches are told apart by their views.
+    /// Whether both choices are equal. Batches are compared by their views.
     pub fn is_same(&self, other: &Self) -> bool {
         let origin = |choice: &Self| choice.value.as_ref().map(|value| value.origin);
         self.dep == other.dep && origin(self) == origin(other)
@@ -41,7 +41,7 @@ impl Choice {
 /// A replica's answer to the pilot's proposal. It is kept as it was given until the entry is committed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Vote {
-    /// What was proposed; its view gives the ballot.
+    /// The proposed value, whose view determines the ballot.
     pub value: Value,
     /// The dependency that was proposed.
     pub proposed: Index,
@@ -60,7 +60,7 @@ impl Vote {
         Ballot::initial(self.value.origin)
     }
 
-    /// What is chosen if the proposal wins.
+    /// Returns the choice that results if the proposal wins.
     pub fn proposal(&self) -> Choice {
         Choice {
             value: Some(self.value.clone()),
@@ -78,10 +78,11 @@ pub struct Commit {
     pub dep_seen: Option<View>,
 }
 
-/// What a replica knows of one entry. The fields are kept apart: a recovery may need each as it was.
+/// A replica's state for one entry. The fields are stored separately, because a recovery may need each of them
+/// unchanged.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Entry {
-    /// Attempts below this one are refused.
+    /// Ballots below this one are rejected.
     pub promised: Option<Ballot>,
     /// The answer to the pilot's proposal.
     pub vote: Option<Vote>,
@@ -94,7 +95,7 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// Whether anything was said about what it contains.
+    /// Whether the replica has any information about the entry's contents.
     pub const fn is_known(&self) -> bool {
         self.vote.is_some()
             || self.accepted.is_some()

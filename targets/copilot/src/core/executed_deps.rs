@@ -1,4 +1,4 @@
-//! What a validation needs to know of entries that are executed, and may have been truncated.
+//! The dependencies of executed entries, which a validation needs even after the entries were truncated.
 
 use std::collections::VecDeque;
 

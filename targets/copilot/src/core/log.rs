@@ -5,16 +5,16 @@ use std::collections::VecDeque;
 use super::entry::Entry;
 use super::types::Index;
 
-/// How far ahead of what is known an index may be; a message beyond is not believed.
+/// The maximum distance of an index beyond the end of the log. A message with a later index is rejected as implausible.
 const MAX_AHEAD: u64 = 1 << 20;
 
-/// The entries from the oldest that may still be asked for.
+/// The entries of one log, starting with the oldest that peers may still request.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Log {
-    /// Everything up to here is executed and forgotten.
+    /// Everything up to here is executed and truncated.
     base: Index,
     entries: VecDeque<Entry>,
-    /// The last entry of which something is known.
+    /// The last entry about whose contents the replica has information.
     known: Index,
     /// Everything up to here is executed.
     pub(super) executed: Index,
@@ -23,7 +23,7 @@ pub struct Log {
 }
 
 impl Log {
-    /// Everything up to here is executed and forgotten.
+    /// Returns the index up to which all entries are executed and truncated.
     pub const fn base(&self) -> Index {
         self.base
     }
@@ -33,17 +33,17 @@ impl Log {
         Index(self.base.0 + self.entries.len() as u64)
     }
 
-    /// The last entry of which something is known.
+    /// Returns the last entry about whose contents the replica has information.
     pub const fn known(&self) -> Index {
         self.known
     }
 
-    /// Everything up to here is executed.
+    /// Returns the index up to which all entries are executed.
     pub const fn executed(&self) -> Index {
         self.executed
     }
 
-    /// Everything up to here is committed.
+    /// Returns the index up to which all entries are committed.
     pub const fn committed(&self) -> Index {
         self.committed
     }
@@ -65,7 +65,8 @@ impl Log {
         usize::try_from(position).ok()
     }
 
-    /// The entry at `index`; made if it does not exist. `None` if it is forgotten, or too far ahead to be believed.
+    /// Returns the entry at `index`, creating it if necessary. Returns `None` if it was truncated or is implausibly far
+    /// ahead.
     pub(super) fn get_or_make(&mut self, index: Index) -> Option<&mut Entry> {
         let position = self.position(index)?;
         if index.0 > self.last().0 + MAX_AHEAD {
@@ -91,7 +92,7 @@ impl Log {
         }
     }
 
-    /// Forgets what is undecided from `start` on.
+    /// Discards the undecided entries from `start` on.
     pub(super) fn drop_undecided(&mut self, start: Index) {
         let first = start.max(self.base.next());
         for index in first.previous().until(self.last()) {

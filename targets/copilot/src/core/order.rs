@@ -78,12 +78,12 @@ impl Acceptor {
         self.greatest_dep
     }
 
-    /// Counts as executed what another replica has executed; false if that is nothing new.
+    /// Marks the entries that another replica has executed as executed. Returns false if none of them is new.
     ///
-    /// All replicas do the same changes in the same order, so of any two states one contains the other's changes. But
-    /// what a replica did not wait for is still missing in its log, so that each of two may be further in one log: its
-    /// entries that the other one lacks were waited for by nobody, because they change nothing. So both have executed
-    /// everything that either has, as soon as both have the state of the one that has made more changes.
+    /// All replicas make the same changes in the same order, so of any two states one contains the other's changes.
+    /// Each of two replicas may still be ahead in one log, because the entries that a replica did not wait for remain
+    /// missing from its log. Those entries change nothing. So once both have the state with more changes, both have in
+    /// effect executed everything that either has.
     pub fn install(&mut self, executed: &PerPilot<Index>, greatest_dep: Index) -> bool {
         let mut is_news = false;
         for role in PilotRole::BOTH {
@@ -101,7 +101,7 @@ impl Acceptor {
         index <= self.logs[role].base() || self.decision(role, index).is_some()
     }
 
-    /// The decision on an entry that is not forgotten.
+    /// Returns the decision on an entry, unless it is undecided or truncated.
     pub fn decision(&self, role: PilotRole, index: Index) -> Option<&Commit> {
         self.logs[role].get(index)?.commit.as_ref()
     }
@@ -110,7 +110,7 @@ impl Acceptor {
     ///
     /// # Panics
     ///
-    /// If it is not the next one of its log.
+    /// Panics if the entry is not the next one of its log.
     pub fn executed(&mut self, role: PilotRole, index: Index) {
         assert_eq!(
             index,

@@ -1,4 +1,4 @@
-//! What a restarted pilot puts in the place of a proposal that it may have lost.
+//! The placeholder with which a restarted pilot replaces a proposal that it may have lost.
 //!
 //! # The problem
 //!
@@ -56,7 +56,7 @@ impl Vote {
                 origin,
                 batch: Batch::empty(),
             },
-            // It differs from `dep`, so that the vote agrees to nothing.
+            // This differs from `dep`, so that the vote agrees to nothing.
             proposed: Index(1),
             dep: Index::ZERO,
         }

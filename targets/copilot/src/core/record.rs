@@ -16,7 +16,7 @@ pub enum Record {
     Promised(PilotRole, Index, Ballot),
     /// The replica learned a decision.
     Committed(PilotRole, Index, Commit),
-    /// It promised to take no part in earlier views.
+    /// The replica promised to take no part in earlier views.
     ViewPromised(PilotRole, u64, ReplicaId),
     /// The replica entered a later view of this role.
     ViewEntered(PilotRole, View),
@@ -27,7 +27,7 @@ pub enum Record {
 }
 
 impl Acceptor {
-    /// Everything that changed since this was asked last.
+    /// Removes and returns the changes since the previous call.
     pub fn take_journal(&mut self) -> Vec<Record> {
         self.journal
             .as_mut()
@@ -35,7 +35,7 @@ impl Acceptor {
             .unwrap_or_default()
     }
 
-    /// Whether anything has changed since then.
+    /// Whether the journal holds changes that have not been taken yet.
     pub fn has_unlogged_changes(&self) -> bool {
         self.journal
             .as_ref()
@@ -48,7 +48,7 @@ impl Acceptor {
         }
     }
 
-    /// What leads from the state in which nothing after the executed entries is known to this one.
+    /// Returns the records that rebuild this state from one that knows only the executed entries.
     pub fn records_after_executed(&self) -> Vec<Record> {
         let mut records = Vec::new();
         for role in PilotRole::BOTH {
@@ -72,7 +72,7 @@ impl Acceptor {
                 let accepted =
                     accepted.map(|(ballot, choice)| Record::Accepted(role, index, ballot, choice));
                 records.extend(accepted);
-                // An acceptance promises too, but less.
+                // An acceptance implies a promise too, but possibly of a lower ballot.
                 records.extend(promised.map(|ballot| Record::Promised(role, index, ballot)));
                 records.extend(commit.map(|commit| Record::Committed(role, index, commit)));
             }
@@ -91,7 +91,7 @@ impl Acceptor {
         self.install(executed, greatest_dep);
     }
 
-    /// Does again what a record says was done. Views and votes never go back: records are in order.
+    /// Applies a logged record. Records are replayed in order, so views and votes never regress.
     pub fn replay(&mut self, record: Record) {
         let journal = self.journal.take();
         match record {

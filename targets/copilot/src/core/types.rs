@@ -7,10 +7,10 @@ use std::str::FromStr;
 /// A member of the group.
 pub use depfast::NodeId as ReplicaId;
 
-/// One of the two that order commands, and the log that it owns.
+/// One of the two roles that order commands, each of which owns a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PilotRole {
-    /// Its log has priority where dependencies form a cycle.
+    /// The role whose entries come first when dependencies form a cycle.
     Pilot,
     /// The role whose entries come second when dependencies form a cycle.
     Copilot,
@@ -20,7 +20,7 @@ impl PilotRole {
     /// Both roles, with the pilot first.
     pub const BOTH: [Self; 2] = [Self::Pilot, Self::Copilot];
 
-    /// The one that this is not.
+    /// Returns the other role.
     #[must_use]
     pub const fn other(self) -> Self {
         match self {
@@ -39,12 +39,12 @@ impl fmt::Display for PilotRole {
     }
 }
 
-/// Something that exists once for each role.
+/// One value for each role.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct PerPilot<T>([T; 2]);
 
 impl<T> PerPilot<T> {
-    /// Makes one for each role.
+    /// Calls `make` to create the value for each role.
     pub fn new(mut make: impl FnMut(PilotRole) -> T) -> Self {
         Self(PilotRole::BOTH.map(&mut make))
     }
@@ -66,7 +66,8 @@ impl<T> ops::IndexMut<PilotRole> for PerPilot<T> {
 
 /// A position in a log; the first entry has index 1.
 ///
-/// As a dependency: "after all of the other log up to here", and [`ZERO`](Self::ZERO) is "after nothing".
+/// As a dependency, it means that an entry follows all entries of the other log up to this index. [`ZERO`](Self::ZERO)
+/// means no dependency.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Index(pub u64);
 
@@ -113,7 +114,7 @@ pub struct View {
 }
 
 impl View {
-    /// What orders views: two views with the same name are the same.
+    /// Returns the key that identifies and orders views.
     pub const fn name(&self) -> (u64, ReplicaId) {
         (self.number, self.pilot)
     }
@@ -125,12 +126,12 @@ impl fmt::Display for View {
     }
 }
 
-/// An attempt at deciding an entry. A higher one wins, and of a higher view all the more.
+/// Identifies an attempt to decide an entry. Ballots are ordered by view first, and a higher one wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ballot {
     /// The view of the entry's role.
     pub view: View,
-    /// 0 is the pilot's proposal, the only one that may be committed on the fast path.
+    /// Round 0 is the pilot's proposal, the only one that may be committed on the fast path.
     pub round: u32,
     /// The replica that makes the attempt, which breaks ties between equal rounds.
     pub proposer: ReplicaId,

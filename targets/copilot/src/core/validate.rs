@@ -76,18 +76,18 @@ pub struct Doubt {
     pub(super) known_voters: Vec<ReplicaId>,
 }
 
-/// What one replica knows of the entries that conflict with a proposal.
+/// One replica's report of the entries that conflict with a proposal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Conflicts {
-    /// Whether one of them is committed.
+    /// Whether a conflicting entry is committed.
     pub committed: bool,
-    /// Those whose decision the replica does not know.
+    /// The conflicting entries whose decision the replica does not know.
     pub undecided: Vec<Index>,
-    /// The replicas that have proposed them.
+    /// The replicas that have proposed the conflicting entries.
     pub proposers: Vec<ReplicaId>,
 }
 
-/// What follows from the answers to a validation.
+/// The result of a validation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Resolution {
     /// This choice is safe.
@@ -116,7 +116,7 @@ impl Acceptor {
         Ok(self.conflicts(role, index, dep))
     }
 
-    /// What conflicts with a proposal at an index that this replica has not executed.
+    /// Returns the entries that conflict with a proposal at an index that this replica has not executed.
     pub fn conflicts(&self, role: PilotRole, index: Index, dep: Index) -> Conflicts {
         let other = &self.logs[role.other()];
         let mut found = Conflicts {

@@ -10,12 +10,12 @@ use super::record::Record;
 use super::reply::Rejection;
 use super::types::{Index, PilotRole, ReplicaId, View};
 
-/// What a replica knows of the views of one role.
+/// A replica's current and promised view of one role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct ViewState {
-    /// The latest view that it has entered.
+    /// The latest view that the replica has entered.
     pub current: View,
-    /// The latest view that it knows somebody tried to have.
+    /// The latest view that any candidate is known to have requested.
     pub promised: (u64, ReplicaId),
 }
 
@@ -43,7 +43,7 @@ impl Acceptor {
     ///
     /// # Errors
     ///
-    /// A later view is known, or the same one to somebody else.
+    /// Rejects the request if this view or a later one was already entered, or if a later one was promised.
     pub fn promise_view(
         &mut self,
         role: PilotRole,
@@ -71,8 +71,8 @@ impl Acceptor {
         after_log.max(self.views[role].current.start)
     }
 
-    /// Learns what another replica knows of the views of a role. Somebody else's promise is as good a reason to take no
-    /// part any more as an own one: the role is about to change, or somebody tried and has to try again.
+    /// Merges another replica's view state for a role. That replica's promise ends participation in the current view
+    /// just as an own promise does: either the role is about to change, or a candidate has failed and must try again.
     pub fn learn_view_state(&mut self, role: PilotRole, other: ViewState) {
         let _known_already = self.enter(role, other.current);
         let view_state = &mut self.views[role];
@@ -86,7 +86,7 @@ impl Acceptor {
     ///
     /// # Errors
     ///
-    /// The view of the message is over.
+    /// Fails if the view of the message is over.
     pub fn enter(&mut self, role: PilotRole, view: View) -> Result<(), Rejection> {
         let view_state = &self.views[role];
         if view.name() < view_state.promised.max(view_state.current.name()) {
@@ -121,7 +121,7 @@ mod tests {
             origin: first,
             batch: Batch::empty(),
         };
-        // It has missed the proposals before this one.
+        // The replica has missed the proposals before this one.
         let voted = replica.fast_accept(role, Index(7), value, Index::ZERO, first);
         assert!(voted.is_ok() && replica.has_seen(role, Index(5), first));
 

@@ -63,12 +63,12 @@ impl Copilot {
         }
     }
 
-    /// Whether so many replicas know a dependency that no later view of its role can begin before it.
+    /// Whether enough replicas know a dependency that no later view of its role can begin before it.
     pub(super) fn majority_saw(&self, quorums: Quorums, saw: usize) -> bool {
         majority_saw(quorums, saw) || self.mutates(Mutation::SeenByMajority)
     }
 
-    /// Commits what every recovery would choose, too, and tells the peers.
+    /// Commits a choice that every recovery would choose, too, and tells the peers.
     pub(crate) fn commit(&self, role: PilotRole, index: Index, commit: Commit) {
         let message = Decided {
             role,
@@ -84,7 +84,8 @@ impl Copilot {
         }
     }
 
-    /// Commits what a recovery would not choose if this replica forgot it. Nobody is told before it is durable.
+    /// Commits a choice that a recovery would not repeat if this replica forgot it. It is announced only when it is
+    /// durable.
     pub(crate) async fn commit_durably(&self, role: PilotRole, index: Index, commit: Commit) {
         {
             let mut state = self.state.borrow_mut();
@@ -125,7 +126,7 @@ impl Copilot {
             state.decided_at[role].insert(index, self.env.now());
             self.progressed.set(());
             if let Some(lost) = own {
-                // The commands of an own proposal that became a no-op.
+                // This replica's proposal became a no-op, so its commands are proposed again.
                 self.propose_again(state, role, &lost);
             }
         }

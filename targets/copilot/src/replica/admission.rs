@@ -101,7 +101,7 @@ impl Copilot {
         self.roster.borrow().is_voter
     }
 
-    /// What this replica knows of the logs of its group.
+    /// Returns the log incarnations that this replica knows for its group.
     pub fn roster(&self) -> Roster {
         self.roster.borrow().clone()
     }

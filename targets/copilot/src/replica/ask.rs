@@ -8,7 +8,7 @@ use depfast::ValueEvent;
 use super::Copilot;
 use crate::core::ReplicaId;
 
-/// Peers that do not answer within this time are given up.
+/// The time after which an unanswered request is abandoned.
 pub(super) const PATIENCE: Duration = Duration::from_secs(2);
 
 #[derive(Clone)]

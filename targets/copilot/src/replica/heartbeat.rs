@@ -38,8 +38,8 @@ impl Copilot {
         heartbeat.encode()
     }
 
-    /// Logs the decisions that no other change has taken along, and notes how far execution is durable. `flushing` is how far
-    /// it will be when the log has come to some place.
+    /// Logs the decisions that were not written with another change, and records how far execution is durable.
+    /// `flushing` holds a log position, and the executed indexes that become durable with it.
     fn log_execution(
         &self,
         state: &mut CopilotState,

@@ -33,18 +33,18 @@ use crate::core::ReplicaId;
 #[derive(Default)]
 pub(super) struct LateVoters(RefCell<BTreeSet<ReplicaId>>);
 
-/// Until when the votes for one proposal are in time. There is no such limit before a majority has voted, so that a slow pilot
+/// The deadline for the votes on one proposal. There is no such limit before a majority has voted, so that a slow pilot
 /// does not blame its voters.
 #[derive(Clone, Default)]
 pub(super) struct VotesDue(Rc<Cell<Option<Instant>>>);
 
 impl Copilot {
-    /// Starts the time that the remaining voters have.
+    /// Sets the deadline for the remaining votes.
     pub(super) fn set_votes_due(&self, due: &VotesDue) {
         due.0.set(Some(self.env.now() + self.timing.fast_path));
     }
 
-    /// Ends a voter's lateness if this vote is in time. The old votes of one that works off a backlog are not.
+    /// Ends a voter's lateness if this vote is in time. The old votes of a voter that works off a backlog are not.
     pub(super) fn note_vote(&self, voter: ReplicaId, due: &VotesDue) {
         let mut late = self.late_voters.0.borrow_mut();
         if late.contains(&voter) && due.0.get().is_none_or(|due| self.env.now() < due) {

@@ -67,16 +67,16 @@ pub struct Copilot {
     late_voters: LateVoters,
     /// Wakes the coroutines of a pilot: there may be work, or the replica has lost the role.
     pub(crate) work: PerPilot<ValueEvent<()>>,
-    /// Is set when an entry was decided or executed.
+    /// Signals that an entry was decided or executed.
     pub(crate) progressed: ValueEvent<()>,
-    /// Is set when a client's command waits to be sent to the pilots.
+    /// Signals that a client's command waits to be sent to the pilots.
     pub(crate) commands_waiting: ValueEvent<()>,
-    /// Is set when a peer may know decisions that this replica lacks.
+    /// Signals that a peer may know decisions that this replica lacks.
     pub(crate) peers_ahead: ValueEvent<()>,
 }
 
 impl Copilot {
-    /// Whether it is to commit this violation on purpose.
+    /// Whether this deliberate violation is enabled.
     pub(crate) fn mutates(&self, mutation: Mutation) -> bool {
         #[cfg(feature = "mutations")]
         return self.mutation == Some(mutation);

@@ -100,7 +100,8 @@ impl Copilot {
         Some(())
     }
 
-    /// Does what a peer asks of the protocol state, and answers as soon as that is durable. Returns whether it was done.
+    /// Applies a peer's request to the protocol state, and replies once the change is durable. Returns whether the
+    /// request was granted.
     pub(super) fn answer<T: Wire>(
         &self,
         respond: Responder,

@@ -70,8 +70,8 @@ impl Copilot {
         let (view, dep) = (vote.value.origin, vote.proposed);
         self.state.borrow_mut().proposed_entries += 1;
         let began = self.env.now();
-        // It is sent during its own flush, if the log then tells a restarted pilot at which index it may have lost one.
-        // `core/placeholder.rs` has the argument.
+        // The proposal is sent during its own flush, if the log then tells a restarted pilot at which index it may have
+        // lost one. `core/placeholder.rs` has the argument.
         let sendable = logged.previous.unwrap_or(logged.own);
         self.durable_to(sendable, "previous vote").await;
 

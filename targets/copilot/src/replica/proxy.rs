@@ -27,15 +27,15 @@ use crate::machine::{STAMPED, StateMachine};
 use crate::message::SUBMIT;
 use crate::mutation::Mutation;
 
-/// The most undecided entries of a pilot: half a second of them, and more than a slow pilot has.
+/// The maximum number of a pilot's undecided entries. This is half a second's worth, and more than a slow pilot has.
 const UNDECIDED: u64 = 1 << 10;
 /// The limit on the bytes of a pilot's undecided entries.
 const UNDECIDED_BYTES: usize = 64 << 20;
-/// The most commands without an answer. More are refused.
+/// The maximum number of unanswered commands. More are refused.
 const UNDER_WAY: u64 = WINDOW / 2;
 /// The limit on the bytes of those commands, which are kept so that they can be sent again.
 const UNDER_WAY_BYTES: usize = 128 << 20;
-/// The longest pause between two repetitions, in retry times.
+/// The longest pause between two repetitions, as a multiple of the retry interval.
 const MAX_BACKOFF: u64 = 16;
 /// The size up to which repeated groups are joined into one message.
 const MAX_REPEATED_BYTES: usize = 64 << 10;
@@ -45,7 +45,7 @@ pub(crate) struct Proxy {
     client: ClientId,
     /// The number of the oldest command that is not answered.
     pub(super) low: u64,
-    /// The requests from there on; `None` if one is answered.
+    /// The requests from `low` on, with `None` for each answered one.
     waiting: VecDeque<Option<ProxyRequest>>,
     /// No crash can undo the execution of the commands below this number.
     pub(super) acked: u64,
@@ -240,7 +240,7 @@ impl Copilot {
     }
 
     fn submit_gathered(&self, state: &mut CopilotState) {
-        // First, because a plain read may follow a write of a session on the same connection.
+        // Session commands go first, because a plain read may follow a write of a session on the same connection.
         self.submit_stamped(state);
         let proxy = &mut state.proxy;
         if proxy.gathered.count() == 0 {
@@ -351,7 +351,7 @@ impl Copilot {
         }
     }
 
-    /// Proposes what is not executed of a batch whose entry became a no-op.
+    /// Proposes the unexecuted groups of a batch whose entry became a no-op.
     pub(crate) fn propose_again(&self, state: &mut CopilotState, role: PilotRole, lost: &Batch) {
         for group in lost.groups() {
             if !state.machine.is_group_executed(&group) {

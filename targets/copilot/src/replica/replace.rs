@@ -39,7 +39,7 @@ impl Copilot {
         }
         let promised = self.greatest_promises().await;
         if !self.mutates(Mutation::VoteBeforeCatchingUp) {
-            // One role after the other, so that the group keeps a pilot.
+            // The roles are handled one after the other, so that the group keeps a pilot.
             for role in PilotRole::BOTH {
                 self.outlive_view(role, promised[role]).await;
             }

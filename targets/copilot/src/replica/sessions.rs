@@ -44,7 +44,7 @@ struct WaitingCommand {
     ticket: Ticket,
     /// The tickets of later requests for the same command.
     repeats: Vec<Ticket>,
-    /// When it was requested last.
+    /// The time of the latest request for the command.
     asked: Instant,
 }
 

@@ -29,7 +29,7 @@ pub(super) struct Source {
 }
 
 impl Copilot {
-    /// The one of these peers that answers first.
+    /// Returns the peer that answers first.
     pub(super) async fn fastest_of(&self, peers: &[ReplicaId]) -> Option<Source> {
         // No log has this index, so the answer is small, but it waits for the same things as decisions do.
         let probe = Learn {

@@ -29,7 +29,7 @@ const QUEUE_BYTES: usize = 8 << 20;
 const UNREADABLE: &str = "the log file begins with a state that this version cannot read";
 
 impl Copilot {
-    /// Recovers a replica from its disk and has it take part in its group from then on.
+    /// Recovers a replica from its disk, and starts it as a member of its group.
     ///
     /// # Errors
     ///
@@ -157,14 +157,15 @@ impl Copilot {
         }
     }
 
-    /// Suspends the coroutine until the replica cannot go on; it must then be dropped or its process ended.
+    /// Waits for a fatal error and returns it. The caller must then drop the replica or end its process.
     pub async fn failed(&self) -> Rc<io::Error> {
         let failure = self.wal.failure();
         failure.wait("failure", Option::is_some).await;
         failure.with(|error| error.clone().expect("waited for it"))
     }
 
-    /// Whether all that was logged is durable. Of what is not, others know one proposal at most. For tests.
+    /// Whether all logged records are durable. Of the records that are not, peers know one proposal at most. This is
+    /// meant for tests.
     pub fn is_durable(&self) -> bool {
         self.wal.is_durable()
     }
@@ -186,7 +187,7 @@ impl Copilot {
         self.wal.compactions()
     }
 
-    /// Shows the protocol state and the machine.
+    /// Calls `look` with the protocol state and the state machine.
     pub fn inspect<R>(&self, look: impl FnOnce(&Acceptor, &StateMachine) -> R) -> R {
         let state = self.state.borrow();
         look(&state.core, &state.machine)
@@ -262,7 +263,7 @@ impl Replica for Copilot {
                 None => kv::ReplicaRole::Learner,
             },
             leader: Some(pilot.pilot),
-            // Grows with each change of either role, so that clients know what is old.
+            // This sum grows with each view change of either role, so that clients can recognize outdated information.
             term: PilotRole::BOTH
                 .map(|role| state.core.view_state(role).current.number)
                 .iter()

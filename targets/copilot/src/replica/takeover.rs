@@ -8,7 +8,7 @@ use super::Copilot;
 use super::state::CopilotState;
 use crate::core::{Index, PilotRole};
 
-/// The waiting time never falls below this part of the takeover time.
+/// The waiting time never falls below the takeover time divided by this number.
 const LEAST_PATIENCE: u32 = 16;
 
 impl Copilot {

@@ -60,7 +60,7 @@ impl Copilot {
         state.pilots[role].is_some() || silence < self.timing.suspicion
     }
 
-    /// Whether this replica is no pilot. The two roles belong to different replicas.
+    /// Whether this replica holds neither role. The two roles belong to different replicas.
     fn has_no_role(&self) -> bool {
         let state = self.state.borrow();
         PilotRole::BOTH

@@ -17,12 +17,12 @@ use super::{Lsn, Wal};
 use crate::core::Record;
 use crate::roster::Roster;
 
-/// How much is written between flushes, so that the log's own flushes never wait for much.
+/// The number of bytes written between flushes, which limits how long they can delay the log's own flushes.
 const FLUSHED_AT_ONCE: usize = 1 << 20;
 
 /// The state of a replica at one moment.
 pub(crate) struct Checkpoint {
-    /// All but the store and what is undecided.
+    /// The encoded state, without the store and the undecided entries.
     pub(crate) head: Bytes,
     pub(crate) store: kv::Snapshot,
     pub(crate) roster: Roster,
@@ -33,16 +33,17 @@ pub(crate) struct Checkpoint {
 /// A replacement of the log file, under way or due.
 pub(super) struct Compaction {
     log_bytes: u64,
-    /// How long the file was when it took its place.
+    /// The length of the file when it became the log.
     begun_with: Cell<u64>,
     due: ValueEvent<bool>,
-    /// The changes since the moment whose state is being written, and what the log's end was then.
+    /// The end of the log when the checkpoint was taken, and the changes since then.
     since: RefCell<Option<(Lsn, BytesMut)>>,
-    /// How many bytes of that state are written so far.
+    /// How many bytes of the checkpoint are written so far.
     state_bytes: Cell<u64>,
-    /// The file that has its state.
+    /// The new file, once its checkpoint is complete.
     written: RefCell<Option<Rc<LogFile>>>,
-    /// The state came to be without records here: only a new file can make it durable, and what follows.
+    /// The position at which the state changed without records. Only a new file can make that change and later ones
+    /// durable.
     gap: Cell<Option<Lsn>>,
     done: Cell<u64>,
 }
@@ -79,12 +80,12 @@ impl Compaction {
         self.written.borrow().is_some()
     }
 
-    /// Whether the log file says how the state came to be.
+    /// Whether replaying the log file reproduces the current state.
     pub(super) const fn is_gapless(&self) -> bool {
         self.gap.get().is_none()
     }
 
-    /// Notes that the file has grown.
+    /// Schedules a compaction if the file has grown enough.
     pub(super) fn consider(&self, length: u64) {
         let grown = length - self.begun_with.get();
         if grown > self.log_bytes.max(self.begun_with.get()) && !self.due.get() {
@@ -99,8 +100,8 @@ impl Wal {
         self.compaction.due.wait("long log", |due| *due).await;
     }
 
-    /// Says that the replica's state has changed without records: nothing counts as durable any more before a state of
-    /// now or later is.
+    /// Records that the state has changed without log records. Nothing further counts as durable until a checkpoint of
+    /// this or a later state is.
     pub(crate) fn state_replaced(&self) {
         if !self.keeps() {
             return;
@@ -111,11 +112,11 @@ impl Wal {
         self.compaction.due.set(true);
     }
 
-    /// Replaces the log file by one that begins with `state`, which must be that of this very moment.
+    /// Replaces the log file by one that begins with `state`, which must be the current state.
     ///
     /// # Errors
     ///
-    /// The disk fails; the old file stays.
+    /// Fails on a disk error, which leaves the old file in place.
     pub(crate) async fn compact(&self, state: Checkpoint) -> io::Result<()> {
         let compaction = &self.compaction;
         compaction.state_bytes.set(0);
@@ -124,7 +125,7 @@ impl Wal {
             .replace(Some((self.end(), BytesMut::new())));
         let result = self.replace_file(state).await;
         compaction.since.replace(None);
-        // What was noted meanwhile was about the old file. The next flush looks at the length again.
+        // A compaction that became due in the meantime was for the old file. The next flush checks the length again.
         compaction.due.set(!compaction.is_gapless());
         if result.is_err() {
             remove_unfinished(&self.env).await?;
@@ -171,7 +172,7 @@ impl Wal {
         Ok(file)
     }
 
-    /// Goes on with the new file, or gives it up if there is no space for its end.
+    /// Switches to the new file, or abandons it if there is no space for the collected changes.
     pub(super) async fn switch(&self) -> io::Result<()> {
         let compaction = &self.compaction;
         let Some(file) = compaction.written.borrow().clone() else {

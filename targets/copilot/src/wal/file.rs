@@ -17,18 +17,18 @@ use super::NAME;
 
 /// The name of a file that is to take the log's place.
 const UNFINISHED: &str = "copilot.log.unfinished";
-/// The length of what the file says about itself.
+/// The length of the file header.
 pub(super) const HEADER: usize = 28;
 const MAGIC: &[u8; 8] = b"DFCOPLT\x01";
-/// By how much a file grows at once, at least and at most.
+/// The minimum and the maximum step by which a file is extended.
 const LEAST_STEP: u64 = 64 << 10;
 const MOST_STEP: u64 = 4 << 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct WalHeader {
-    /// Goes into the checksums of all heads, so that nothing that a client has sent is taken for one.
+    /// A value that enters the checksum of every frame header, so that client data cannot be mistaken for one.
     pub(super) salt: u64,
-    /// By how much it grows at once.
+    /// The step by which the file is extended.
     pub(super) step: u64,
 }
 
@@ -49,7 +49,7 @@ impl WalHeader {
         (aligned(end) + HEAD as u64).next_multiple_of(self.step)
     }
 
-    /// Refuses the length of a file with frames up to `end` that has lost a part.
+    /// Fails if the length `found` shows that a file with frames up to `end` was truncated.
     pub(super) fn check_length(self, found: u64, end: u64) -> Result<(), DamageKind> {
         let length = self.length(end).max(found.next_multiple_of(self.step));
         if found < length {
@@ -59,7 +59,7 @@ impl WalHeader {
     }
 }
 
-/// The end of the file is missing.
+/// Returns the damage to report for a truncated file.
 pub(super) fn cut(found: u64, length: u64) -> DamageKind {
     DamageKind::Cut {
         file: NAME.into(),
@@ -73,16 +73,16 @@ pub(super) struct LogFile {
     file: File,
     header: WalHeader,
     length: Cell<u64>,
-    /// The last frame; zero if there is none.
+    /// The offset of the last frame, or zero if there is none.
     previous: Cell<u64>,
     /// The offset after the last frame.
     end: Cell<u64>,
-    /// Up to where the file was written, with frames or zeros.
+    /// The offset up to which the file was written, with frames or zeros.
     initialized: Cell<u64>,
 }
 
 impl LogFile {
-    /// Begins a file that is to take the log's place. It may get its name as soon as this is done.
+    /// Creates a file that will replace the log. It may be renamed as soon as this returns.
     pub(super) async fn begin(env: &Env, log_bytes: u64) -> io::Result<Self> {
         let disk = env.disk();
         remove_unfinished(env).await?;
@@ -99,7 +99,7 @@ impl LogFile {
         Ok(Self::resume(file, header, length, (0, FIRST)))
     }
 
-    /// Goes on with a file whose last frame begins and ends there.
+    /// Resumes writing to a file whose last frame spans from `previous` to `end`.
     pub(super) const fn resume(
         file: File,
         header: WalHeader,
@@ -126,9 +126,9 @@ impl LogFile {
         (self.header.salt, self.end())
     }
 
-    /// Writes a frame, durably. Without a body it says that everything before was durable.
+    /// Writes a frame durably. An empty frame proves that all earlier frames were durable.
     ///
-    /// Everything before must be: nobody may append while this is under way. `label` names the wait.
+    /// All earlier frames must be durable, so calls must not overlap. `label` names the wait.
     pub(super) async fn append(&self, body: Bytes, label: &'static str) -> io::Result<()> {
         let place = aligned(self.end.get());
         let mut frame = FrameBuilder::new(place, self.previous.get());
@@ -155,13 +155,13 @@ impl LogFile {
     }
 }
 
-/// Gives the file that was begun last the log's name.
+/// Renames the new file over the log.
 pub(super) async fn give_name(env: &Env) -> io::Result<()> {
     let renamed = env.disk().rename(UNFINISHED, NAME);
     renamed.wait("new log").await
 }
 
-/// Frees the space of a file that was begun and never got the log's name.
+/// Removes a new file that was never renamed, to free its space.
 pub(super) async fn remove_unfinished(env: &Env) -> io::Result<()> {
     env.disk().remove(UNFINISHED).wait("remove log").await
 }

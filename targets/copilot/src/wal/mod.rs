@@ -36,24 +36,25 @@ pub(crate) use recovery::Recovered;
 const NAME: &str = "copilot.log";
 /// The pause before a write to a full disk is repeated.
 const FULL_DISK_PAUSE: Duration = Duration::from_millis(100);
-/// What can be done about a damaged log.
+/// The advice that is printed for a damaged log.
 const REMEDY: &str = "restore `copilot.log` from a copy made after it stopped, or empty the data directory and start the \
                       replica with `--replace`; the others go on without it as long as they are a majority";
 
-/// A point in the life of the log: everything appended before it is durable when the log is flushed up to there.
+/// A log sequence number. When the log is flushed up to it, everything appended before it is durable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Lsn(u64);
 
 /// The log file of one replica.
 pub(crate) struct Wal {
     env: Env,
-    /// Absent if nothing is to be kept.
+    /// This is `None` for an in-memory replica.
     current: RefCell<Option<Rc<LogFile>>>,
     queue: RefCell<BytesMut>,
     /// The frame for which the disk had no space, and its end. It precedes the queue.
     refused: RefCell<Option<(Bytes, Lsn)>>,
     progress: WalProgress<Lsn>,
-    /// Up to where records were flushed. After a snapshot was installed, this is ahead of what counts as durable.
+    /// The position up to which records were flushed. After a snapshot was installed, this is ahead of what counts as
+    /// durable.
     flushed_to: Cell<Lsn>,
     /// Whether the last frame needs a proof.
     needs_proof: Cell<bool>,
@@ -70,12 +71,12 @@ impl Deref for Wal {
 }
 
 impl Wal {
-    /// Opens the log file and reads what it says, up to a torn end. It is worth replacing when what follows its state is
-    /// longer than that, and than `log_bytes`.
+    /// Opens the log file and reads it, ignoring a torn end. A compaction is due when the records after the checkpoint
+    /// are larger than both the checkpoint and `log_bytes`.
     ///
     /// # Errors
     ///
-    /// The disk fails, or the file is damaged: then the error holds a [`Damage`].
+    /// Fails on a disk error. If the file is damaged, the error holds a [`Damage`].
     pub(crate) async fn open(
         env: &Env,
         durability: Durability,
@@ -140,7 +141,7 @@ impl Wal {
         Ok((wal, recovered))
     }
 
-    /// Whether anything is kept.
+    /// Whether the log is stored on disk.
     pub(crate) fn keeps(&self) -> bool {
         self.current.borrow().is_some()
     }
@@ -195,7 +196,7 @@ impl Wal {
     }
 
     async fn flush(&self) -> io::Result<()> {
-        // A vote gives a pilot the ball. Its proposal is to share this flush.
+        // Voting makes it a pilot's turn to propose. Yielding lets its proposal share this flush.
         self.env.yield_now().await;
         if self.compaction.is_written() {
             return self.switch().await;

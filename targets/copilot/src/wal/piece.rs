@@ -1,4 +1,4 @@
-//! What the frames of a log file consist of: pieces, each `length u32 | bytes`.
+//! The parts of a log frame, each encoded as `length u32 | bytes`.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
@@ -13,9 +13,9 @@ const PREFIX: usize = 4;
 pub(crate) enum FramePart {
     /// One change of the protocol state.
     Change(Record),
-    /// What the changes before have led to, without the store; comes first in a file if it is there.
+    /// The header of a checkpoint, which is the state without the store. If present, it comes first in the file.
     Head(Bytes),
-    /// A part of the store that belongs to the head.
+    /// A chunk of the checkpoint's store.
     Store(Bytes),
     /// The logs of the members. The last roster in a file is the valid one.
     Roster(Roster),
@@ -63,7 +63,7 @@ pub(super) fn put(piece: &FramePart, out: &mut BytesMut) {
     out[start..body].copy_from_slice(&length.to_le_bytes());
 }
 
-/// Takes a piece off the front; `None` if there is none that this version can read.
+/// Consumes the first part. Returns `None` if there is none, or if this version cannot decode it.
 pub(super) fn take(bytes: &mut Bytes) -> Option<FramePart> {
     FramePart::decode(<Bytes as Wire>::take(bytes)?)
 }

@@ -17,16 +17,16 @@ use crate::roster::Roster;
 /// The checkpoint and the records that were read from a log file.
 #[derive(Debug, Default)]
 pub(crate) struct Recovered {
-    /// What the file begins with, if it was ever compacted: a head and the store that belongs to it.
+    /// The checkpoint's header and store, if the file was ever compacted.
     pub(crate) state: Option<(Bytes, Store)>,
     /// The changes after the checkpoint, in order.
     pub(crate) records: Vec<Record>,
-    /// A new log has none, nor has one of version 0.2.0 or earlier.
+    /// This is `None` for a new log, and for one of version 0.2.0 or earlier.
     pub(crate) roster: Option<Roster>,
 }
 
 impl Recovered {
-    /// Whether the replica has never done anything.
+    /// Whether the log has neither a checkpoint nor records.
     pub(crate) const fn is_nothing(&self) -> bool {
         self.state.is_none() && self.records.is_empty()
     }
@@ -36,7 +36,7 @@ impl Recovered {
 pub(super) struct ScannedFile {
     pub(super) recovered: Recovered,
     pub(super) file: LogFile,
-    /// Where the state ends that it begins with.
+    /// The offset at which the checkpoint ends.
     pub(super) state_end: u64,
     /// Whether damage to the last frame would be noticed.
     pub(super) is_proven: bool,
@@ -129,7 +129,7 @@ struct RecoveredParts {
 }
 
 impl RecoveredParts {
-    /// Takes in the body of the frame at `offset`; returns whether it has a part of the state.
+    /// Adds the body of the frame at `offset`. Returns whether it holds a part of the checkpoint.
     fn add(&mut self, offset: u64, mut body: Bytes) -> Result<bool, DamageKind> {
         let unreadable = || unreadable(offset);
         let mut has_state = false;
@@ -151,7 +151,7 @@ impl RecoveredParts {
     }
 
     fn finish(self) -> Result<Recovered, DamageKind> {
-        // A file gets its name only when its state is whole.
+        // A file is renamed into place only when its checkpoint is complete.
         let unreadable = |_bad| unreadable(FIRST);
         let state = match self.head {
             Some(head) => Some((head, self.store.finish().map_err(unreadable)?)),

@@ -1,4 +1,4 @@
-//! Damage on a real disk is refused, with its place; a torn end is not damage.
+//! Tests on a real disk that damage is rejected with its location, and that a torn last write is accepted.
 
 use std::io;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use crate::batch::{BatchBuilder, BatchCommand, ClientId};
 use crate::config::Durability;
 use crate::core::{Index, PilotRole, Record, ReplicaId, Value, View, Vote};
 
-/// By how much the smallest files grow.
+/// The smallest step by which a file is extended.
 const STEP: u64 = 64 << 10;
 const FRAMES: usize = 4;
 
@@ -25,7 +25,7 @@ fn on_disk<F: Future<Output = ()> + 'static>(test: impl FnOnce(Env) -> F + 'stat
     real::run(real::Options::new(directory.path()), test).unwrap();
 }
 
-/// A record with an operation of so many bytes.
+/// Returns a record whose operation has `bytes` bytes.
 fn record(index: usize, bytes: usize) -> Record {
     let mut batch = BatchBuilder::default();
     batch.push(BatchCommand {
@@ -68,7 +68,7 @@ async fn open(env: &Env) -> File {
     env.disk().open(NAME).wait("open").await.unwrap()
 }
 
-/// What the log file holds.
+/// Returns the contents of the log file.
 async fn content(env: &Env) -> Bytes {
     open(env).await.read(0, 1 << 20).wait("read").await.unwrap()
 }
@@ -101,7 +101,8 @@ fn no_header() -> Result<(usize, bool), DamageKind> {
     Err(DamageKind::Header { file })
 }
 
-/// Writes frames of one record each; gives where they end and what the file holds when the last one is proven.
+/// Writes frames of one record each. Returns their end offsets, and the file's contents after the last frame was
+/// proven.
 async fn written(env: &Env) -> (Vec<u64>, Vec<u8>) {
     let (wal, _) = Wal::open(env, Durability::Fsync, 0).await.unwrap();
     let file = wal.current.borrow().clone().unwrap();
@@ -173,7 +174,7 @@ fn a_file_that_was_cut_is_refused() {
     });
 }
 
-/// Wherever a frame ends before the place of a cut that leaves a length that a file may have.
+/// Truncation to a valid file length is detected, wherever the last remaining frame ends.
 #[test]
 fn a_file_cut_between_frames_is_refused() {
     on_disk(|env| async move {

@@ -8,7 +8,7 @@ use super::steps::{Answer, Steps};
 use super::{Place, Rules, World, change_vote};
 use depfast_copilot::core::*;
 
-/// An attempt at having a choice accepted.
+/// A round of Accept requests for one choice.
 #[derive(Clone, Hash)]
 pub(super) struct AcceptRound {
     pub(super) place: Place,
@@ -18,7 +18,7 @@ pub(super) struct AcceptRound {
 }
 
 impl Steps<'_> {
-    /// A choice gets the acceptances that it lacks.
+    /// Adds the states in which a choice has received its missing acceptances.
     pub(super) fn have_accepted(&self, position: usize, out: &mut Vec<World>) {
         let round = &self.world.accept_rounds[position];
         let lacking = self.world.quorums().majority();
@@ -43,14 +43,14 @@ impl Steps<'_> {
 }
 
 impl World {
-    /// The attempts at having something accepted for an entry.
+    /// Returns the Accept rounds of an entry.
     pub(super) fn attempts(&self, place: Place) -> impl Iterator<Item = &AcceptRound> {
         let attempts = self.accept_rounds.iter().map(|attempt| &**attempt);
         attempts.filter(move |attempt| attempt.place == place)
     }
 
-    /// What is decided for an entry, or would be if only what has been said arrived. All of it can be: nobody who accepts
-    /// an attempt had refused those before it.
+    /// Returns the choices that are decided for an entry, or would be if the messages already sent arrived. All of them
+    /// can be decided, because no replica that accepts a round had refused the earlier ones.
     pub(super) fn decisions(&self, place: Place) -> impl Iterator<Item = &Choice> {
         let decided = self.chosen.iter().filter(move |(of, _)| *of == place);
         let majority = self.quorums().majority();
@@ -67,7 +67,7 @@ impl World {
         attempt.accepted.len() + open.count()
     }
 
-    /// A choice is to be accepted. The replica that made it accepts it like the others, at any later moment.
+    /// Starts an Accept round. The replica that made the choice accepts it like the others, at any later moment.
     pub(super) fn begin_to_accept(&mut self, place: Place, ballot: Ballot, choice: Choice) {
         self.accept_rounds.push(Rc::new(AcceptRound {
             place,
@@ -79,7 +79,7 @@ impl World {
             .sort_by_key(|round| (round.place, round.ballot));
     }
 
-    /// A replica accepts a choice; `None` if it refuses.
+    /// Makes a replica accept a choice. Returns `None` if it refuses.
     pub(super) fn accept(
         &self,
         position: usize,

@@ -1,4 +1,4 @@
-//! What may arrive at a replica before something that depends on it.
+//! Enumerates the messages that may reach a replica before an event that depends on them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -8,12 +8,13 @@ use super::deliver::{Arrived, Message};
 use super::{Rules, Scope, World};
 use depfast_copilot::core::*;
 
-/// What may arrive at replicas, by what they know and what is on its way: the same comes again in many states.
+/// A cache of the possible deliveries to a replica, keyed by its state and the messages in flight. The same key recurs
+/// in many states.
 #[derive(Default)]
 pub(super) struct Arrivals(BTreeMap<u64, Rc<[Arrived]>>);
 
 impl Arrivals {
-    /// Bounds the memory that a search takes.
+    /// The maximum size of the cache, which bounds the memory of a search.
     const MOST: usize = 20_000;
 
     pub(super) fn at(
@@ -34,7 +35,7 @@ impl Arrivals {
 }
 
 impl World {
-    /// The messages that make a difference to a replica that may still matter.
+    /// Returns the messages whose effect on a replica may still matter.
     fn messages(&self, at: &Acceptor, scope: &Scope) -> Vec<Message> {
         let votes = self.pending_votes(at, scope);
         let is_to_vote = |position: &usize| {
@@ -54,7 +55,7 @@ impl World {
         proposals.map(Message::Proposal).chain(choices).collect()
     }
 
-    /// What the messages are that a replica may get, and what it knows.
+    /// Hashes a replica's state together with the messages that it may receive.
     fn hash_of_messages(&self, at: &Acceptor, messages: &[Message]) -> u64 {
         let mut hasher = DefaultHasher::new();
         let counts = (self.fast_rounds.len(), self.accept_rounds.len());
@@ -80,7 +81,7 @@ impl World {
         hasher.finish()
     }
 
-    /// All that may arrive at a replica, in every order that makes a difference.
+    /// Returns all possible deliveries to a replica, in every order that makes a difference.
     fn arrivals(&self, at: &Rc<Acceptor>, messages: &[Message], rules: &Rules) -> Vec<Arrived> {
         let mut seen = BTreeSet::new();
         let mut found = vec![Arrived::nothing(at)];

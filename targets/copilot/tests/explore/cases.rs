@@ -1,4 +1,4 @@
-//! What is explored, and that seeded flaws are found.
+//! The scopes that are explored, and tests that planted flaws are found.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -157,7 +157,7 @@ fn five_replicas_with_four_entries_and_two_takeovers_sampled() {
     expect_no_violation(scope(5, [2, 2], 2), 400);
 }
 
-/// Goes so many random ways, or as many as `COPILOT_WAYS` says.
+/// Checks a number of random paths, which `COPILOT_WAYS` can override.
 fn expect_no_violation(scope: Scope, ways: u64) {
     let ways = number("COPILOT_WAYS").unwrap_or(ways);
     match sample(scope, Rules::RIGHT, 0..ways) {
@@ -198,7 +198,7 @@ fn asked_for() -> Scope {
     }
 }
 
-/// The rule as it is often summarised: so many votes suffice, the pilot's own counted.
+/// A flawed rule that follows the common summary: a fixed number of votes suffices, counting the pilot's own.
 fn count_the_proposer(quorums: Quorums, reports: &[(ReplicaId, PrepareReport)]) -> Choice {
     let vote = |(_, report): &(ReplicaId, PrepareReport)| report.vote.clone().filter(Vote::is_ok);
     let agreeing: Vec<_> = reports.iter().filter_map(vote).collect();
@@ -245,7 +245,7 @@ fn taking_the_placeholder_of_a_successor_for_a_vote_is_caught() {
     expect_caught(restarting(among_others(3, [1, 0], 1)), rules);
 }
 
-/// The attempt that was accepted first wins, not the last.
+/// A flawed rule that prefers the earliest acceptance to the latest.
 fn the_first_accepted(quorums: Quorums, reports: &[(ReplicaId, PrepareReport)]) -> Choice {
     let accepted = reports
         .iter()
@@ -300,7 +300,7 @@ fn each_flaw_is_caught_in_a_sample() {
     }
 }
 
-/// What each state leads to, but for what is out of reach, all orders and names.
+/// Returns the successors of a state by fingerprint, except those that can no longer reach a conflict.
 fn led_to(world: &World, scope: &Scope, known: &mut Arrivals) -> BTreeMap<u64, World> {
     let mut next = Vec::new();
     world.steps(scope, &Rules::RIGHT, known, &mut next);
@@ -310,14 +310,15 @@ fn led_to(world: &World, scope: &Scope, known: &mut Arrivals) -> BTreeMap<u64, W
     with_fingerprint.collect()
 }
 
-/// Else a search would miss what follows from a state that it takes for another.
+/// Checks that equivalent states have equivalent successors. Otherwise a search would miss the successors of a state
+/// that it skips as a duplicate.
 fn expect_same_from_same(scope: Scope) {
     let (mut again, mut known) = (0, Arrivals::default());
     for search in scope.searches() {
         let (mut seen, mut walked) = (BTreeMap::new(), BTreeSet::new());
         let mut stack = vec![World::start(&search)];
         while let Some(world) = stack.pop() {
-            // What is equal in everything leads to the same anyway.
+            // Identical states trivially have the same successors.
             if !walked.insert(hash_of(&world)) {
                 continue;
             }

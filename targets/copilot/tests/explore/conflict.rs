@@ -1,4 +1,4 @@
-//! What a search is for: two decisions that must not both be taken.
+//! The goal of a search: two decisions that must not both be taken.
 
 use std::rc::Rc;
 
@@ -9,13 +9,14 @@ use depfast_copilot::core::*;
 
 /// Two decisions of one entry that differ, or one each of two entries that do not depend on each other.
 ///
-/// A search for all such pairs at once would tell states apart by what matters to any of them. A search for one leaves a
-/// way as soon as one of the decisions cannot be taken any more, and does not ask whether other entries are decided.
+/// A search for all such pairs at once would have to distinguish states by everything that matters to any pair. A
+/// search for one pair abandons a path as soon as either decision becomes impossible, and ignores whether other entries
+/// are decided.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct Conflict(Place, Place);
 
 impl Conflict {
-    /// All for these entries.
+    /// Returns all possible conflicts among these entries.
     pub(super) fn all(places: &[Place]) -> Vec<Self> {
         let with = |place: &Place| {
             let place = *place;
@@ -26,13 +27,13 @@ impl Conflict {
         places.iter().flat_map(with).collect()
     }
 
-    /// The same with the pilots' places changed.
+    /// Returns this conflict with the two roles swapped.
     pub(super) fn mirrored(self) -> Self {
         let [one, other] = [self.0, self.1].map(|(role, index)| (role.other(), index));
         Self(one.min(other), one.max(other))
     }
 
-    /// The entries that it is about.
+    /// Returns the entries involved.
     pub(super) fn places(self) -> impl Iterator<Item = Place> {
         let other = (self.1 != self.0).then_some(self.1);
         [self.0].into_iter().chain(other)
@@ -51,7 +52,8 @@ impl World {
         may_be_decided(one, other) && may_be_decided(other, one)
     }
 
-    /// Whether an entry is or may be decided with a dependency before an index: none is before what is proposed.
+    /// Whether an entry is or may be decided with a dependency before an index. The final dependency is never earlier
+    /// than the proposed one.
     fn may_be_decided_before(
         &self,
         place @ (role, _): Place,
@@ -82,7 +84,8 @@ impl World {
                 || self.may_be_recovered(fast_round, rules))
     }
 
-    /// The least that a pilot may yet choose, if nobody learns of decisions or restarts: entries conflict with others for ever then.
+    /// Returns the lowest dependency that a pilot may still choose, assuming that no replica learns a decision or
+    /// restarts. Conflicts between entries are permanent in that case.
     fn least_dependency(&self, fast_round: &FastRound, rules: &Rules) -> Option<Index> {
         let vote = |at: &Rc<Acceptor>| fast_round.least_vote(at);
         let mut votes: Vec<_> = self.replicas.iter().filter_map(vote).collect();
@@ -91,7 +94,7 @@ impl World {
         (rules.final_dependency)(self.quorums(), &votes)
     }
 
-    /// Whether a proposal may be chosen because of votes for it. The more there are, the more likely it is.
+    /// Whether a recovery may choose a proposal because of its votes. More votes only make that more likely.
     fn may_be_recovered(&self, fast_round: &FastRound, rules: &Rules) -> bool {
         let agreed = PrepareReport {
             vote: Some(fast_round.vote.clone()),
@@ -126,7 +129,7 @@ impl World {
         choices.len() + self.pending_prepares(place) + usize::from(is_open) > 1
     }
 
-    /// The takeovers that have not led to an attempt yet.
+    /// Returns the number of takeovers that have not started an Accept round yet.
     fn pending_prepares(&self, place: Place) -> usize {
         let rounds = self.prepare_rounds.iter();
         rounds.filter(|round| round.place == place).count()

@@ -1,4 +1,4 @@
-//! What messages do where they arrive.
+//! The effect of delivering a message to a replica.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -7,7 +7,7 @@ use super::event::Event;
 use super::{Rules, World};
 use depfast_copilot::core::*;
 
-/// A message on its way: a fast_round's proposal, an attempt's choice or a recovery's question, by position.
+/// A message in flight, identified by the position of its round.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Message {
     Proposal(usize),
@@ -15,24 +15,24 @@ pub(super) enum Message {
     Question(usize),
 }
 
-/// What has arrived at a replica since a state, and what became of the replica.
+/// The messages that were delivered to a replica since some state, and the replica's resulting state.
 #[derive(Clone)]
 pub(super) struct Arrived {
     pub(super) replica: Rc<Acceptor>,
-    /// By whose proposal's position, the dependency that was answered.
+    /// The dependency of each vote, keyed by the position of the proposal.
     pub(super) votes: BTreeMap<usize, Index>,
     /// Positions of the attempts whose choices were accepted.
     accepted: BTreeSet<usize>,
-    /// To which recovery's question, by position, what was reported.
+    /// The report to each recovery, keyed by the recovery's position.
     pub(super) reports: BTreeMap<usize, PrepareReport>,
-    /// The same for the questions of recoveries that are in doubt.
+    /// The answer to each validation, keyed by the recovery's position.
     pub(super) conflicts: BTreeMap<usize, Conflicts>,
-    /// What has not yet made a difference to anything after it.
+    /// The events that have not affected any later event yet.
     pub(super) idle: BTreeSet<Event>,
 }
 
 impl Arrived {
-    /// Nothing.
+    /// Returns the state before any delivery.
     pub(super) fn nothing(at: &Rc<Acceptor>) -> Self {
         Self {
             replica: Rc::clone(at),
@@ -44,12 +44,12 @@ impl Arrived {
         }
     }
 
-    /// Where.
+    /// Returns the ID of the receiving replica.
     pub(super) fn at(&self) -> ReplicaId {
         self.replica.me()
     }
 
-    /// What was answered. What the replica knows follows from that.
+    /// Returns the replica's answers, which determine its state.
     pub(super) fn answers(&self) -> impl Ord + use<> {
         let reported: Vec<_> = self.reports.keys().copied().collect();
         (
@@ -62,7 +62,7 @@ impl Arrived {
 }
 
 impl World {
-    /// What a message does where it arrives.
+    /// Returns the event that a message causes at its receiver.
     pub(super) fn event(&self, message: Message) -> Event {
         match message {
             Message::Proposal(position) => {
@@ -80,8 +80,8 @@ impl World {
         }
     }
 
-    /// After what has arrived one more message does, in the ways in which it may be answered; none if it is refused, which
-    /// is as if it were lost.
+    /// Delivers one more message, and returns a result for each possible answer. A refused message gives no result,
+    /// because it is equivalent to a lost one.
     pub(super) fn deliver(
         &self,
         message: Message,
@@ -159,7 +159,7 @@ impl World {
         }
     }
 
-    /// The state after all this.
+    /// Returns the state after these deliveries.
     pub(super) fn with<'a>(&self, arrived: impl IntoIterator<Item = &'a Arrived>) -> Self {
         let mut world = self.clone();
         for Arrived {

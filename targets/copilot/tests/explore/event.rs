@@ -1,31 +1,32 @@
-//! What happens at one replica, and when the order of two such things matters.
+//! The events at one replica, and when their order matters.
 
 use super::Place;
 use depfast_copilot::core::*;
 
-/// What happens at a replica.
+/// An event at a replica.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum Event {
-    /// It proposes its next entry.
+    /// The replica proposes its next entry.
     Propose(PilotRole),
-    /// It answers a proposal with this dependency.
+    /// The replica answers a proposal with this dependency.
     FastAccept(Place, Index),
-    /// It accepts a choice.
+    /// The replica accepts a choice.
     Accept(Place),
-    /// It promises.
+    /// The replica makes a promise to a recovery.
     Prepare(Place),
-    /// It records a fence, and reports conflicts.
+    /// The replica records a fence, and reports conflicts.
     Validate(Place),
-    /// It learns a decision.
+    /// The replica learns a decision.
     Commit(Place),
-    /// It restarts.
+    /// The replica restarts.
     Restart,
 }
 
 impl Event {
-    /// Whether it may make a difference which of both comes first at a replica.
+    /// Whether the order of two events at a replica may matter.
     ///
-    /// Only validations and votes look at entries of the other log, votes at those after the proposed dependency.
+    /// Only validations and votes look at entries of the other log, and votes only at those after the proposed
+    /// dependency.
     pub(super) fn conflicts(self, other: Self) -> bool {
         use Event::{Accept, Commit, FastAccept, Prepare, Propose, Restart, Validate};
         match (self, other) {

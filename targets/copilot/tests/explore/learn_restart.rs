@@ -27,7 +27,7 @@ impl Steps<'_> {
         }
     }
 
-    /// Any replica restarts. What it has answered is on its disk, but the decisions that it was told need not be.
+    /// Restarts any replica. Its answers are durable, but the decisions that it has learned may be lost.
     pub(super) fn restart(&self, out: &mut Vec<World>) {
         for me in self.world.ids() {
             let own = PilotRole::BOTH
@@ -57,8 +57,8 @@ impl Steps<'_> {
         }
     }
 
-    /// A pilot goes on with none of its attempts. Its last proposal need not be on its disk, as long as it has concluded
-    /// nothing from the votes.
+    /// A restarted pilot abandons all its rounds. Its last proposal need not be on its disk, as long as it has
+    /// concluded nothing from the votes.
     fn restart_pilot(&self, mut world: World, role: PilotRole) -> Vec<World> {
         let last = self.world.fast_rounds.iter().rfind(|round| round.place.0 == role);
         let unflushed = last.filter(|round| !round.over).map(|round| round.place.1);
@@ -93,8 +93,8 @@ impl Steps<'_> {
 impl World {
     /// The restarted replica was the successor of a pilot, and puts its placeholder on any entry that it has missed.
     ///
-    /// Views are not explored. What stands for the later view is a promise, with which the replica refuses the earlier pilot
-    /// and no takeover.
+    /// Views are not explored. The later view is modelled as a promise, with which the replica rejects the earlier
+    /// pilot but no takeover.
     fn restart_successor(&self, me: ReplicaId, out: &mut Vec<Self>) {
         for fast_round in &self.fast_rounds {
             let (role, index) = fast_round.place;
@@ -117,7 +117,7 @@ impl World {
         }
     }
 
-    /// Has a replica start again without some of its records.
+    /// Restarts a replica without the records for which `is_lost` holds.
     fn forget(&mut self, scope: &Scope, id: ReplicaId, is_lost: impl Fn(&Record) -> bool) {
         let before = std::mem::replace(self.at(id), scope.replica(id));
         for record in before.records_after_executed() {

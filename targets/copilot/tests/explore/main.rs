@@ -1,18 +1,19 @@
-//! Every order of messages, in small: a few entries, a takeover or two, restarts of any replica.
+//! Explores every order of messages in small scopes: a few entries, a takeover or two, restarts of any replica.
 //!
-//! A message that is not delivered is lost or late, and what a proposer concludes may rest on any majority of the answers.
-//! Of orders that differ only in what happens first at different replicas one is explored: a message is delivered as late as
-//! possible, which is right before something at the same replica whose outcome depends on it ([`Event::conflicts`]) or
-//! before its sender concludes something from the answer. So a step is one conclusion, with all deliveries that it needs.
-//! A takeover belongs to no replica: who makes it does not matter.
+//! An undelivered message is lost or late, and a proposer may act on any majority of the answers. Orders that differ
+//! only in how events at different replicas interleave are explored once. For that, a message is delivered as late as
+//! possible: right before an event at the same replica that depends on it ([`Event::conflicts`]), or before its sender
+//! acts on the answer. A step is therefore one conclusion of a proposer, with all the deliveries that it needs. A
+//! takeover belongs to no replica, because it does not matter which one runs it.
 //!
-//! Each search is for one pair of decisions that must not both be taken ([`Conflict`]), and gives a path up when one of them has become
-//! impossible. States are told apart by what can still matter (`relevance`), and those that differ only in the names of
-//! followers are one. Which entries are taken over is chosen beforehand, so that nobody can ask for the others.
+//! Each search looks for one pair of decisions that must not both be taken ([`Conflict`]), and abandons a path when
+//! either has become impossible. States are compared only by the parts that can still matter (`relevance`), ignoring
+//! the IDs of followers. The entries to take over are chosen in advance, so that no recovery can ask about the others.
 //!
-//! Other entries matter to a pair only in that they may raise the dependencies of votes. So a pair among any number of others
-//! is walked through by itself, with votes that may be raised whenever they are given ([`Scope::among_others`]). A few
-//! entries are explored as they are, too; what is too large to be walked through is sampled ([`sample`]).
+//! Other entries affect a pair only by raising the dependencies of votes. A pair among any number of other entries is
+//! therefore explored by itself, with votes that may be raised at any time ([`Scope::among_others`]). Scopes with a few
+//! entries are also explored without this abstraction, and those too large for an exhaustive search are sampled
+//! ([`sample`]).
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -46,30 +47,30 @@ use propose::FastRound;
 use recover::PrepareRound;
 use steps::Steps;
 
-/// With the system's allocator, 40 % of the time is spent there.
+/// The system's allocator would take 40 % of the run time.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// How much is explored.
+/// The bounds of an exploration.
 #[derive(Clone, Copy, Debug)]
 struct Scope {
     members: u32,
     fast_quorum: FastQuorum,
     /// A violation that the replicas commit on purpose.
     mutation: Option<Mutation>,
-    /// Entries that the pilot proposes, and the copilot.
+    /// The numbers of entries that the pilot and the copilot propose.
     entries: [u64; 2],
     takeovers: usize,
     restarts: usize,
-    /// Replicas that learn of decisions.
+    /// How many times a replica may learn a decision.
     learners: usize,
     /// Whether there are any number of other entries, whatever becomes of them.
     among_others: bool,
-    /// States after which a search gives up.
+    /// The number of states after which a search gives up.
     limit: usize,
 }
 
-/// What may be wrong on purpose.
+/// The protocol rules, in which tests can plant flaws.
 #[derive(Clone, Copy)]
 struct Rules {
     choose: fn(Quorums, &[(ReplicaId, PrepareReport)]) -> Choice,
@@ -95,7 +96,7 @@ impl Rules {
 type Place = (PilotRole, Index);
 
 impl Scope {
-    /// A replica that knows nothing.
+    /// Creates a replica in its initial state.
     fn replica(&self, me: ReplicaId) -> Acceptor {
         let members: Vec<_> = (0..self.members).map(ReplicaId).collect();
         let mut replica = Acceptor::new(me, &members, false).with_fast_quorum(self.fast_quorum);
@@ -103,8 +104,8 @@ impl Scope {
         replica
     }
 
-    /// Entries at the beginning of each log that are not explored: enough that a vote may have a greater dependency than
-    /// was proposed because of them.
+    /// Returns the number of unexplored entries at the start of each log. There are enough to let a vote have a greater
+    /// dependency than was proposed.
     const fn unexplored(&self) -> u64 {
         if self.among_others { 2 } else { 0 }
     }
@@ -117,8 +118,8 @@ impl Scope {
         PilotRole::BOTH.into_iter().flat_map(of).collect()
     }
 
-    /// To which dependencies others may raise those of votes: before the entry of the other log that is explored, or
-    /// beyond it. How far does not matter.
+    /// Returns the dependencies to which other entries may raise a vote: before the explored entry of the other log, or
+    /// beyond it. The distance does not matter.
     fn raised(&self) -> Vec<Index> {
         let (before, beyond) = (Index(1), Index(self.unexplored() + 1));
         match (self.among_others, self.entries) {
@@ -128,7 +129,7 @@ impl Scope {
         }
     }
 
-    /// The entries that are taken over, in all ways, with all conflicts; of two that mirror each other, one.
+    /// Returns a search for each combination of takeovers and conflict, omitting mirror images.
     fn searches(&self) -> Vec<Search> {
         let places = self.places();
         let mut placements = vec![Vec::new()];
@@ -164,11 +165,11 @@ impl Scope {
     }
 }
 
-/// What is explored at a time.
+/// The parameters of one search.
 #[derive(Clone, Debug)]
 struct Search {
     scope: Scope,
-    /// Of which entries.
+    /// The entries that are taken over.
     takeovers: Vec<Place>,
     conflict: Conflict,
 }
@@ -197,11 +198,11 @@ struct World {
     restarts: usize,
     learners: usize,
     conflict: Conflict,
-    /// To which dependencies votes may be raised.
+    /// The dependencies to which votes may be raised.
     raised: Rc<[Index]>,
 }
 
-/// Walks through all states; the first violation, or how many states there are.
+/// Explores all states. Returns their number, or the first violation.
 fn explore(scope: Scope, rules: Rules) -> Result<usize, String> {
     let mut known = Arrivals::default();
     let searches = scope.searches();
@@ -304,7 +305,7 @@ impl World {
         (0..self.replicas.len() as u32).map(ReplicaId)
     }
 
-    /// I1 and I3.
+    /// Checks that an entry has only one decision (I1), and that no two decided entries conflict (I3).
     fn check(&self) -> Result<(), String> {
         let places = || self.fast_rounds.iter().map(|fast_round| fast_round.place);
         let of_place = |place| self.decisions(place).map(move |choice| (place, choice));
@@ -354,7 +355,7 @@ impl World {
         }
     }
 
-    /// Whether anybody but its pilot decides an entry.
+    /// Whether a replica other than its pilot decides an entry.
     fn is_contended(&self, place: Place) -> bool {
         let is_others = |ballot: Ballot| ballot != Ballot::initial(ballot.view);
         self.prepare_rounds.iter().any(|round| round.place == place)
@@ -363,7 +364,7 @@ impl World {
                 .any(|attempt| is_others(attempt.ballot))
     }
 
-    /// Makes states equal that differ in nothing that can still matter.
+    /// Normalizes the state, so that states that differ only in irrelevant details become equal.
     fn close_lost_rounds(&mut self) {
         let replicas = &self.replicas;
         for fast_round in self

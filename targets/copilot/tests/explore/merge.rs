@@ -8,16 +8,16 @@ use depfast::Rng;
 use depfast_copilot::batch::{Batch, BatchBuilder, ClientId, GroupBuilder};
 use depfast_copilot::core::*;
 
-/// What the executor does with entries that an entry need not wait for.
+/// The executor's treatment of eliminated dependencies.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Elimination {
-    /// They keep their place and are executed later.
+    /// The entries keep their place and are executed later.
     Permits,
-    /// They are taken for executed: a flaw.
+    /// The entries are treated as executed, which is a planted flaw.
     Advances,
 }
 
-/// Decided logs: what was proposed, and what became of it.
+/// The proposals and the decisions of both logs.
 struct Logs {
     entries: Vec<(PilotRole, Index, Value, Commit)>,
 }
@@ -31,8 +31,7 @@ fn batch(number: u64) -> Batch {
 }
 
 impl Logs {
-    /// Logs in which every command is in one log or in both, with dependencies of which one of any two covers the
-    /// other's entry.
+    /// Generates logs in which every command is in one log or in both, and no two entries conflict.
     fn random(rng: &mut Rng) -> Self {
         let mut below = |end: u64| rng.below(0..end);
         let lengths = [1 + below(6), 1 + below(6)];
@@ -85,8 +84,8 @@ impl Logs {
         Self { entries }
     }
 
-    /// Replicas that learn of everything, each in an order of its own, and now and then take over what another one has
-    /// executed. Gives the commands in the order in which each executes them.
+    /// Runs replicas that learn everything in different orders, and occasionally install each other's state. Returns
+    /// the order in which each executes the commands.
     fn execute(&self, rng: &mut Rng, elimination: Elimination, takeover: Takeover) -> Lives {
         let mut replicas: Vec<_> = (0..REPLICAS).map(|_| Life::new(self)).collect();
         let mut crossed = false;
@@ -109,27 +108,27 @@ impl Logs {
 
 const REPLICAS: u64 = 4;
 
-/// How a replica takes over what another one has executed.
+/// The way in which a replica installs another replica's state.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Takeover {
     Never,
-    /// With the state of the one that made more changes.
+    /// The state with more changes is kept.
     Rightly,
-    /// With the other one's state, whatever it contains: a flaw.
+    /// The other replica's state is always adopted, which is a planted flaw.
     Blindly,
 }
 
 struct Lives {
     orders: Vec<Vec<u64>>,
-    /// Whether there were two of which each was further in one log.
+    /// Whether two replicas were ever each ahead in one log.
     crossed: bool,
 }
 
-/// What one replica knows and has done.
+/// The state and the execution history of one replica.
 #[derive(Clone)]
 struct Life {
     core: Acceptor,
-    /// Which proposals and decisions it has not learnt of.
+    /// The proposals and decisions that the replica has not learned yet.
     unknown: Vec<usize>,
     order: Vec<u64>,
     done: BTreeSet<u64>,
@@ -162,7 +161,7 @@ impl Life {
         self.execute(elimination);
     }
 
-    /// Whether each of the two was further in one log.
+    /// Installs another replica's state. Returns whether each of the two was ahead in one log.
     fn take_over(&mut self, theirs: &Self, takeover: Takeover) -> bool {
         let executed = |life: &Self| PerPilot::new(|role| life.core.log(role).executed());
         let (own, others) = (executed(self), executed(theirs));
@@ -219,7 +218,7 @@ impl Life {
     }
 }
 
-/// What happens with a seed: whether two replicas execute differently, and whether two were ahead of each other.
+/// Runs one seed. Returns whether two replicas executed differently, and whether two were each ahead in one log.
 fn outcome(seed: u64, elimination: Elimination, takeover: Takeover) -> (bool, bool) {
     let mut rng = Rng::new(seed);
     let logs = Logs::random(&mut rng);

@@ -16,7 +16,7 @@ pub(super) struct FastRound {
     pub(super) place: Place,
     pub(super) vote: Vote,
     pub(super) dep_view: View,
-    /// Who voted for which dependency.
+    /// The dependency for which each replica has voted.
     pub(super) answers: BTreeMap<ReplicaId, Index>,
     pub(super) over: bool,
 }
@@ -43,8 +43,8 @@ impl Steps<'_> {
         }
     }
 
-    /// A pilot decides its entry. That it does so fast matters only if somebody else may decide the entry or ask for it; else
-    /// that is what follows from any majority of the same votes.
+    /// Adds the states in which a pilot decides its entry. The fast path matters only if another replica may decide the
+    /// entry or ask about it. Otherwise any majority of the same votes gives the same result.
     pub(super) fn decide(&self, position: usize, out: &mut Vec<World>) {
         let place = self.world.fast_rounds[position].place;
         let may_be_fast =
@@ -73,8 +73,8 @@ impl Steps<'_> {
         }
     }
 
-    /// Any majority of votes is enough to look at: what is chosen from more follows from a majority of them too, and votes that
-    /// nobody counts may as well arrive later.
+    /// It is enough to consider majorities. A choice that follows from more votes also follows from a majority of them,
+    /// and uncounted votes may as well arrive later.
     fn decide_regularly(&self, position: usize, votes: &[Rc<Answer<Index>>], out: &mut Vec<World>) {
         let FastRound { place, vote, .. } = &*self.world.fast_rounds[position];
         let deps = votes.iter().map(|answer| answer.told).chain([vote.dep]);
@@ -92,7 +92,7 @@ impl Steps<'_> {
         }
     }
 
-    /// The state in which a pilot has concluded something from votes; `None` if it may not any more.
+    /// Returns the state after a pilot has acted on these votes, or `None` if it may no longer do so.
     fn concluded(
         &self,
         position: usize,
@@ -106,7 +106,7 @@ impl Steps<'_> {
         goes_on.then_some(world)
     }
 
-    /// All sets of up to so many votes of others than the pilot.
+    /// Returns all sets of up to `most` votes from replicas other than the pilot.
     fn others_votes(&self, position: usize, most: usize) -> Vec<Vec<Rc<Answer<Index>>>> {
         let fast_round = &self.world.fast_rounds[position];
         let FastRound { vote, answers, .. } = &**fast_round;
@@ -133,8 +133,8 @@ impl Steps<'_> {
 }
 
 impl World {
-    /// How a replica may vote on a fast_round's proposal, and what becomes of it: with the dependency that it finds right, or a
-    /// greater one because of entries that are not explored.
+    /// Returns each possible vote of a replica on a proposal, with the replica's resulting state. It votes for the
+    /// dependency that it computes, or for a greater one because of unexplored entries.
     pub(super) fn votes(&self, position: usize, at: &Rc<Acceptor>) -> Vec<(Index, Rc<Acceptor>)> {
         let FastRound {
             place: (role, index),

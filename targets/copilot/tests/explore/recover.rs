@@ -1,4 +1,4 @@
-//! How anybody takes over an entry.
+//! The steps of a takeover.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -8,15 +8,15 @@ use super::steps::{Answer, Steps};
 use super::{Place, World};
 use depfast_copilot::core::*;
 
-/// An attempt at finding out what may be decided. Who makes it does not matter: a replica that does answers like others,
-/// and what it does with its own answer it may as well do as another.
+/// The Prepare round of a takeover. It has no owner, because the recovering replica answers like any other, and another
+/// replica could draw the same conclusion from that answer.
 #[derive(Clone, Hash)]
 pub(super) struct PrepareRound {
     pub(super) place: Place,
     pub(super) ballot: Ballot,
-    /// What replicas have told, each when it promised.
+    /// The report that each replica made with its promise.
     pub(super) reports: BTreeMap<ReplicaId, PrepareReport>,
-    /// What is being validated, if the reports of a majority have left a doubt.
+    /// The proposal that is being validated, if the reports of a majority have left a doubt.
     pub(super) doubt: Option<Doubt>,
     /// The answers to that validation.
     pub(super) conflicts: BTreeMap<ReplicaId, Conflicts>,
@@ -40,8 +40,8 @@ impl PrepareRound {
 }
 
 impl Steps<'_> {
-    /// Something is chosen from the reports of any majority: what is chosen from more reports is chosen from a majority of
-    /// them too.
+    /// Makes a choice from the reports of each majority. A choice that follows from more reports also follows from a
+    /// majority of them.
     pub(super) fn recover(&self, position: usize, out: &mut Vec<World>) {
         let PrepareRound { place, ballot, .. } = *self.world.prepare_rounds[position];
         let quorums = self.world.quorums();
@@ -72,7 +72,7 @@ impl Steps<'_> {
         }
     }
 
-    /// What a replica may report or has reported.
+    /// Returns the report that a replica has made, or those that it may make.
     fn reports(&self, position: usize, of: ReplicaId) -> Vec<Answer<PrepareReport>> {
         if let Some(told) = self.world.prepare_rounds[position].reports.get(&of) {
             let after = Arrived::nothing(&self.world.replicas[of.0 as usize]);

@@ -1,7 +1,7 @@
-//! What of a state can still matter: states that differ in nothing else are one.
+//! The parts of a state that can still matter. States that agree on them are equivalent.
 //!
-//! An entry at a replica matters as a whole while somebody may ask for it; else only which votes to come it conflicts with,
-//! and which messages about it the replica would still take.
+//! A replica's whole entry matters while a recovery may ask about it. Otherwise it matters only which future votes the
+//! entry conflicts with, and which messages about it the replica would still accept.
 
 use std::collections::BTreeSet;
 use std::hash::{Hash, Hasher};
@@ -12,7 +12,7 @@ use super::{Place, Scope, World};
 use depfast_copilot::core::*;
 
 impl World {
-    /// Hashes what can still matter of what no single replica has.
+    /// Hashes the relevant state that belongs to no single replica.
     pub(super) fn hash_shared(&self, scope: &Scope, hasher: &mut impl Hasher) {
         (self.restarts, self.learners, &self.proposed).hash(hasher);
         if self.may_be_learnt(scope) || self.may_validate() {
@@ -45,8 +45,8 @@ impl World {
         }
     }
 
-    /// Hashes the attempts at an entry, if it may be asked which of them somebody has accepted, and what is decided or may
-    /// be, if that is searched for.
+    /// Hashes an entry's Accept rounds if a recovery may ask about them, and its actual and possible decisions if the
+    /// search is about them.
     fn hash_decisions(&self, fast_round: &FastRound, scope: &Scope, hasher: &mut impl Hasher) {
         let place = fast_round.place;
         (place, fast_round.over, self.is_contended(place)).hash(hasher);
@@ -69,7 +69,7 @@ impl World {
         fast_rounds.find(|fast_round| fast_round.place == place)
     }
 
-    /// Hashes what can still matter of what a replica knows.
+    /// Hashes the relevant state of a replica.
     pub(super) fn hash_replica(&self, replica: &Acceptor, scope: &Scope, hasher: &mut impl Hasher) {
         for recovery in &self.prepare_rounds {
             let has_reported = recovery.reports.contains_key(&replica.me());
@@ -167,7 +167,7 @@ impl World {
         }
     }
 
-    /// Whether somebody may ask what a replica knows of an entry.
+    /// Whether a replica may still be asked about an entry.
     pub(super) fn may_be_asked(&self, place: Place, scope: &Scope) -> bool {
         self.restarts < scope.restarts
             || self.may_be_learnt(scope)
@@ -180,8 +180,8 @@ impl World {
         self.learners < scope.learners
     }
 
-    /// The votes that a replica has still to give and that matter: because somebody counts them or may ask for them, or
-    /// because they conflict with others that matter.
+    /// Returns a replica's future votes that matter, because they will be counted, may be reported, or conflict with
+    /// other votes that matter.
     pub(super) fn pending_votes(&self, at: &Acceptor, scope: &Scope) -> Vec<PendingVote> {
         let proposals = |role| self.pending_proposals(role, scope);
         let mut votes: Vec<_> = PilotRole::BOTH.into_iter().flat_map(proposals).collect();
@@ -206,7 +206,7 @@ impl World {
         votes
     }
 
-    /// The proposals to come. Their pilot looks at the other log too, for what to propose.
+    /// Returns the future proposals. Like a vote, a proposal depends on the entries of the other log.
     fn pending_proposals(
         &self,
         role: PilotRole,
@@ -231,7 +231,7 @@ impl World {
 /// A vote that a replica has still to give.
 pub(super) struct PendingVote {
     pub(super) place: Place,
-    /// The dependency that is proposed, or the least that will be.
+    /// The proposed dependency, or its lower bound for a future proposal.
     after: Index,
 }
 
@@ -243,7 +243,7 @@ impl PendingVote {
         }
     }
 
-    /// Whether an entry may conflict with it.
+    /// Whether an entry may conflict with this vote.
     pub(super) fn looks_at(&self, (role, index): Place) -> bool {
         role != self.place.0 && index > self.after
     }
@@ -256,7 +256,7 @@ fn kind_of(vote: &Vote) -> VoteKind {
     (vote.is_ok(), vote.is_placeholder())
 }
 
-/// What matters of a dependency: whether it is what was proposed, and how many explored entries it leaves out.
+/// The relevant part of a dependency: whether it is the proposed one, and how many explored entries it leaves out.
 type Part = (bool, u64);
 
 impl Scope {
@@ -278,7 +278,7 @@ impl FastRound {
         choice.value.is_some().then(|| self.part(choice.dep, scope))
     }
 
-    /// Only the kind of a reported vote is asked for.
+    /// Returns the relevant part of a report. Of a vote, only its kind matters.
     pub(super) fn part_of_report(
         &self,
         report: &PrepareReport,
@@ -292,7 +292,7 @@ impl FastRound {
         (vote, accepted.map(of_accepted))
     }
 
-    /// Whether a replica that has not voted would.
+    /// Whether a replica has yet to vote on this proposal, and would do so.
     pub(super) fn is_open_at(&self, at: &Acceptor) -> bool {
         let (role, index) = self.place;
         let refuses = |entry: &Entry| {
@@ -302,8 +302,8 @@ impl FastRound {
         !self.answers.contains_key(&at.me()) && !at.log(role).get(index).is_some_and(refuses)
     }
 
-    /// How a replica has voted, or the least that it may, as long as nobody learns of decisions: what it has voted for
-    /// conflicts with others for ever then.
+    /// Returns the dependency of a replica's vote, or the lowest that it may vote for. This assumes that no replica
+    /// learns a decision, so that conflicts with its earlier votes are permanent.
     pub(super) fn least_vote(&self, at: &Acceptor) -> Option<Index> {
         let ((role, index), proposed) = (self.place, self.vote.proposed);
         let voted = |role, index| Some(at.log(role).get(index)?.vote.as_ref()?.dep);
@@ -317,7 +317,7 @@ impl FastRound {
 }
 
 impl AcceptRound {
-    /// Whether a replica that has not accepted would.
+    /// Whether a replica has yet to accept this choice, and would do so.
     pub(super) fn is_open_at(&self, at: &Acceptor) -> bool {
         let (role, index) = self.place;
         let refuses = |entry: &Entry| {

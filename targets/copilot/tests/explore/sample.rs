@@ -1,11 +1,11 @@
-//! Random ways through what is too large to be walked through.
+//! Random walks through state spaces that are too large for an exhaustive search.
 
 use std::ops::Range;
 
 use super::*;
 
-/// Goes so many ways from the start to where nothing more can happen; the first violation, or how many different states
-/// were on them.
+/// Follows random paths from the initial state to a terminal one. Returns the number of distinct states visited, or the
+/// first violation.
 pub(super) fn sample(scope: Scope, rules: Rules, ways: Range<u64>) -> Result<usize, String> {
     let searches = scope.searches();
     let mut seen = BTreeSet::new();
@@ -20,7 +20,7 @@ pub(super) fn sample(scope: Scope, rules: Rules, ways: Range<u64>) -> Result<usi
             if next.is_empty() {
                 break;
             }
-            // The same for the same way, so that one that found something can be gone again.
+            // The choice depends only on the path's number and the depth, so that a failing path can be replayed.
             let picked = hash_of(&(way, depth)) as usize % next.len();
             world = next.swap_remove(picked);
             next.clear();

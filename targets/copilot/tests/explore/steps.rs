@@ -11,7 +11,7 @@ use super::event::Event;
 use super::{Rules, Scope, World, hash_of};
 use depfast_copilot::core::*;
 
-/// What a replica tells, after what has arrived there.
+/// A replica's answer, with the deliveries that led to it.
 #[derive(Clone)]
 pub(super) struct Answer<T> {
     pub(super) after: Arrived,
@@ -24,7 +24,7 @@ pub(super) struct Steps<'a> {
     pub(super) rules: &'a Rules,
     pub(super) scope: &'a Scope,
     arrivals: Vec<Rc<[Arrived]>>,
-    /// What of each replica can still matter, as [`World::state`] tells.
+    /// The relevant state of each replica, from [`World::state`].
     states: Vec<(u32, u64)>,
 }
 
@@ -45,13 +45,13 @@ impl<'a> Steps<'a> {
         }
     }
 
-    /// What may have arrived at a replica when an event happens there.
+    /// Returns the deliveries that may precede an event at a replica.
     pub(super) fn before(&self, event: Event, at: ReplicaId) -> impl Iterator<Item = &Arrived> {
         let arrivals = self.arrivals[at.0 as usize].iter();
         arrivals.filter(move |arrived| arrived.idle.iter().all(|idle| idle.conflicts(event)))
     }
 
-    /// The ways in which a message may arrive at a replica, with what arrives there before.
+    /// Returns the possible deliveries of a message to a replica, each with the deliveries that precede it.
     pub(super) fn arriving(&self, message: Message, at: ReplicaId) -> Vec<Arrived> {
         let mut seen = BTreeSet::new();
         self.before(self.world.event(message), at)
@@ -60,8 +60,8 @@ impl<'a> Steps<'a> {
             .collect()
     }
 
-    /// All sets of up to so many replicas with an answer of each; of those that differ in names only, or in nothing that can
-    /// still matter, one.
+    /// Returns all sets of answers from up to `most` replicas. Sets that differ only in replica IDs or in irrelevant
+    /// state are returned once.
     pub(super) fn gather<T, P: Hash>(
         &self,
         most: usize,
@@ -95,7 +95,7 @@ impl<'a> Steps<'a> {
 }
 
 impl World {
-    /// What comes of what arrived at a replica; the same if the difference is nothing but a follower's name.
+    /// Hashes the result of the deliveries to a replica, ignoring the ID of a follower.
     fn outcome(&self, after: &Arrived, scope: &Scope) -> u64 {
         let mut hasher = DefaultHasher::new();
         self.with([after])

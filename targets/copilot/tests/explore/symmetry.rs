@@ -1,15 +1,15 @@
-//! Which states are the same but for the names of replicas without a role.
+//! Symmetry reduction: states that differ only in the IDs of followers are equivalent.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use super::{Scope, World};
 use depfast_copilot::core::*;
 
-/// Replicas with a role, which are the first ones.
+/// The number of replicas with a role. They have the lowest IDs.
 const PILOTS: u32 = 2;
 
 impl World {
-    /// The same for states that differ in names of followers only, or in nothing that can still matter.
+    /// Returns a hash that is equal for states that differ only in the IDs of followers or in irrelevant details.
     pub(super) fn fingerprint(&self, scope: &Scope) -> u64 {
         let mut hasher = DefaultHasher::new();
         self.hash_shared(scope, &mut hasher);
@@ -19,7 +19,7 @@ impl World {
         hasher.finish()
     }
 
-    /// What of a replica can still matter; its name only if it has a role.
+    /// Returns a replica's ID, which is the same for all followers, and the hash of its relevant state.
     pub(super) fn state(&self, id: ReplicaId, scope: &Scope) -> (u32, u64) {
         let mut hasher = DefaultHasher::new();
         self.hash_replica(&self.replicas[id.0 as usize], scope, &mut hasher);

@@ -6,7 +6,7 @@ use super::{Place, World};
 use depfast_copilot::core::*;
 
 impl Steps<'_> {
-    /// Something is chosen from the answers of up to a majority, with or without knowing the decisions so far. What follows
+    /// Makes a choice from the answers of up to a majority, with or without knowing the decisions so far. What follows
     /// from more answers follows from a majority of them too.
     pub(super) fn resolve(&self, position: usize, doubt: &Doubt, out: &mut Vec<World>) {
         let round = &self.world.prepare_rounds[position];
@@ -39,7 +39,7 @@ impl Steps<'_> {
         }
     }
 
-    /// What a replica may answer or has answered.
+    /// Returns the answer that a replica has given to a validation, or those that it may give.
     fn conflicts(&self, position: usize, of: ReplicaId) -> Vec<Answer<Conflicts>> {
         if let Some(told) = self.world.prepare_rounds[position].conflicts.get(&of) {
             let after = Arrived::nothing(&self.world.replicas[of.0 as usize]);

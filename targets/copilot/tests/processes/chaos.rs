@@ -30,7 +30,7 @@ fn chaos_breaks_no_promise() {
             if Instant::now() > end {
                 return;
             }
-            // Now and then a second one, whatever it is: a minority of five.
+            // Occasionally there is a second victim of any role, which still leaves a majority of five.
             let mut victims = vec![group.with_role(role, &all)];
             if rng.chance(0.3) {
                 let other = usize::try_from(rng.below(0..5)).unwrap();

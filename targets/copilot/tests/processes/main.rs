@@ -1,4 +1,4 @@
-//! DepFast-Copilot as it is run: processes, real files, real sockets, kill -9 and SIGSTOP.
+//! Tests of DepFast-Copilot with real processes, files and sockets, `kill -9` and SIGSTOP.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 #![expect(
@@ -17,7 +17,7 @@ use testkit::process::{
     DEFAULTS, Group, TestLoad, become_replica_if_asked, measure_catch_up, under_load,
 };
 
-/// Few enough requests to be checked. None is refused, whatever happens.
+/// A load that is light enough for its history to be checked. No request may be refused.
 const LOAD: TestLoad = TestLoad {
     pause: Duration::from_millis(2),
     refusals: &[],
@@ -34,7 +34,7 @@ fn replica_process() {
         serve(Config {
             durability: options.parse().unwrap(),
             log_entries: 1000,
-            // So that the log is replaced many times.
+            // The limit is small, so that the log is compacted many times.
             log_bytes: 64 << 10,
             ..Config::new(id, members, data_dir)
         })
@@ -87,7 +87,7 @@ fn acknowledged_writes_survive_the_end_of_all() {
     for id in 0..3 {
         group.kill(id);
     }
-    // One does not come back.
+    // One replica stays down.
     for id in 1..3 {
         group.start_replica(id);
     }
@@ -138,7 +138,7 @@ fn the_group_goes_on_while_a_pilot_pauses_and_after() {
         }
         println!("{written} writes while the pilot was paused");
         group.signal(0, "CONT");
-        // It learns that it was replaced, and what it missed.
+        // The old pilot learns that it was replaced, and catches up.
         group.with_role("follower", &[0]);
         assert_eq!(group.retry_until_served(&[0], &["SET", "back", "1"]), "OK");
         assert_eq!(
@@ -149,8 +149,8 @@ fn the_group_goes_on_while_a_pilot_pauses_and_after() {
     assert_eq!(group.retry_until_served(&[1], &["GET", "back"]), "1");
 }
 
-/// Lets a replica run for a moment now and then only, and has another one serve meanwhile. Each time it wakes it has heard
-/// nobody for longer than it takes to suspect them.
+/// Lets a replica run only in short bursts, while another one serves requests. Each pause is longer than the suspicion
+/// timeout.
 fn starve(group: &Group, victim: usize, served_by: usize, written: &mut u64) {
     for _ in 0..4 {
         group.signal(victim, "STOP");

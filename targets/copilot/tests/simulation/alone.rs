@@ -1,4 +1,4 @@
-//! What somebody left behind who is alone, or gone.
+//! Tests of the requests that an isolated or failed replica leaves behind.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -12,7 +12,7 @@ use testkit::reply::command;
 
 use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
 
-/// Asks for one write after the other, whether they are answered or not.
+/// Sends writes continuously, whether or not they are answered.
 fn ask_on_and_on(scene: &Scene, stream: Stream) {
     let env = scene.sim.env();
     scene.sim.env().spawn(async move {
@@ -26,7 +26,7 @@ fn ask_on_and_on(scene: &Scene, stream: Stream) {
     });
 }
 
-/// The decided entries of the pilot's log that have nothing in them.
+/// Returns the number of no-ops that were decided in the pilot's log.
 fn noops(scene: &Scene) -> usize {
     scene.replica(FOLLOWER).inspect(|core, _| {
         let decided = Index::ZERO.until(core.log(PilotRole::Pilot).committed());
@@ -37,8 +37,8 @@ fn noops(scene: &Scene) -> usize {
     })
 }
 
-/// A pilot that nobody hears proposes in vain. Once it is deposed it leaves those proposals alone: nobody has seen them, and
-/// to have them decided would only be in its successor's way.
+/// An isolated pilot's proposals reach no replica. Once deposed, it does not recover them, because that would only
+/// hinder its successor.
 #[test]
 fn what_a_pilot_proposed_alone_is_left_alone() {
     let scene = Scene::new(3);
@@ -66,7 +66,7 @@ fn what_a_pilot_proposed_alone_is_left_alone() {
     scene.check();
 }
 
-/// Somebody who speaks as the follower.
+/// Returns an endpoint with which the test stands in for the follower.
 fn in_its_place() -> Endpoint {
     let peers = [PILOT, COPILOT].map(|id| (id, format!("{id}:7000")));
     Endpoint {
@@ -77,8 +77,8 @@ fn in_its_place() -> Endpoint {
     }
 }
 
-/// Somebody asks for an entry that the pilot has not got to, and is gone. The pilot's next one is after it, and has to wait for all
-/// entries between them. Nobody but the pilot knows of any: its client asks nobody else.
+/// A replica prepares an entry beyond the end of the pilot's log, and fails. The pilot's next entry comes after it, and
+/// must wait for all entries in the gap. Only the pilot knows of them, because its client contacts no other replica.
 #[test]
 fn entries_that_somebody_only_asked_for_hold_up_nobody() {
     let scene = Scene::new(3);
@@ -107,8 +107,8 @@ fn entries_that_somebody_only_asked_for_hold_up_nobody() {
     scene.check();
 }
 
-/// A copy of the first request for a snapshot arrives when the pilot has executed more: the asker has the head of the first
-/// moment, so the store must be of that moment, too.
+/// A duplicate of the first snapshot request arrives after the pilot has executed more. The requester has the original
+/// header, so the store must be from the same moment.
 #[test]
 fn a_snapshot_is_of_one_moment() {
     let scene = Scene::new(3);

@@ -1,4 +1,4 @@
-//! Replicas that lack what the others have forgotten.
+//! Tests of replicas that lack entries which the others have truncated.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use testkit::reply::command;
 use crate::cluster::{Memory, Setup, describe, is_healed};
 use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, delayed, millis};
 
-/// Has one pilot propose commands, each in an entry of its own.
+/// Makes one pilot propose commands, each in an entry of its own.
 fn propose(scene: &Scene, stream: &Stream, numbers: Range<u64>) {
     for number in numbers {
         let (number, stream) = (number.to_string(), stream.clone());
@@ -24,7 +24,7 @@ fn propose(scene: &Scene, stream: &Stream, numbers: Range<u64>) {
     scene.sim.run_for(millis(10));
 }
 
-/// Up to where a replica has forgotten a log, and executed it.
+/// Returns the indexes up to which a replica has truncated and executed a log.
 fn stands(scene: &Scene, id: ReplicaId, role: PilotRole) -> (Index, Index) {
     scene
         .replica(id)
@@ -59,7 +59,7 @@ fn two_that_are_ahead_of_each_other_agree() {
         let both = || PilotRole::BOTH.into_iter().all(|role| done(COPILOT, role));
         let decided = scene.sim.run_until(millis(600), both);
         assert!(decided, "{}", describe(&scene.cluster));
-        // The others go on and do not wait for what the copilot told nobody.
+        // The others continue without waiting for the copilot's unannounced decisions.
         scene.sim.partition(&[COPILOT]);
         scene.sim.reset_links();
         propose(&scene, &to_pilot, 41..81);

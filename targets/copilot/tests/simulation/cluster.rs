@@ -18,12 +18,12 @@ use crate::replacement::LostDisks;
 
 pub(crate) type Cluster = testkit::sim::SimCluster<Setup>;
 
-/// How much replicas remember of their past.
+/// The amount of log that replicas retain.
 #[derive(Clone, Copy)]
 pub(crate) enum Memory {
-    /// As much as they do by default.
+    /// Replicas retain the default amount.
     Long,
-    /// So little that replicas that lag need a snapshot, and that the log file is replaced again and again.
+    /// Replicas retain so little that a lagging one needs a snapshot, and the log file is compacted often.
     Short,
 }
 
@@ -39,7 +39,7 @@ pub(crate) struct Setup {
     pub(crate) sizes: Sizes,
     pub(crate) lost_disks: LostDisks,
     pub(crate) timing: Timing,
-    /// The mistake that all make.
+    /// The deliberate violation that all replicas commit.
     pub(crate) mutation: Option<Mutation>,
 }
 
@@ -95,7 +95,7 @@ impl testkit::sim::Setup for Setup {
             ..Config::new(id, members, PathBuf::new())
         };
         let config = match self.memory {
-            // Files grow by little at a time then.
+            // With this limit, files are extended in small steps.
             Memory::Long => Config {
                 log_bytes: 4 << 20,
                 ..config
@@ -164,13 +164,14 @@ pub(crate) fn has_both_pilots(cluster: &Cluster) -> bool {
     statuses.iter().filter(serves).count() == 2
 }
 
-/// Everyone that is up votes and has executed the same, everything that is known is executed, and both roles are served.
+/// Whether all running replicas vote and have executed the same entries, all known entries are executed, and both roles
+/// are served.
 pub(crate) fn is_healed(cluster: &Cluster) -> bool {
     agrees(cluster, |log| log.executed() == log.known())
 }
 
-/// The same, but a log may end in a gap and no-ops. A takeover leaves them if it ceases to be needed before it is complete.
-/// They hold no command, and the next proposal recovers the gap.
+/// Like `is_healed`, but a log may end in a gap and no-ops. A takeover leaves them if it ceases to be needed before it
+/// is complete. They hold no command, and the next proposal recovers the gap.
 pub(crate) fn is_healed_up_to_gap(cluster: &Cluster) -> bool {
     let has_no_command = |entry: &Entry| {
         entry.vote.is_none() && entry.commit.iter().all(|commit| commit.choice.value.is_none())

@@ -10,7 +10,7 @@ use crate::cluster::{Memory, Setup};
 use crate::moments::PILOTS;
 use crate::scene::{COPILOT, PILOT, Scene, millis};
 
-/// The attempts at each entry, after the pilot's proposal, that somebody promised to.
+/// The recovery ballots that any replica has promised, for each entry.
 type Attempts = BTreeMap<Index, BTreeSet<Ballot>>;
 
 fn note(scene: &Scene, role: PilotRole, attempts: &mut Attempts) {
@@ -27,7 +27,7 @@ fn note(scene: &Scene, role: PilotRole, attempts: &mut Attempts) {
     }
 }
 
-/// Lets the pilots duel; gives the attempts at entries that both of them tried to decide.
+/// Lets the pilots compete, and returns the ballots of the entries that both tried to decide.
 fn duel(seed: u64, size: u32, role: PilotRole, owner: ReplicaId) -> Vec<BTreeSet<Ballot>> {
     let setup = Setup::new(size, Durability::Memory, Memory::Long);
     let scene = Scene::seeded(seed, setup);
@@ -72,7 +72,7 @@ fn duel(seed: u64, size: u32, role: PilotRole, owner: ReplicaId) -> Vec<BTreeSet
     attempts.into_values().filter(by_both).collect()
 }
 
-/// Who comes later waits a random time, on average twice as long each time, so few attempts are made.
+/// The loser backs off for a random time whose mean doubles each time, so few attempts are needed.
 #[test]
 fn duels_end() {
     let mut duels = Vec::new();

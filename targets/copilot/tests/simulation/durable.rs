@@ -1,4 +1,4 @@
-//! What a replica would find in its log after a crash, read from its disk without asking the replica.
+//! The log that a replica would recover after a crash, read from its disk without asking the replica.
 
 use bytes::{Buf, Bytes};
 use depfast::disk::frame::{Content, HEAD, Head, aligned};
@@ -91,7 +91,7 @@ pub(crate) fn header(mut bytes: Bytes) -> (PerPilot<ViewState>, PerPilot<Index>)
     Wire::take(&mut bytes).unwrap()
 }
 
-/// The body of the frame at `place`, and the place of the next one. Returns `None` unless it is whole.
+/// Returns the body of the frame at `place` and the position of the next frame, or `None` unless the frame is intact.
 fn frame(file: &[u8], salt: u64, place: u64) -> Option<(Bytes, u64)> {
     let bytes = file.get(place as usize..)?;
     let Content::Records { length, digest } = Head::decode(bytes, salt, place)?.content else {

@@ -1,4 +1,4 @@
-//! What must hold of each entry while it is being decided, seen from all replicas at once.
+//! The invariants of an entry that is being decided, checked across all replicas.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -10,21 +10,21 @@ use depfast_copilot::{Copilot, ReplicaId};
 
 type Place = (PilotRole, Index);
 
-/// What has been seen of entries that are not decided everywhere.
+/// The observations of entries that are not yet decided on all replicas.
 #[derive(Default)]
 pub(crate) struct Entries {
-    /// Everything up to here was decided wherever anybody looked.
+    /// The entries up to this index were decided on every replica that was checked.
     settled: PerPilot<Index>,
     choices: BTreeMap<(Place, Ballot), Choice>,
     proposals: BTreeMap<(Place, View), Vote>,
     eliminated: BTreeMap<Place, View>,
 }
 
-/// Replicas that a crash would make forget nothing.
+/// Replicas whose whole state is durable.
 pub(crate) type Replicas = [(ReplicaId, Rc<Copilot>)];
 
 impl Entries {
-    /// How many entries there were that others did not wait for.
+    /// Returns the number of entries that were eliminated as dependencies.
     pub(crate) fn eliminated(&self) -> u64 {
         self.eliminated.len() as u64
     }
@@ -80,7 +80,7 @@ impl Entries {
         Ok(())
     }
 
-    /// I6: what others did not wait for turns out to be what they knew, or nothing.
+    /// I6: an eliminated dependency is decided either as the batch that was expected, or as a no-op.
     fn check_elimination(&self, place: Place, id: ReplicaId, entry: &Entry) -> Result<(), String> {
         let (Some(view), Some(commit)) = (self.eliminated.get(&place), &entry.commit) else {
             return Ok(());
@@ -93,8 +93,8 @@ impl Entries {
         }
     }
 
-    /// Notes what a replica did not wait for: the entries before its last executed one's dependency of which it has not
-    /// even the first one.
+    /// Records the dependencies that a replica has eliminated: the entries up to the dependency of its last executed
+    /// entry, if the first of them is undecided.
     fn note_eliminated(
         &mut self,
         id: ReplicaId,
@@ -126,7 +126,7 @@ impl Entries {
     }
 }
 
-/// What those say of an entry that have not forgotten it.
+/// Returns an entry's state on each replica that has not truncated it.
 fn entries_at(replicas: &Replicas, role: PilotRole, index: Index) -> Vec<(ReplicaId, Entry)> {
     let entry = |(id, copilot): &(ReplicaId, Rc<Copilot>)| {
         copilot.inspect(|core, _| {
@@ -137,7 +137,7 @@ fn entries_at(replicas: &Replicas, role: PilotRole, index: Index) -> Vec<(Replic
     replicas.iter().filter_map(entry).collect()
 }
 
-/// A pilot has something at each index at which it has sent a proposal, also after a restart.
+/// A pilot has a record at each index at which it has sent a proposal, also after a restart.
 fn check_known_to_pilot(place: Place, replicas: &Replicas, entry: &Entry) -> Result<(), String> {
     let (role, index) = place;
     let Some(view) = entry.vote.as_ref().map(|vote| vote.value.origin) else {
@@ -164,7 +164,7 @@ fn check_one_way(
         let own = entries.iter().find(|(holder, _)| holder == id);
         let Some((_, entry)) = own else { continue };
         let Some(vote) = &entry.vote else { continue };
-        // A replica that was restarted serves no view of before.
+        // A restarted replica serves no view from before its restart.
         let serves = copilot.serves(place.0) == Some(vote.value.origin);
         if !serves || vote.value.origin.pilot != *id {
             continue;
@@ -180,7 +180,7 @@ fn check_one_way(
                 "{place:?}: {id} had accepted what it did not accept itself"
             ));
         }
-        // With a higher ballot somebody else decided.
+        // A higher ballot means that a recovery made the decision.
         let all = entries.len() >= quorums.majority() && entries.len() == replicas.len();
         let alone = all && others.iter().all(|ballot| *ballot == initial);
         if let (Some((ballot, choice)), Some(commit), true) =

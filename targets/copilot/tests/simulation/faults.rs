@@ -1,4 +1,4 @@
-//! What goes wrong at random.
+//! The options of Copilot's random faults.
 
 use depfast::sim::DiskFault;
 use depfast_copilot::Durability;
@@ -6,7 +6,7 @@ use testkit::sim::{FaultOptions, Moments};
 
 use crate::cluster::Setup;
 
-/// What faults are aimed at.
+/// The moments of the protocol at which faults are aimed.
 pub(crate) const MOMENTS: &[Moments] = &[
     Moments {
         name: "faults in view changes",
@@ -34,7 +34,7 @@ pub(crate) const MOMENTS: &[Moments] = &[
     },
 ];
 
-/// The faults of a group. What lives in memory only does not come back.
+/// Returns the fault options of a group. In-memory replicas are not restarted.
 pub(crate) fn options(setup: &Setup) -> FaultOptions<Setup> {
     let restarts = setup.durability == Durability::Fsync;
     FaultOptions {

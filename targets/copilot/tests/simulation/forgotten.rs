@@ -1,4 +1,4 @@
-//! A takeover of what the others have executed and forgotten.
+//! A takeover of an entry that the other replicas have executed and truncated.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::cluster::Memory;
 use crate::invariants::Invariants;
 use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
 
-/// What keeps the copilot's log waiting at the copilot.
+/// Returns the entry that blocks the execution of the copilot's log on the copilot.
 fn blocked(scene: &Scene) -> Option<Index> {
     let blocked = |id: ReplicaId| {
         scene
@@ -19,8 +19,8 @@ fn blocked(scene: &Scene) -> Option<Index> {
     blocked(COPILOT).map(|(first, _)| first)
 }
 
-/// The copilot begins to take over an entry and is cut off; when it is back, those whom it asks have forgotten the entry.
-/// They refuse, and it gets their state instead of deciding anything.
+/// The copilot begins to take over an entry and is cut off. By the time it returns, its peers have truncated the entry.
+/// They reject the request, and it installs their snapshot instead of deciding anything.
 #[test]
 fn nobody_decides_again_what_was_forgotten() {
     for durability in [Durability::Memory, Durability::Fsync] {
@@ -35,7 +35,7 @@ fn nobody_decides_again_what_was_forgotten() {
         scene.load(FOLLOWER, 4);
         run(100);
         scene.sim.cut(PILOT, COPILOT);
-        // For an entry that it has never got: the decision of another one may be on its way.
+        // The entry must be one that the copilot never received, because the decision on any other may be in flight.
         let lacks = |index| {
             let known = |core: &Acceptor| core.log(PilotRole::Pilot).known();
             index > scene.replica(COPILOT).inspect(|core, _| known(core))

@@ -1,4 +1,4 @@
-//! What must hold at every moment, whatever goes wrong.
+//! The invariants that must hold at every moment, whatever goes wrong.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -13,20 +13,20 @@ use crate::order::{Decisions, Order};
 use crate::recoveries;
 use crate::states::States;
 
-/// Stands for the start of a replica that has ended since. No replica is running before its first start.
+/// The start count that stands for a crashed replica. A running replica's count is at least one.
 const CRASHED: usize = 0;
 
-/// What has been seen so far.
+/// The observations so far, against which new state is checked.
 #[derive(Default)]
 pub(crate) struct Invariants {
     decisions: Decisions,
-    /// Up to where the logs of each replica were compared with these, for each of its starts.
+    /// How far the logs of each replica have been compared with the known decisions, for each of its starts.
     compared: BTreeMap<(ReplicaId, usize), PerPilot<Index>>,
-    /// Up to where a decision says that a majority has seen each log.
+    /// The highest index of each log that a decision claims a majority has seen.
     seen_by_majority: PerPilot<Index>,
-    /// Up to where somebody has executed each log.
+    /// The highest index of each log that any replica has executed.
     executed: PerPilot<Index>,
-    /// How many commands were executed, and which in which order.
+    /// The digest of the executed commands, keyed by their number.
     digests: BTreeMap<u64, u64>,
     views: BTreeMap<(PilotRole, ReplicaId), (u64, ReplicaId)>,
     pilots: BTreeMap<(PilotRole, u64, ReplicaId), View>,
@@ -34,9 +34,9 @@ pub(crate) struct Invariants {
     /// The ID of the log with which each member was seen last.
     logs: BTreeMap<ReplicaId, u64>,
     states: States,
-    /// The configuration of the group, once it was looked at.
+    /// The configuration of the group, which is set by the first check.
     setup: Option<Setup>,
-    /// The replicas that ran at the last look.
+    /// The replicas that were running at the previous check.
     running: Vec<(ReplicaId, Rc<Copilot>)>,
     /// How often each replica has replaced its log file, for each of its starts.
     compactions: BTreeMap<(ReplicaId, usize), u64>,
@@ -46,12 +46,12 @@ pub(crate) struct Invariants {
 }
 
 impl Invariants {
-    /// Looks at all running replicas.
+    /// Checks all running replicas.
     pub(crate) fn check(&mut self, cluster: &Cluster) -> Result<(), String> {
         self.setup.get_or_insert_with(|| cluster.setup.clone());
         let mut replicas = cluster.running();
         self.check_last_words(&replicas)?;
-        // A crash may undo what nobody was told yet.
+        // A crash may undo state that has not been announced yet.
         replicas.retain(|(_, copilot)| copilot.is_durable());
         // A member without its log counts as down until its replacement votes.
         replicas.retain(|(id, replica)| replica.is_voter() && !cluster.setup.lost_disks.is_lost(*id));
@@ -90,8 +90,8 @@ impl Invariants {
         Ok(())
     }
 
-    /// Looks at the decisions of replicas that have crashed since the last look, which may have acknowledged writes that
-    /// nobody else knows to be decided.
+    /// Checks the decisions of replicas that have crashed since the previous check. They may have acknowledged writes
+    /// that no other replica knows to be decided.
     fn check_last_words(&mut self, running: &Replicas) -> Result<(), String> {
         let before = std::mem::replace(&mut self.running, running.to_vec());
         for (id, copilot) in before {
@@ -104,14 +104,14 @@ impl Invariants {
         Ok(())
     }
 
-    /// Looks at everything that running replicas know, also at what was looked at before.
+    /// Checks the whole state of the running replicas, including the parts that were checked before.
     pub(crate) fn check_all(&mut self, cluster: &Cluster) -> Result<(), String> {
         self.compared.clear();
         self.check(cluster)?;
         self.check_pairs()
     }
 
-    /// Adds the decisions that were seen in messages. Replicas may have forgotten them between two looks.
+    /// Adds the decisions that were seen in messages. Replicas may have truncated them between two checks.
     pub(crate) fn add_decisions(&mut self, sent: &Decisions) -> Result<(), String> {
         for role in PilotRole::BOTH {
             for (index, choice) in &sent[role] {
@@ -129,7 +129,7 @@ impl Invariants {
         Ok(())
     }
 
-    /// I1: nobody ever decides something else at the same place.
+    /// I1: no two replicas decide an entry differently.
     fn check_agreement(
         &mut self,
         id: ReplicaId,
@@ -162,7 +162,8 @@ impl Invariants {
         Ok(())
     }
 
-    /// I6, before a view change puts it to the test: no majority would let a view begin within what others need not wait for.
+    /// I6, checked without waiting for a view change: no majority would let a view begin among entries that may be
+    /// eliminated as dependencies.
     fn check_beginnings(&self, replicas: &Replicas) -> Result<(), String> {
         for role in PilotRole::BOTH {
             let seen = self.seen_by_majority[role];
@@ -181,7 +182,7 @@ impl Invariants {
         Ok(())
     }
 
-    /// I8 for views: they go only forward, also over restarts, and each begins at one place.
+    /// I8 for views: they only advance, even across restarts, and each has a single start index.
     fn check_views(&mut self, id: ReplicaId, core: &Acceptor) -> Result<(), String> {
         for role in PilotRole::BOTH {
             let view_state = core.view_state(role);
@@ -205,7 +206,7 @@ impl Invariants {
         Ok(())
     }
 
-    /// I3: of any two entries that do something, at least one covers the other.
+    /// I3: of any two entries with commands in different logs, at least one depends on the other.
     fn check_pairs(&self) -> Result<(), String> {
         let real = |role: PilotRole| {
             self.decisions[role]
@@ -242,12 +243,12 @@ impl Invariants {
         self.digests.len() as u64
     }
 
-    /// How often a decision was looked at that a majority did not know yet.
+    /// Returns how often a checked decision was still unknown to a majority.
     pub(crate) const fn recoverable(&self) -> u64 {
         self.recoverable
     }
 
-    /// How many entries there were that others did not wait for.
+    /// Returns the number of entries that were eliminated as dependencies.
     pub(crate) fn eliminated(&self) -> u64 {
         self.entries.eliminated()
     }
@@ -264,7 +265,7 @@ impl Invariants {
             .sum()
     }
 
-    /// Views that began after the first ones.
+    /// Returns the number of view changes.
     pub(crate) fn views(&self) -> usize {
         self.pilots
             .keys()
@@ -272,7 +273,7 @@ impl Invariants {
             .count()
     }
 
-    /// Decisions on nothing.
+    /// Returns the number of entries that were decided as no-ops.
     pub(crate) fn noops(&self) -> usize {
         let noops = |role: &PilotRole| {
             self.decisions[*role]

@@ -1,4 +1,4 @@
-//! A pilot that becomes slow at once and recovers at once, again and again, under load.
+//! A pilot under load that repeatedly and abruptly becomes slow and recovers.
 
 use depfast_copilot::Durability;
 
@@ -9,7 +9,7 @@ use crate::scene::{COPILOT, PILOT, Scene, delayed, millis};
 const SESSIONS: u64 = 6;
 const JUMPS: u64 = 5;
 
-/// Nobody loses the role for it, no client waits long, and each connection gets the answer to everything it carried.
+/// No pilot loses its role, no client waits long, and every request on every connection is answered.
 #[test]
 fn a_delay_that_jumps_stops_nobody() {
     for (size, durability) in [
@@ -24,7 +24,7 @@ fn a_delay_that_jumps_stops_nobody() {
                 .collect();
             scene.run(millis(300));
             for jump in 0..JUMPS {
-                // As a fault on its own traffic delays it: what it sends, not what it gets.
+                // Only the victim's outgoing messages are delayed, as by a fault on its own traffic.
                 for other in scene.cluster.ids.iter().copied().chain([CLIENTS]) {
                     scene.sim.set_link(victim, other, delayed(millis(40)));
                 }

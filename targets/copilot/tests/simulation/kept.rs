@@ -1,26 +1,26 @@
-//! What a replica has said of undecided entries, it remembers: also over restarts.
+//! Checks that a replica remembers its answers about undecided entries, even across restarts.
 
 use std::collections::BTreeMap;
 
 use depfast_copilot::ReplicaId;
 use depfast_copilot::core::{Acceptor, Ballot, Entry, Index, PilotRole, Vote};
 
-/// What has been seen of each replica.
+/// The last observed state of each replica.
 #[derive(Default)]
 pub(crate) struct Kept(BTreeMap<(ReplicaId, PilotRole), Said>);
 
-/// What a replica has said of one log.
+/// A replica's observed state for one log.
 #[derive(Default)]
 struct Said {
     /// Everything up to here is decided.
     committed: Index,
-    /// It may have told others that it has seen the log up to here.
+    /// The replica may have told others that it has seen the log up to here.
     known: Index,
-    /// What it has said of the entries after the decided ones.
+    /// The replica's answers about the entries after the decided ones.
     entries: BTreeMap<Index, Words>,
 }
 
-/// What a replica has said of one entry.
+/// A replica's answers about one entry.
 #[derive(Debug)]
 struct Words {
     ballots: [(&'static str, Option<Ballot>); 3],
@@ -48,7 +48,7 @@ impl Kept {
         self.0.retain(|(member, _), _| *member != id);
     }
 
-    /// I8: of an entry that is not decided, nothing is taken back but by a later view, and no decision at all.
+    /// I8: only a later view may discard an answer about an undecided entry, and a decision is never discarded.
     pub(crate) fn check(&mut self, id: ReplicaId, core: &Acceptor) -> Result<(), String> {
         for role in PilotRole::BOTH {
             let log = core.log(role);
@@ -66,7 +66,8 @@ impl Kept {
             if before.committed > said.committed {
                 return Err(format!("{id} forgot decisions after {}", said.committed));
             }
-            // Only a view that it has entered may take away what it has seen, and no later one begins before that.
+            // Only a view that the replica has entered may discard entries that it has seen, and no later view begins
+            // before that view.
             if core.first_free(role) < before.known.next().min(view.start) {
                 return Err(format!(
                     "{id} forgot that it has seen {role} {}",

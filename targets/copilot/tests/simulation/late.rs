@@ -17,7 +17,7 @@ const SEEDS: u64 = 4;
 enum Fault {
     /// The victims are 40 ms away.
     Far,
-    /// They are stopped for 950 ms of every second.
+    /// The victims are stopped for 950 ms of every second.
     Stopped,
 }
 
@@ -87,7 +87,8 @@ fn live(seed: u64, fault: Fault, victims: Victims, fast_path: Duration) -> Seen 
 fn expect_no_waiting(fault: Fault, victims: Victims) {
     for seed in 0..SEEDS {
         let seen = live(seed, fault, victims, Timing::default().fast_path);
-        // Pilots without a timer show what the regular path alone costs, and what it is like never to leave it.
+        // Pilots without a timer show what the regular path alone costs, and serve as the baseline for a group that
+        // never leaves it.
         let hasty = live(seed, fault, victims, Duration::ZERO);
         let both = format!("seed {seed}, {victims:?} {fault:?}: {seen:?}, no timer: {hasty:?}");
         println!("{both}");

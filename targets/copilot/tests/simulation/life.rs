@@ -1,4 +1,4 @@
-//! One life of a group under faults, and its healing.
+//! One simulated run of a group: random faults, followed by recovery.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -29,7 +29,8 @@ const HEALING: Duration = Duration::from_secs(8);
 /// How long a healed group is watched, besides the time that it would take to replace a pilot twice.
 const CALM: Duration = Duration::from_millis(500);
 
-/// The group of a life. In most, pilots are replaced so quickly that it happens several times while the faults go on.
+/// Returns the setup of a random run. In most runs, pilots are replaced so quickly that it happens several times while
+/// the faults go on.
 fn setup(rng: &mut Rng) -> Setup {
     let size = pick(rng, &[3, 3, 3, 3, 3, 5, 5, 7]);
     let durability = match rng.chance(0.8) {
@@ -66,11 +67,11 @@ pub(crate) fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String
     live_with(seed, |setup| Setup { mutation, ..setup })
 }
 
-/// A life whose random setup is changed by `adjust`.
+/// Runs one seed, with a random setup that `adjust` modifies.
 pub(crate) fn live_with(seed: u64, adjust: impl FnOnce(Setup) -> Setup) -> Result<Life, String> {
     let sim = Sim::new(seed);
     let rng = &mut sim.rng();
-    // The limits have a generator of their own, so that changing them leaves the rest of a seed's life as it is.
+    // The limits have a generator of their own, so that changing them leaves the rest of a seed's run as it is.
     let limits = &mut Rng::new(!seed);
     let setup = adjust(Setup {
         log_memory: pick(limits, &[LOG_MEMORY, LOG_MEMORY, LOG_MEMORY, 512, 0]),
@@ -80,7 +81,7 @@ pub(crate) fn live_with(seed: u64, adjust: impl FnOnce(Setup) -> Setup) -> Resul
     });
     let options = ClientOptions {
         keys: KEYS,
-        // Some bugs show only in a quiet group, where nothing that follows makes them good.
+        // Some bugs show only in a quiet group, where no later request masks them.
         think: Duration::from_millis(pick(rng, &[12, 12, 60, 400, 800])),
         writes: 0.6,
         // Longer than it takes to replace a pilot.
@@ -96,7 +97,7 @@ pub(crate) fn live_with(seed: u64, adjust: impl FnOnce(Setup) -> Setup) -> Resul
     let mut invariants = Invariants::default();
     sim.run_for(Duration::from_millis(10));
 
-    // The node that these run on goes away when it is time to heal.
+    // The clients and the faults run on this node, which is crashed when it is time to heal.
     let world = depfast::NodeId(1000);
     // A session has two connections.
     let (plain, sessions) = pick(rng, &[(1, 0), (1, 0), (2, 0), (4, 0), (1, 1), (2, 2)]);
@@ -156,7 +157,7 @@ pub(crate) fn live_with(seed: u64, adjust: impl FnOnce(Setup) -> Setup) -> Resul
         let timing = &cluster.setup.timing;
         sim.run_for((timing.suspicion + timing.heartbeat) * 3);
     }
-    // Those that run go on without the others for a while, and those whose disk has failed come to their end.
+    // The running replicas continue without the others for a while, and those whose disks have failed exit.
     sim.run_for(Duration::from_millis(600));
     invariants.check(&cluster)?;
     if cluster.setup.durability == Durability::Fsync {

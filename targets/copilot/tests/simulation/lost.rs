@@ -1,11 +1,11 @@
-//! What becomes of a session's command that nobody orders.
+//! Tests of a session command that no pilot orders.
 
 use std::time::Duration;
 
 use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene};
 
-/// A pilot that is cut off loses the role, and with it what it was asked. It answers all the same, so that a connection
-/// whose client is gone comes to its end; a client that is still there asks again.
+/// A pilot that is cut off loses its role and its pending commands. It still answers them, so that a connection whose
+/// client is gone can end. A client that is still connected retries.
 #[test]
 fn a_lost_command_is_answered_in_the_end() {
     let scene = Scene::new(3);

@@ -1,8 +1,8 @@
-//! DepFast-Copilot in a simulated world where everything goes wrong.
+//! Simulation tests of DepFast-Copilot under random and scripted faults.
 //!
-//! A failing seed names itself; `DEPFAST_SEED=17 cargo test -p depfast-copilot --test simulation faults` runs it again, step
-//! by step the same. A few hundred run by default. Any number, on all cores, with a summary (`DEPFAST_FROM=100000` begins
-//! there), 2,000 before a release:
+//! A failing seed is printed, and `DEPFAST_SEED=17 cargo test -p depfast-copilot --test simulation faults` replays it
+//! exactly. A few hundred seeds run by default, and 2,000 before a release. `DEPFAST_FROM=100000` sets the first one.
+//! This command runs any number of them on all cores, and prints a summary:
 //!
 //! ```text
 //! DEPFAST_SEEDS=2000 cargo test --profile simulation -p depfast-copilot --test simulation faults -- --nocapture
@@ -56,11 +56,11 @@ use testkit::sim::{Life, Moments, check_seeds, marks_in};
 
 use life::live;
 
-/// Lives are short and allocate all the time.
+/// Simulated runs are short and allocate heavily.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// How many seeds run by default, and how many show that everything rare is common enough among them.
+/// The default number of seeds, and the number from which rare situations must occur many times.
 const SEEDS: u64 = 400;
 const ALL_SEEDS: u64 = 4000;
 
@@ -95,9 +95,9 @@ fn faults_break_no_promise() {
     ] {
         assert!(total[name] > least, "{name}: {total:?}");
     }
-    // The faults of a life end too soon for a source to be given up, so `catching_up.rs` requires that mark.
+    // The faults of a run end too soon for a source to be given up, so `catching_up.rs` requires that mark.
     let marks = marks_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"));
-    // `three_of_five.rs` requires those of validations.
+    // `three_of_five.rs` requires the marks of validations.
     for mark in marks
         .iter()
         .filter(|mark| *mark != "slow sources given up" && !mark.starts_with("validations"))

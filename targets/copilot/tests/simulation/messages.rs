@@ -108,7 +108,7 @@ impl MessageRules {
         );
     }
 
-    /// The same holds for the commands that a group reports as executed.
+    /// Checks that no crash can undo the commands that a group reports as executed.
     fn check_submission(&mut self, from: ReplicaId, mut body: Bytes) {
         Envelope::take(&mut body).unwrap();
         for group in Batch::checked(body)
@@ -167,7 +167,7 @@ impl MessageRules {
             let _refused = self.check_answer(message, request);
             return;
         }
-        // It takes itself for a new member until a peer stops it.
+        // A replica that has lost its disk acts as a new member until a peer stops it.
         if self.lost_disks.is_lost(from) {
             return;
         }

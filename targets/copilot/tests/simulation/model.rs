@@ -23,9 +23,9 @@ pub(crate) struct ModelLog {
     base: Index,
     /// Of the entries that the checkpoint covers, only decided ones remain.
     entries: BTreeMap<Index, Entry>,
-    /// What the replica had to report when it made each promise.
+    /// The report that the replica had to make with each promise.
     pub(crate) reports: BTreeMap<(Index, Ballot), PrepareReport>,
-    /// The least start that it could name when it promised each view.
+    /// The lowest start index that the replica could name when it promised each view.
     pub(crate) least_starts: BTreeMap<(u64, ReplicaId), Index>,
     /// The view with which the file begins, and how far the log was known when each view since then ended.
     first_view: View,
@@ -62,7 +62,7 @@ impl ModelLog {
                 .is_some_and(|entry| entry.commit.is_some())
     }
 
-    /// Whether something that was said of an entry in `view` is on the disk, unless a checkpoint or a later view has outdated it.
+    /// Whether an answer about an entry in `view` is on the disk, unless a checkpoint or a later view has outdated it.
     pub(crate) fn holds(
         &self,
         index: Index,

@@ -10,15 +10,15 @@ use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, delayed, millis};
 /// A moment in the life of an entry, seen from its pilot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Moment {
-    /// Proposed, but nobody else knows it.
+    /// The entry is proposed, but no other replica knows it.
     Proposed,
     /// Others have voted; their answers are on their way.
     Voted,
     /// Others have accepted its final dependency.
     Accepted,
-    /// Decided, but nobody else knows it.
+    /// The entry is decided, but no other replica knows that.
     Decided,
-    /// Executed, but nobody is answered: it might still be forgotten.
+    /// The entry is executed, but no client has been answered, so a crash may still undo it.
     Executed,
 }
 
@@ -65,7 +65,7 @@ impl Moment {
     }
 }
 
-/// A durable group under load in which an entry of a pilot is at a moment right now.
+/// Runs a durable group under load until an entry of the pilot reaches `moment`.
 fn at(moment: Moment, role: PilotRole, pilot: ReplicaId, size: u32) -> Scene {
     let scene = Scene::durable(size);
     if moment == Moment::Accepted {
@@ -166,8 +166,8 @@ fn two_of_three_know_everything_after_a_power_failure() {
     }
 }
 
-/// A pilot that takes an entry over dies once somebody who has not got the entry has promised to take part, and a follower
-/// dies with it: the three that are left need each other, and nobody has the dead one's role yet.
+/// A pilot crashes during a takeover, after a replica that lacks the entry has made its promise. A follower crashes
+/// with it. All three survivors are needed for a majority, and none has taken over the role yet.
 #[test]
 fn who_takes_over_may_die_in_the_middle() {
     for (role, owner) in PILOTS {

@@ -1,4 +1,4 @@
-//! Each invariant of single entries would notice the mistake that it is about.
+//! Tests that each invariant of single entries detects the violation that it is meant for.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::invariants::Invariants;
 use crate::life::live;
 use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, flushing_in, millis};
 
-/// In one of the first seeds an invariant says this about replicas that make a mistake.
+/// Checks that one of the first seeds detects `mutation`, with a message that contains `what`.
 fn expect_caught(mutation: Mutation, what: &str) {
     let seeds = 0..100;
     let mut found =
@@ -22,19 +22,19 @@ fn expect_caught(mutation: Mutation, what: &str) {
     println!("{mutation:?} is caught by seed {seed}: {violation}");
 }
 
-/// I2.
+/// This violates I2, which allows one value per entry and ballot.
 #[test]
 fn two_values_at_one_ballot_are_caught() {
     expect_caught(Mutation::AcceptTwoValues, "another one");
 }
 
-/// I4.
+/// This violates I4, by which every recovery must choose the decided value.
 #[test]
 fn a_fast_path_without_agreement_is_caught() {
     expect_caught(Mutation::CountEveryVote, "is not final");
 }
 
-/// I9.
+/// This violates I9, by which a pilot takes only one of the two paths.
 #[test]
 fn the_fast_path_after_the_regular_one_is_caught() {
     expect_caught(Mutation::FastAfterAccept, "is not final");
@@ -70,7 +70,7 @@ fn entries_that_only_the_pilot_knew(
     Ok(invariants)
 }
 
-/// I6.
+/// This violates I6, by which an eliminated dependency cannot get other commands.
 #[test]
 fn not_waiting_for_what_a_later_view_may_replace_is_caught() {
     let violation = (0..10).find_map(|seed| {

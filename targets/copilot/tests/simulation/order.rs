@@ -1,4 +1,4 @@
-//! The order of execution, from decisions alone: how replicas find it step by step does not matter here.
+//! Computes the order of execution from the decisions alone, independently of the replicas' incremental algorithm.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use crate::cluster::Setup;
 
 pub(crate) type Decisions = PerPilot<BTreeMap<Index, Choice>>;
 
-/// What tells a command from all others.
+/// The unique identifier of a command.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Name {
     Plain(ClientId, u64),
@@ -23,9 +23,9 @@ enum Name {
 pub(crate) struct Order {
     named: BTreeSet<Name>,
     machine: StateMachine,
-    /// What a replica's digest is, by the number of commands that it has executed.
+    /// The expected digest of a replica, indexed by the number of commands that it has executed.
     digests: Vec<u64>,
-    /// Up to where each log is known from its beginning.
+    /// The index up to which all decisions of each log are known.
     known: PerPilot<Index>,
 }
 
@@ -56,7 +56,7 @@ impl Order {
             for _ in reach.until(choice.dep) {
                 match pilots.next() {
                     Some(entry) => order.execute(entry)?,
-                    // It was executed without waiting for these, so they must change nothing.
+                    // The entry was executed without waiting for the missing ones, so they must change nothing.
                     None if has_all_of_pilot && index <= executed[PilotRole::Copilot] => break,
                     None => return Ok(order),
                 }
@@ -65,7 +65,7 @@ impl Order {
             order.execute(choice)?;
         }
         if order.known[PilotRole::Copilot] >= executed[PilotRole::Copilot] {
-            // Whatever of these was executed anywhere comes before the copilot's next entry.
+            // Any of these entries that was executed anywhere comes before the copilot's next entry.
             for entry in pilots {
                 order.execute(entry)?;
             }
@@ -120,7 +120,7 @@ impl Order {
         }
     }
 
-    /// I5: every digest that a replica ever had is that of a beginning of this order, if all that was `executed` is known.
+    /// I5: every digest that a replica ever had is that of a prefix of this order, if all that was `executed` is known.
     /// Returns how many were compared.
     pub(crate) fn check(
         &self,
@@ -147,7 +147,7 @@ impl Order {
     }
 }
 
-/// The decisions before the first one that nobody was seen to know.
+/// Returns the decisions up to the first gap.
 fn from_beginning(decisions: &BTreeMap<Index, Choice>) -> Vec<&Choice> {
     let mut next = Index::ZERO;
     let known = decisions.iter().take_while(|(index, _)| {
@@ -157,7 +157,8 @@ fn from_beginning(decisions: &BTreeMap<Index, Choice>) -> Vec<&Choice> {
     known.map(|(_, choice)| choice).collect()
 }
 
-/// Opening a session has no name: it takes effect, that is, is answered, each time.
+/// Returns a command's identifier. A command that opens a session has none, because it is executed and answered every
+/// time.
 fn name(command: &BatchCommand<'_>) -> Option<Name> {
     if command.client != STAMPED {
         return Some(Name::Plain(command.client, command.seq));

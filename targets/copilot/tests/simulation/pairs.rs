@@ -13,13 +13,13 @@ use testkit::sim::client_address;
 
 use crate::scene::{COPILOT, PILOT, Scene};
 
-/// Where the clients are.
+/// The node on which the clients run.
 pub(crate) const CLIENTS: NodeId = NodeId(900);
-/// Commands that a session has under way.
+/// The number of commands that a session has in flight.
 const UNDER_WAY: usize = 8;
-/// A session asks something new at most this much later.
+/// The maximum think time before a session's next command.
 const THINK: Duration = Duration::from_micros(600);
-/// How often a connection looks whether there is something to send.
+/// The interval at which a connection polls for commands to send.
 const PACE: Duration = Duration::from_micros(200);
 
 /// A session, and its connection to each pilot.
@@ -46,12 +46,12 @@ struct Connection {
 }
 
 impl Pair {
-    /// Begins to ask, without end.
+    /// Starts a session that sends commands forever.
     pub(crate) fn start(scene: &Scene, session: u64) -> Self {
         Self::with_window(scene, session, UNDER_WAY)
     }
 
-    /// The same, with at most `window` commands under way.
+    /// Like `start`, but with at most `window` commands in flight.
     pub(crate) fn with_window(scene: &Scene, session: u64, window: usize) -> Self {
         let env = scene.sim.env();
         let connections = [PILOT, COPILOT].map(|id| {
@@ -159,7 +159,7 @@ impl Connection {
         let mut input = BytesMut::new();
         loop {
             while let Some((reply, length)) = parse_reply(&input).unwrap() {
-                // What the other pilot has answered and the client has acknowledged is stale here.
+                // A command that the other pilot has answered and the client has acknowledged is stale here.
                 let fine = match reply {
                     Reply::Simple(b"OK") => true,
                     Reply::Error(text) => text.starts_with(b"STALE"),

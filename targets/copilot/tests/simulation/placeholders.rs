@@ -1,4 +1,4 @@
-//! A placeholder on an entry that an earlier pilot has acknowledged takes nothing away.
+//! Tests that a placeholder does not lose an entry that an earlier pilot has acknowledged.
 
 use std::time::Duration;
 
@@ -42,7 +42,7 @@ fn a_lagging_successor_restarts_twice(
     let successor = || copilot.inspect(|core, _| core.view_state(role).current.pilot);
     assert!(sim.run_until(Duration::from_secs(5), || successor() == FOLLOWER));
     sim.set_disk_speed(FOLLOWER, DiskSpeed::default());
-    // After the first restart it learns of its own view from a heartbeat.
+    // After the first restart the follower learns of its own view from a heartbeat.
     for _ in 0..2 {
         scene.cluster.start_replica(FOLLOWER);
         scene.run(millis(300));

@@ -14,7 +14,7 @@ use crate::recoveries::{safe_choice, subsets};
 pub(crate) type Place = (PilotRole, Index);
 type Indexes = BTreeMap<ReplicaId, Index>;
 
-/// What was asked and answered at one ballot of an entry.
+/// The requests and the answers of one ballot of an entry.
 #[derive(Debug, Default)]
 pub(crate) struct Attempt {
     pub(crate) proposal: Option<Choice>,
@@ -29,7 +29,7 @@ pub(crate) struct Attempt {
 pub(crate) struct Evidence {
     pub(crate) members: usize,
     pub(crate) is_three_of_five: bool,
-    /// There are none if the group keeps no logs.
+    /// The durable log of each replica. This is empty for an in-memory group.
     pub(crate) disks: BTreeMap<ReplicaId, DurableLog>,
     pub(crate) attempts: BTreeMap<Place, BTreeMap<Ballot, Attempt>>,
     /// The start that each replica has named in its promise of a view.

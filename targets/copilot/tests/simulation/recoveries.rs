@@ -1,4 +1,4 @@
-//! I4: what was decided is what any recovery from now on would choose, also when all who know the decision are down.
+//! I4: every future recovery would choose the decided value, even if all replicas that know the decision are down.
 //!
 //! A wrong recovery needs a further coincidence before anybody carries it out. This check does not wait for that.
 
@@ -61,7 +61,8 @@ pub(crate) fn check(
     Ok(tried)
 }
 
-/// Up to where every majority of these replicas has a member that knows all decisions; `None` if they are no majority.
+/// Returns the index up to which every majority of these replicas has a member that knows all decisions, or `None` if
+/// they are fewer than a majority.
 fn known_to_every_majority(replicas: &Replicas, role: PilotRole, majority: usize) -> Option<Index> {
     let committed = |core: &Acceptor| core.log(role).committed();
     let all = replicas.iter();
@@ -72,7 +73,7 @@ fn known_to_every_majority(replicas: &Replicas, role: PilotRole, majority: usize
     all.get(majority - 1).copied()
 }
 
-/// What the replicas that do not know the decision on an entry would tell a recovery.
+/// Returns the reports that a recovery would get from the replicas that do not know an entry's decision.
 fn reports(replicas: &Replicas, role: PilotRole, index: Index) -> Vec<(ReplicaId, PrepareReport)> {
     let report = |core: &Acceptor| {
         if core.is_decided(role, index) {
@@ -89,8 +90,8 @@ fn reports(replicas: &Replicas, role: PilotRole, index: Index) -> Vec<(ReplicaId
         .collect()
 }
 
-/// What a recovery must choose from the reports of a majority, stated apart from the replica's [`choose`].
-/// A fast commit may lack `spare` votes.
+/// Returns the choice that a recovery must make from the reports of a majority, computed independently of the replica's
+/// [`choose`]. A fast commit may lack `spare` votes.
 pub(crate) fn safe_choice(
     members: usize,
     spare: usize,

@@ -15,11 +15,11 @@ use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Stage {
-    /// Its next start is an ordinary one, on an empty disk.
+    /// The member's next start is an ordinary one, on an empty disk.
     Unnoticed,
-    /// Its next start is as a replacement, on an empty disk.
+    /// The member's next start is as a replacement, on an empty disk.
     Noticed,
-    /// It is started as a replacement, on the disk that it has.
+    /// The member is started as a replacement, on the disk that it has.
     Replaced,
 }
 

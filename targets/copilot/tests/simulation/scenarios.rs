@@ -46,7 +46,7 @@ fn proposals_at_the_same_time_are_ordered_alike_everywhere() {
     }
 }
 
-/// What the protocol is for: no matter who is slow, clients of the others hardly notice.
+/// This is the protocol's purpose: whichever replica is slow, the clients of the others hardly notice.
 #[test]
 fn one_slow_replica_slows_nobody() {
     for size in [3, 5] {
@@ -60,7 +60,7 @@ fn one_slow_replica_slows_nobody() {
             scene.load(client, 8);
             scene.run(millis(200));
             scene.slow(victim, millis(50));
-            // Takeovers at first, then the slow pilot's entries are known to hold nothing new.
+            // Takeovers are needed until the slow pilot's entries are known to hold nothing new.
             scene.run(millis(500));
             let situation = format!("{victim} of {size} slow");
             scene.expect_served(millis(500), 500, millis(30), &situation);
@@ -106,7 +106,7 @@ fn a_bare_majority_is_enough() {
     scene.check();
 }
 
-/// Every acknowledged write is there after either pilot dies, and somebody else takes its role.
+/// When either pilot dies, no acknowledged write is lost, and another replica takes its role.
 #[test]
 fn a_dead_pilot_is_replaced_and_nothing_is_lost() {
     for victim in [PILOT, COPILOT] {
@@ -125,7 +125,7 @@ fn a_dead_pilot_is_replaced_and_nothing_is_lost() {
     }
 }
 
-/// A follower that hears nothing in time suspects everyone, but nobody believes it.
+/// A follower whose messages all arrive late suspects the pilots, but the other replicas reject its view changes.
 #[test]
 fn a_starved_follower_deposes_nobody() {
     let scene = Scene::new(3);
@@ -175,7 +175,8 @@ fn a_repeated_command_gets_its_first_answer() {
     scene.check();
 }
 
-/// The same command reaches a pilot when it has executed it, through the other one, and not yet flushed that.
+/// A duplicate reaches a pilot that has executed the command through the other pilot's log, but has not flushed that
+/// yet.
 #[test]
 fn a_command_that_is_executed_and_not_yet_durable_is_answered() {
     let scene = Scene::durable(3);
@@ -194,7 +195,7 @@ fn a_command_that_is_executed_and_not_yet_durable_is_answered() {
     scene.check();
 }
 
-/// A pilot that lags reads a command when its client has long had the answer, from the other one.
+/// A lagging pilot reads a command long after the other pilot has answered it.
 #[test]
 fn a_command_whose_answer_is_acknowledged_holds_up_nobody() {
     let scene = Scene::new(3);
@@ -210,7 +211,7 @@ fn a_command_whose_answer_is_acknowledged_holds_up_nobody() {
     scene.check();
 }
 
-/// What a replica does when there is nothing to do, so that idle ones cost nothing: heartbeats.
+/// Idle replicas send only heartbeats, so they cost almost nothing.
 #[test]
 fn idle_replicas_only_beat() {
     let scene = Scene::new(3);
@@ -220,7 +221,7 @@ fn idle_replicas_only_beat() {
     assert!(steps < 10 * 3 * 100, "{steps} steps of three in 10 s");
 }
 
-/// What has to reach another replica as one message has an end, however much clients write at once.
+/// The size of a message between replicas is bounded, however much clients write at once.
 #[test]
 fn large_values_go_in_parts() {
     let scene = Scene::new(3);
@@ -255,7 +256,7 @@ fn large_values_go_in_parts() {
 fn pilots_take_turns_again_after_their_proposals_have_crossed() {
     let scene = Scene::new(3);
     let _clients = Vec::from_iter((1..=8).map(|session| Pair::start(&scene, session)));
-    // At first the ball comes too late.
+    // With the first delay, the other pilot's proposal arrives too late to pass the turn.
     for micros in [2000, 400] {
         let delay = Duration::from_micros(micros)..Duration::from_micros(micros + 5);
         for (from, to) in [(PILOT, COPILOT), (COPILOT, PILOT)] {
@@ -283,7 +284,7 @@ fn pilots_take_turns_again_after_their_proposals_have_crossed() {
 #[test]
 fn a_plain_command_is_not_proposed_ahead_of_an_earlier_one_of_a_session() {
     let scene = Scene::new(3);
-    // So that one log alone decides the order.
+    // Without the copilot, one log alone decides the order.
     scene.cluster.crash(COPILOT);
     let session = scene.session(PILOT);
     session

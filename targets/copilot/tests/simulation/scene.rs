@@ -1,4 +1,5 @@
-//! A group in a situation of its own, and what its clients see. Time is virtual here, so it may be asserted.
+//! A group in a scripted situation, with the results that its clients observe. Time is virtual, so tests can assert on
+//! it.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -24,7 +25,7 @@ pub(crate) fn millis(count: u64) -> Duration {
     Duration::from_millis(count)
 }
 
-/// A link that takes so long, or a millisecond more.
+/// Returns a link with the given delay, plus up to a millisecond.
 pub(crate) fn delayed(delay: Duration) -> Link {
     Link {
         delay: delay..delay + millis(1),
@@ -32,7 +33,7 @@ pub(crate) fn delayed(delay: Duration) -> Link {
     }
 }
 
-/// A disk whose flushes take so long.
+/// Returns a disk speed with the given flush time.
 pub(crate) fn flushing_in(flush: Range<Duration>) -> DiskSpeed {
     DiskSpeed {
         flush,
@@ -63,7 +64,7 @@ impl Scene {
         Self::seeded(42, Setup::new(size, durability, memory))
     }
 
-    /// What is left to chance is drawn with this seed.
+    /// Creates a scene whose random choices follow from `seed`.
     pub(crate) fn seeded(seed: u64, setup: Setup) -> Self {
         let sim = Sim::new(seed);
         let cluster = Cluster::start(&sim, setup);
@@ -76,7 +77,7 @@ impl Scene {
         }
     }
 
-    /// Clients at a replica that write one thing after the other, each its own keys.
+    /// Starts closed-loop clients at a replica, each writing its own keys.
     pub(crate) fn load(&self, at: ReplicaId, clients: u32) {
         for client in 0..clients {
             let stream = self.cluster.connect(at).unwrap();
@@ -107,7 +108,7 @@ impl Scene {
         (took.len(), took.iter().max().copied().unwrap_or_default())
     }
 
-    /// Within `time` more than `least` writes are answered, each sooner than `limit`.
+    /// Checks that within `time` more than `least` writes are answered, each sooner than `limit`.
     pub(crate) fn expect_served(&self, time: Duration, least: usize, limit: Duration, when: &str) {
         let (answered, slowest) = self.run(time);
         assert!(
@@ -116,7 +117,7 @@ impl Scene {
         );
     }
 
-    /// Messages from and to a replica take so long.
+    /// Delays all messages from and to a replica.
     pub(crate) fn slow(&self, victim: ReplicaId, delay: Duration) {
         for other in &self.cluster.ids {
             self.sim.set_link(victim, *other, delayed(delay));
@@ -157,7 +158,7 @@ impl Scene {
         stream
     }
 
-    /// Nobody has lost a role, or is about to.
+    /// Checks that no pilot has lost its role or is about to.
     pub(crate) fn expect_no_succession(&self, when: &str) {
         for (id, copilot) in self.cluster.running() {
             for role in PilotRole::BOTH {
@@ -168,12 +169,12 @@ impl Scene {
         }
     }
 
-    /// A replica that runs.
+    /// Returns a running replica.
     pub(crate) fn replica(&self, id: ReplicaId) -> Rc<Copilot> {
         self.cluster.replica(id)
     }
 
-    /// Every acknowledged write is there, whoever is asked, and everything was done right so far.
+    /// Checks that every replica returns all acknowledged writes, and that the invariants hold.
     pub(crate) fn check_kept(&self) {
         self.check_acknowledged();
         self.check();
@@ -198,7 +199,7 @@ impl Scene {
         self.replica(id).status().role
     }
 
-    /// Everything was done right so far.
+    /// Checks the invariants and the order of execution.
     pub(crate) fn check(&self) {
         let mut invariants = Invariants::default();
         invariants.check_all(&self.cluster).unwrap();

@@ -6,7 +6,7 @@ use depfast::sim::CpuSpeed;
 
 use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
 
-/// The follower keeps up with next to nothing.
+/// Slows the follower's CPU until it makes almost no progress.
 fn starve(scene: &Scene) {
     let speed = CpuSpeed {
         step: Duration::from_micros(20)..Duration::from_micros(40),
@@ -35,7 +35,7 @@ fn its_suspicion_is_shared_by_nobody() {
     scene.check_kept();
 }
 
-/// Nobody hears the pilot for a while although it is well, so the starved follower does get the role.
+/// The pilot is healthy but unreachable for a while, so the starved follower does get the role.
 #[test]
 fn if_it_gets_the_role_all_the_same_the_group_goes_on() {
     let scene = Scene::new(3);
@@ -48,7 +48,7 @@ fn if_it_gets_the_role_all_the_same_the_group_goes_on() {
     }
     let seized = || scene.role(FOLLOWER) == kv::ReplicaRole::Pilot;
     assert!(scene.sim.run_until(Duration::from_secs(20), seized));
-    // The old pilot hears of it: it is alive, steps down, and gives up the entries that nobody else knows.
+    // The old pilot learns of the new view, steps down, and abandons the entries that only it knows.
     scene.sim.restore();
     let deposed = || scene.role(PILOT) == kv::ReplicaRole::Follower;
     assert!(scene.sim.run_until(Duration::from_secs(20), deposed));

@@ -1,4 +1,4 @@
-//! What is on the disk, and what becomes of it.
+//! Tests of the log file under crashes, compactions and disk faults.
 
 use std::time::Duration;
 
@@ -43,7 +43,7 @@ impl Unflushed {
     }
 }
 
-/// A replica dies while a change is on its way to the disk: lost, torn or kept, as chance has it.
+/// A replica crashes during the write of a change, which is randomly lost, torn or kept.
 #[test]
 fn whatever_is_unflushed_may_be_lost() {
     for unflushed in [
@@ -59,7 +59,7 @@ fn whatever_is_unflushed_may_be_lost() {
         scene.run(millis(100));
         match unflushed {
             Unflushed::Promise | Unflushed::Acceptance => {
-                // What the pilot leaves undecided is taken over.
+                // The entries that the pilot leaves undecided are taken over.
                 let undecided = || {
                     let known = scene
                         .replica(COPILOT)
@@ -96,7 +96,7 @@ fn the_log_file_stays_short_and_says_everything() {
         let replaced = scene.replica(id).compactions();
         assert!(replaced > 10, "{id} replaced its file {replaced} times");
     }
-    // Whatever replacement is under way just now, the power fails.
+    // The power fails at arbitrary points of the compactions.
     for round in 0..30 {
         for id in scene.cluster.ids.clone() {
             scene.cluster.crash(id);
@@ -111,7 +111,7 @@ fn the_log_file_stays_short_and_says_everything() {
     }
 }
 
-/// A replica that lagged too far got the state of another one. It has it on its own disk from then on.
+/// A replica that lagged too far installs a peer's snapshot, and stores it on its own disk.
 #[test]
 fn a_received_snapshot_is_kept() {
     let scene = Scene::with(3, Durability::Fsync, Memory::Short);
@@ -137,7 +137,7 @@ fn a_received_snapshot_is_kept() {
     scene.check_kept();
 }
 
-/// A pilot whose disk has become slow tells those who ask; the others have nothing to tell.
+/// A pilot whose disk has become slow reports an alert, and the other replicas report none.
 #[test]
 fn a_slow_disk_raises_an_alert() {
     let scene = Scene::durable(3);

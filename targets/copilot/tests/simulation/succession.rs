@@ -26,7 +26,7 @@ fn both_pilots_of_five_are_succeeded() {
         let succeeded = || serves(ReplicaRole::Pilot) && serves(ReplicaRole::Copilot);
         let succeeded = scene.sim.run_until(Duration::from_secs(5), succeeded);
         assert!(succeeded, "{}", describe(&scene.cluster));
-        // Replicas send again at once what their clients asked.
+        // The replicas immediately resend their clients' commands.
         scene.run(millis(300));
         scene.expect_served(millis(500), 300, millis(60), "both succeeded");
 

@@ -15,7 +15,7 @@ const SEEDS: u64 = 3;
 const NEAR: Range<u64> = 50..150;
 /// Delays with which a turn often takes longer than the batching time, as on busy servers.
 const BUSY: Range<u64> = 200..900;
-/// Delays with which it always does.
+/// Delays with which a turn always takes longer than the batching time.
 const DISTANT: Range<u64> = 2000..2100;
 
 #[derive(Clone, Copy, Debug)]
@@ -28,7 +28,7 @@ enum Load {
     Sessions,
 }
 
-/// What happened during a fault.
+/// The measurements during a fault.
 #[derive(Debug)]
 struct Effect {
     /// The throughput, as a share of that before the fault.

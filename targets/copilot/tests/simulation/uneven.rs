@@ -1,5 +1,5 @@
-//! A slow pilot whose messages reach one replica much later than the other, as when TCP holds one of its connections up:
-//! dependencies on its entries come from a replica that has them, before they themselves do.
+//! A slow pilot whose messages reach one replica much later than the other, as when TCP holds one of its connections
+//! up. Dependencies on its entries then arrive from another replica before the entries themselves do.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -12,7 +12,8 @@ use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, delayed, flushing_in, millis
 
 const SESSIONS: u64 = 6;
 
-/// Starts clients that ask both pilots. The result runs the scene for so many milliseconds, and counts their answers.
+/// Starts clients that ask both pilots. The returned closure runs the scene for a number of milliseconds, and counts
+/// their answers.
 fn load(scene: &Scene) -> impl Fn(u64) -> u64 {
     let pairs = Vec::from_iter((1..=SESSIONS).map(|session| Pair::start(scene, session)));
     move |time| {
@@ -22,7 +23,7 @@ fn load(scene: &Scene) -> impl Fn(u64) -> u64 {
     }
 }
 
-/// What the victim sends comes late, and to one replica much later.
+/// Delays the victim's outgoing messages, and those to `late` much more.
 fn make_uneven(scene: &Scene, victim: ReplicaId, late: ReplicaId) {
     for to in [PILOT, COPILOT, FOLLOWER, CLIENTS] {
         let delay = millis(if to == late { 800 } else { 40 });
@@ -53,7 +54,7 @@ fn messages_that_reach_some_late_keep_nobody_waiting() {
     }
 }
 
-/// How many entries are decided meanwhile by somebody who takes them over.
+/// Runs the scene, and returns the number of entries that takeovers decide in that time.
 fn taken_over(scene: &Scene, time: u64) -> usize {
     let mut found = BTreeSet::new();
     for _ in 0..time {
@@ -74,7 +75,7 @@ fn taken_over(scene: &Scene, time: u64) -> usize {
     found.len()
 }
 
-/// A pilot that was slow and is well again is waited for again, also where disks need as long as a disk needs.
+/// A pilot that has recovered from being slow is waited for again, even with realistic flush times.
 #[test]
 fn a_pilot_that_is_well_again_decides_its_entries_itself() {
     let scene = Scene::durable(3);
@@ -99,7 +100,7 @@ fn a_pilot_that_is_well_again_decides_its_entries_itself() {
     scene.check();
 }
 
-/// The other pilot gets its proposals long before it has flushed them and can decide them.
+/// The other pilot receives the slow pilot's proposals long before the slow one has flushed them and can decide them.
 #[test]
 fn a_pilot_with_a_slow_disk_keeps_nobody_waiting() {
     for (victim, flush) in [PILOT, COPILOT]

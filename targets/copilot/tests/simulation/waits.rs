@@ -9,7 +9,7 @@ use depfast_copilot::core::{Index, PilotRole};
 
 use crate::cluster::{Cluster, describe, has_both_pilots};
 
-/// Longer than it takes to learn a decision that got lost: a heartbeat, and half of one.
+/// This is longer than it takes to learn a lost decision, which is one and a half heartbeat intervals.
 const LIMIT: Duration = Duration::from_millis(200);
 
 /// The first entry of each log that is decided and not executed, how far the other log is executed, and since when.
@@ -18,7 +18,7 @@ const LIMIT: Duration = Duration::from_millis(200);
 pub(crate) struct Waits(BTreeMap<(ReplicaId, PilotRole), ([Index; 2], Instant)>);
 
 impl Waits {
-    /// I11: nothing that is decided waits for long, unless a role is just getting another pilot.
+    /// I11: no decided entry waits long for its execution, except during a view change.
     pub(crate) fn check(&mut self, cluster: &Cluster) -> Result<(), String> {
         if !has_both_pilots(cluster) {
             self.0.clear();

@@ -1,4 +1,4 @@
-//! Five replicas, what happens to them besides rounds, and the invariants of their decisions.
+//! Five replicas, their events other than rounds, and the invariants of their decisions.
 
 use std::collections::BTreeMap;
 
@@ -87,7 +87,7 @@ impl Group {
         self.replicas[member].commit(place.0, place.1, self.decisions[&place].clone());
     }
 
-    /// Executes what is ready, with or without null-dependency elimination, and forgets it.
+    /// Executes and truncates the entries that are ready, with or without null-dependency elimination.
     pub(crate) fn truncate(&mut self, member: usize, eliminates: bool) {
         let replica = &mut self.replicas[member];
         while let Some((role, index)) = replica.next_ready(|_| eliminates) {

@@ -119,7 +119,7 @@ fn stall_validation(group: &mut Group, rng: &mut Rng) -> Option<()> {
     advance(group, rng, round)
 }
 
-/// A round that is most often a recent one.
+/// Picks a random round, favouring recent ones.
 fn some_round(group: &Group, rng: &mut Rng) -> Option<usize> {
     let reach = pick(rng, &[2, 5, 30]);
     Some(

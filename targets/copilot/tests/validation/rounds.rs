@@ -21,7 +21,7 @@ enum Phase {
 pub(crate) struct Round {
     pub(crate) owner: usize,
     pub(crate) place: Place,
-    /// Whether its owner has stopped listening.
+    /// Whether the round's owner has stopped listening.
     pub(crate) is_over: bool,
     ballot: Ballot,
     dep_view: View,
@@ -134,7 +134,7 @@ impl Group {
         Ok(())
     }
 
-    /// Has the owner act on the answers so far, and returns the round that follows.
+    /// Makes the owner act on the answers so far, and returns the round that follows.
     pub(crate) fn conclude(&mut self, position: usize) -> Option<usize> {
         let round = self.rounds[position].clone();
         let Round {

@@ -12,13 +12,13 @@ use crate::event::Waiters;
 use crate::time::Instant;
 use crate::trace::{Trace, WaitsOn};
 
-/// More alerts than this and the oldest is forgotten.
+/// The maximum number of alerts kept. Beyond it, the oldest is dropped.
 const KEPT: usize = 256;
 
 /// A sign that the node, or what it depends on, has failed slow.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Alert {
-    /// When it was raised, on the node's clock.
+    /// The time of the alert on the node's clock.
     pub at: Instant,
     /// The detector that raised it.
     pub detector: String,
@@ -26,12 +26,12 @@ pub struct Alert {
     pub label: String,
     /// The measured value: a share from 0 to 1 for the CPU, seconds for waits, the detector's own unit for others.
     pub measured: f64,
-    /// The value that it should not have passed.
+    /// The threshold that the measured value crossed.
     pub threshold: f64,
 }
 
 impl Alert {
-    /// The alert that `finding` of `detector` leads to.
+    /// Creates an alert from a detector's finding.
     pub fn new(at: Instant, detector: &str, finding: Finding) -> Self {
         Self {
             at,
@@ -64,7 +64,7 @@ pub struct Alerts {
     kept: RefCell<VecDeque<Alert>>,
     total: Cell<u64>,
     waiters: Waiters,
-    /// Not the environment, which keeps the alerts: neither would ever be freed.
+    /// The environment owns the alerts, so holding an `Env` here would create a reference cycle.
     trace: Rc<Trace>,
 }
 
@@ -78,7 +78,7 @@ impl Alerts {
         }
     }
 
-    /// Adds an alert and wakes those who wait for one. Protocol code may raise its own.
+    /// Adds an alert and wakes the coroutines that wait for one. Protocol code may raise its own.
     pub fn raise(&self, alert: Alert) {
         {
             let mut kept = self.kept.borrow_mut();
@@ -96,7 +96,7 @@ impl Alerts {
         self.total.get()
     }
 
-    /// Those that were raised after the first `seen`, as far as they are kept: the latest 256 are.
+    /// Returns the alerts that were raised after the first `seen`. Only the latest 256 are kept.
     pub fn since(&self, seen: u64) -> Vec<Alert> {
         let kept = self.kept.borrow();
         let new = usize::try_from(self.total().saturating_sub(seen)).unwrap_or(usize::MAX);
@@ -104,7 +104,7 @@ impl Alerts {
         kept.iter().skip(skipped).cloned().collect()
     }
 
-    /// Suspends the coroutine until more than `seen` were raised.
+    /// Suspends the coroutine until more than `seen` alerts have been raised.
     pub async fn wait_past(&self, label: &'static str, seen: u64) {
         let reached = || self.total() > seen;
         if !reached() {

@@ -5,27 +5,28 @@ use std::time::Duration;
 
 use super::{Detector, Finding, Observation, Strikes};
 
-/// What a worker thread did with its time, since some start.
+/// The cumulative CPU times of a worker thread.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CpuTimes {
     /// The time that the thread spent running on a CPU.
     pub running: Duration,
-    /// It did not sleep: it ran, or was kept from running, or waited for memory to be read from a disk.
+    /// The time in which the thread was not asleep: it was running, waiting for a CPU, or waiting for a page to be read
+    /// from disk.
     pub awake: Duration,
-    /// It could have run but waited for its turn, as the scheduler says; also while its control group was throttled.
+    /// The time that the thread spent in the scheduler's run queue, including while its control group was throttled.
     pub queued: Duration,
 }
 
 impl CpuTimes {
-    /// The time in which it would have run if it had had a CPU for itself.
+    /// Returns the time that the thread would have run on a CPU of its own.
     ///
-    /// Neither measure alone knows all of it: the time from a wake-up to the first step is only in `queued`, and the time
-    /// that a page fault takes is only in `awake`.
+    /// Neither measure is complete by itself: the time from a wake-up to the first step is only in `queued`, and the
+    /// time that a page fault takes is only in `awake`.
     pub fn wanted(self) -> Duration {
         self.awake.max(self.running + self.queued)
     }
 
-    /// The part of the wanted time that it got, from 0 to 1; `None` if it wanted none.
+    /// Returns the share of the wanted time that the thread ran, from 0 to 1, or `None` if it wanted none.
     pub fn share(self) -> Option<f64> {
         let wanted = self.wanted().as_secs_f64();
         (wanted > 0.0).then(|| (self.running.as_secs_f64() / wanted).min(1.0))
@@ -56,10 +57,11 @@ impl std::ops::Add for CpuTimes {
     }
 }
 
-/// Alerts when the worker thread repeatedly gets less than `share` of the CPU time that it wants, and wants much.
+/// Alerts when a busy worker thread repeatedly gets less than `share` of the CPU time that it wants.
 ///
-/// A worker of this framework never blocks while it is awake, so it should run all that time. If it does not, the CPU is
-/// slow, throttled or contended, or memory is short. That may be healthy on a shared machine: `share` says how much is.
+/// A worker of this framework never blocks while it is awake, so it should run all that time. If it does not, the CPU
+/// is slow, throttled or contended, or memory is short. Some loss is normal on a shared machine, and `share` sets how
+/// much is tolerated.
 #[derive(Clone, Copy, Debug)]
 pub struct CpuDetector {
     share: f64,
@@ -67,11 +69,13 @@ pub struct CpuDetector {
     strikes: Strikes,
 }
 
-/// The part of an observation that must have been wanted: what a node that has little to do loses, nobody misses.
+/// The minimum share of a window in which the thread must want the CPU. Lost CPU time does not matter to a mostly idle
+/// node.
 const WANTED: f64 = 0.3;
 
 impl CpuDetector {
-    /// Alerts at every `patience` bad observations in a row; one is bad when less than `share` was got.
+    /// Creates a detector that alerts after every `patience` consecutive observations in which the thread got less than
+    /// `share`.
     pub fn new(share: f64, patience: u32) -> Self {
         Self {
             share,
@@ -82,7 +86,7 @@ impl CpuDetector {
 }
 
 impl Default for CpuDetector {
-    /// Less than 40 % three times in a row.
+    /// Alerts when the share is below 40 % three times in a row.
     fn default() -> Self {
         Self::new(0.4, 3)
     }

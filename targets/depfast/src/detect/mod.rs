@@ -6,9 +6,9 @@
 //! | detector | finds | paper (appendix A.2) |
 //! |---|---|---|
 //! | [`CpuDetector`] | the worker thread gets less CPU than it wants | first mechanism |
-//! | [`WaitDetector`] | waits that take far longer than they did, or than they may | second mechanism |
+//! | [`WaitDetector`] | waits that take far longer than before, or exceed a limit | second mechanism |
 //! | [`StallDetector`] | a coroutine that is suspended for too long, by name | second mechanism |
-//! | any [`Detector`], also a closure | what its author likes | third mechanism |
+//! | any [`Detector`], also a closure | a custom condition | third mechanism |
 //!
 //! ```
 //! use std::time::Duration;
@@ -52,16 +52,16 @@ use crate::env::Env;
 use crate::time::Instant;
 use crate::trace::Trace;
 
-/// Judges what a monitor sees.
+/// A check that a monitor runs on each sample.
 pub trait Detector {
     /// The name that its alerts carry.
     fn name(&self) -> &'static str;
 
-    /// Looks at the node; called at regular times.
+    /// Examines one sample of the node. The monitor calls this periodically.
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<Finding>;
 }
 
-/// A name and a closure are a detector.
+/// A pair of a name and a closure can be used as a detector.
 impl<F: FnMut(&Observation<'_>) -> Vec<Finding>> Detector for (&'static str, F) {
     fn name(&self) -> &'static str {
         self.0
@@ -72,15 +72,15 @@ impl<F: FnMut(&Observation<'_>) -> Vec<Finding>> Detector for (&'static str, F) 
     }
 }
 
-/// What a monitor sees of its node.
+/// One sample of a node's state.
 pub struct Observation<'a> {
     /// The time at which this sample was taken.
     pub now: Instant,
-    /// The time since the observation before.
+    /// The time since the previous observation.
     pub window: Duration,
     /// The CPU times of the worker thread within the window.
     pub cpu: CpuTimes,
-    /// Memory that the process occupies, in bytes; zero if that is unknown.
+    /// The resident memory of the process in bytes, or zero if it is unknown.
     pub resident: u64,
     /// All waits of the node since its start.
     pub trace: &'a Trace,
@@ -93,16 +93,16 @@ pub struct Finding {
     pub label: String,
     /// The measured value, in the detector's unit.
     pub measured: f64,
-    /// The value that it should not have passed.
+    /// The threshold that the measured value crossed.
     pub threshold: f64,
 }
 
-/// Looks at a node at regular times. Clones are handles to the same monitor, which lives as long as the node.
+/// Samples a node periodically. Clones are handles to the same monitor, which lives as long as the node.
 #[derive(Clone)]
 pub struct Monitor(Rc<RefCell<Vec<Box<dyn Detector>>>>);
 
 impl Monitor {
-    /// Starts to look at `env` once in every `period`. Ten times a second costs nothing noticeable.
+    /// Starts to sample `env` once per `period`. Ten samples a second have no noticeable cost.
     pub fn start(env: &Env, period: Duration) -> Self {
         let monitor = Self(Rc::default());
         let (detectors, env) = (Rc::clone(&monitor.0), env.clone());
@@ -120,7 +120,7 @@ impl Monitor {
                     trace: &trace,
                 };
                 (then, cpu) = (now, times);
-                // Taken out, so that a detector may register another.
+                // The list is moved out of its cell, so that a detector can register another one.
                 let mut current = detectors.take();
                 for detector in &mut current {
                     let name = detector.name();
@@ -140,12 +140,12 @@ impl Monitor {
     }
 }
 
-/// Counts observations that are bad in a row, so that one hiccup is no alert.
+/// Counts consecutive bad observations, so that a single outlier raises no alert.
 #[derive(Clone, Copy, Debug, Default)]
 struct Strikes(u32);
 
 impl Strikes {
-    /// Counts one observation; returns whether it completes a row of `patience` bad ones, which begins a new row.
+    /// Records an observation. Returns true, and resets the count, after `patience` consecutive bad ones.
     const fn count(&mut self, bad: bool, patience: u32) -> bool {
         self.0 = if bad { self.0 + 1 } else { 0 };
         let complete = self.0 >= patience;

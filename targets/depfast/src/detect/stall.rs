@@ -5,10 +5,10 @@ use std::time::Duration;
 use super::{Detector, Finding, Observation};
 use crate::trace::{OpenWait, Trace, WaitsOn};
 
-/// Names each wait that has been going on for longer than a limit, once, and lets it go on;
-/// [`Env::set_default_timeout`](crate::Env::set_default_timeout) ends it.
+/// Reports each wait that exceeds a limit once, without interrupting it. To end such waits, use
+/// [`Env::set_default_timeout`](crate::Env::set_default_timeout).
 ///
-/// Waits for the clock are left out, for they are meant to last, and so is whatever `watched` says no to.
+/// Timers are ignored, because they are meant to take time. So are the waits for which `watched` returns false.
 pub struct StallDetector {
     limit: Duration,
     watched: fn(&OpenWait) -> bool,
@@ -17,12 +17,12 @@ pub struct StallDetector {
 }
 
 impl StallDetector {
-    /// Names waits that last longer than `limit`.
+    /// Creates a detector that reports waits that last longer than `limit`.
     pub fn new(limit: Duration) -> Self {
         Self::of(limit, |_| true)
     }
 
-    /// Names waits that last longer than `limit` and that `watched` accepts.
+    /// Creates a detector that reports waits that last longer than `limit` and that `watched` accepts.
     pub fn of(limit: Duration, watched: fn(&OpenWait) -> bool) -> Self {
         Self {
             limit,
@@ -52,7 +52,7 @@ impl Detector for StallDetector {
 }
 
 impl Finding {
-    /// Names the point of the code at which a coroutine is stuck.
+    /// Creates a finding that names the wait in which a coroutine is stuck.
     pub(crate) fn stall(
         trace: &Trace,
         label: &str,

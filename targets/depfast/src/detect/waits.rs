@@ -9,8 +9,8 @@ use crate::trace::{WaitStats, WaitsOn};
 /// Alerts when the average wait at some point of the code, within one observation, is `factor` times as long as it has
 /// been lately (a spike), or repeatedly longer than a limit that was set for that point.
 ///
-/// Waits for the clock and for other coroutines of the node are not looked at unless they have a limit: how long they
-/// take is up to the protocol and its clients.
+/// Waits for timers and for other coroutines of the node are ignored unless they have a limit, because their duration
+/// depends on the protocol and its clients.
 pub struct WaitDetector {
     factor: f64,
     patience: u32,
@@ -20,7 +20,7 @@ pub struct WaitDetector {
 
 /// A spike below this is not reported.
 const FLOOR: Duration = Duration::from_millis(5);
-/// So many observations with waits make a history that a spike can stand out from.
+/// The number of observations with waits that are needed before a spike can be detected.
 const HISTORY: u32 = 10;
 /// The weight of the newest observation in the history.
 const WEIGHT: f64 = 0.1;
@@ -30,14 +30,15 @@ struct WaitPoint {
     ended: u64,
     total: Duration,
     observations: u32,
-    /// How long a wait took lately, in seconds.
+    /// The moving average of the wait's duration, in seconds.
     usual: f64,
     spikes: Strikes,
     breaches: Strikes,
 }
 
 impl WaitDetector {
-    /// Alerts at every `patience` observations in a row that are `factor` times the usual, or over their limit.
+    /// Creates a detector that alerts after every `patience` consecutive observations in which a wait takes `factor`
+    /// times as long as usual, or exceeds its limit.
     pub fn new(factor: f64, patience: u32) -> Self {
         Self {
             factor,
@@ -85,7 +86,7 @@ impl WaitDetector {
     }
 }
 
-/// For how many seconds the oldest of these waits that is still under way has lasted.
+/// Returns the age in seconds of the oldest of these waits that is still in progress.
 fn longest_open(wait: &WaitStats, seen: &Observation<'_>) -> Option<f64> {
     let open = seen.trace.open_waits().into_iter();
     let same = open.filter(|open| (open.label, open.on) == (wait.label, wait.on));
@@ -94,14 +95,14 @@ fn longest_open(wait: &WaitStats, seen: &Observation<'_>) -> Option<f64> {
 }
 
 impl Default for WaitDetector {
-    /// Ten times the usual, three times in a row.
+    /// Alerts when a wait takes ten times as long as usual, three times in a row.
     fn default() -> Self {
         Self::new(10.0, 3)
     }
 }
 
 impl WaitPoint {
-    /// The average of the waits that have ended since the last time, in seconds.
+    /// Returns the mean duration in seconds of the waits that have ended since the previous call.
     fn advance(&mut self, wait: &WaitStats) -> Option<f64> {
         let ended = wait.ended() - self.ended;
         let took = wait.total.saturating_sub(self.total);
@@ -114,7 +115,7 @@ impl WaitPoint {
             self.usual = mean;
         }
         self.observations = self.observations.saturating_add(1);
-        // A spike becomes usual only slowly, so that a fault that lasts is reported for a while.
+        // A spike has less weight in the average, so that a lasting fault is reported for a while.
         let weight = if spike { WEIGHT / 10.0 } else { WEIGHT };
         self.usual += (mean - self.usual) * weight;
     }

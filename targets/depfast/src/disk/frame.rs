@@ -16,20 +16,20 @@ use std::time::Duration;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
-/// The length of what precedes the records.
+/// The length of a frame header in bytes.
 pub const HEAD: usize = 32;
-/// How long nothing is written until the last frame is to be proven: long enough that a busy log does without.
+/// The idle time after which a log appends an empty frame as proof. It is long enough that a busy log never needs one.
 pub const QUIET: Duration = Duration::from_millis(100);
 const ALIGNMENT: u64 = 8;
 const KIND_RECORDS: u32 = 1;
 const KIND_SEAL: u32 = 2;
 
-/// What precedes the records of a frame.
+/// The header of a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Head {
-    /// The frame's own place.
+    /// The log position of this frame.
     pub place: u64,
-    /// The place of the frame before.
+    /// The log position of the previous frame.
     pub previous: u64,
     /// Whether a frame holds records or marks the end of its file.
     pub content: Content,
@@ -45,7 +45,7 @@ pub enum Content {
         /// The checksum against which the records are verified.
         digest: u32,
     },
-    /// It holds nothing: the log goes on in another file.
+    /// The frame is empty, and the log continues in another file.
     Seal,
 }
 
@@ -66,9 +66,9 @@ impl Head {
         bytes.freeze()
     }
 
-    /// Reads the head of the frame at `place`; `None` if there is none.
+    /// Decodes the header of the frame at position `place`. Returns `None` if there is no valid header.
     pub fn decode(mut bytes: &[u8], salt: u64, place: u64) -> Option<Self> {
-        // First of all what nearly all other bytes differ in.
+        // The position is checked first, because it rules out nearly everything that is not a header.
         if *bytes.first_chunk()? != place.to_le_bytes() {
             return None;
         }
@@ -100,12 +100,12 @@ fn checksum(covered: &[u8], salt: u64) -> u32 {
     hasher.finalize()
 }
 
-/// Where a frame can begin, at or after `end`.
+/// Returns the first position at or after `end` at which a frame can begin.
 pub const fn aligned(end: u64) -> u64 {
     end.next_multiple_of(ALIGNMENT)
 }
 
-/// The place of the first frame head in `bytes`, which lie at `place`.
+/// Returns the position of the first frame header in `bytes`, which begin at position `place`.
 pub fn find(bytes: &[u8], salt: u64, place: u64) -> Option<u64> {
     (aligned(place)..place + bytes.len() as u64)
         .step_by(ALIGNMENT as usize)

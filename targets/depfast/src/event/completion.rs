@@ -9,7 +9,7 @@ use super::Outcome;
 use crate::env::Env;
 use crate::trace::{TracedCall, WaitsOn};
 
-/// What is to happen with the result when it arrives.
+/// The state of a one-shot result.
 enum CompletionState<T> {
     Pending(PendingCompletion<T>),
     Done(T),
@@ -20,12 +20,13 @@ type Watcher<T> = Box<dyn FnOnce(&T)>;
 
 struct PendingCompletion<T> {
     waker: Option<Waker>,
-    /// Those that look at the result before it goes to whom it is for.
+    /// Callbacks that see the result before its consumer receives it.
     watchers: Vec<Watcher<T>>,
     observer: Option<Box<dyn FnOnce(T)>>,
 }
 
-/// The producer's and the consumer's common end of a [`RpcEvent`](super::RpcEvent) or [`DiskEvent`](super::DiskEvent).
+/// The state that is shared by the producer and the consumer of an [`RpcEvent`](super::RpcEvent) or
+/// [`DiskEvent`](super::DiskEvent).
 pub(crate) struct Completion<T>(Rc<RefCell<CompletionState<T>>>);
 
 impl<T> Clone for Completion<T> {
@@ -47,7 +48,7 @@ impl<T> Default for Completion<T> {
 }
 
 impl<T> Completion<T> {
-    /// A result that is there from the start.
+    /// Creates a completion that already has its result.
     pub(crate) fn done(value: T) -> Self {
         Self(Rc::new(RefCell::new(CompletionState::Done(value))))
     }
@@ -76,13 +77,13 @@ impl<T> Completion<T> {
         }
     }
 
-    /// The result will never come, and nobody awaits it any more.
+    /// Discards a completion whose result will never arrive and is no longer awaited.
     pub(crate) fn forget(&self) {
         let gone = self.0.replace(CompletionState::Taken);
         drop(gone);
     }
 
-    /// Shows the result to `watcher`, and leaves it to whom it is for.
+    /// Calls `watcher` with the result, without consuming it.
     pub(crate) fn watch(&self, watcher: impl FnOnce(&T) + 'static) {
         let done = {
             let mut state = self.0.borrow_mut();
@@ -100,7 +101,7 @@ impl<T> Completion<T> {
         }
     }
 
-    /// Gives the result to `observer` instead of to a waiting coroutine: no coroutine has to exist for it.
+    /// Passes the result to `observer`, so that no coroutine has to wait for it.
     pub(crate) fn observe(&self, observer: impl FnOnce(T) + 'static) {
         let done = {
             let mut state = self.0.borrow_mut();
@@ -118,7 +119,7 @@ impl<T> Completion<T> {
         }
     }
 
-    /// Looks at a result that is there and not consumed.
+    /// Calls `look` with the result, if it has arrived and has not been consumed.
     pub(crate) fn peek<R>(&self, look: impl FnOnce(&T) -> R) -> Option<R> {
         match &*self.0.borrow() {
             CompletionState::Done(value) => Some(look(value)),
@@ -149,7 +150,7 @@ impl<T> Completion<T> {
         }
     }
 
-    /// Suspends the coroutine until the result is there; `None` says that the default timeout was reached.
+    /// Waits for the result. Returns `None` if the default timeout expires.
     pub(super) async fn wait(
         &self,
         env: &Env,
@@ -176,7 +177,7 @@ impl<T> Completion<T> {
 }
 
 impl<T, E> Completion<Result<T, E>> {
-    /// What the result means for an event: success triggers it, an error fails it.
+    /// Returns the event's outcome, if known: a success triggers the event, and an error fails it.
     pub(super) fn decided(&self) -> Option<Outcome> {
         self.peek(|result| match result {
             Ok(_) => Outcome::Ready,

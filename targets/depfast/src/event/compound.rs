@@ -11,18 +11,20 @@ use crate::trace::{Dependency, TracedCall, WaitsOn};
 
 /// Anything that a coroutine can wait for, alone or as a part of an [`AndEvent`] or [`OrEvent`].
 ///
-/// References to events are events too, so that parts can be asked afterwards what happened to them.
+/// References to events are events too, so that the outcome of each part can be inspected afterwards.
 pub trait Event {
-    /// [`Outcome::Ready`] once it is triggered, [`Outcome::Fail`] once it never will be.
+    /// Returns [`Outcome::Ready`] once the event is triggered, and [`Outcome::Fail`] once it never can be.
     fn decided(&self) -> Option<Outcome>;
 
-    /// Is finished when the event is decided. It is for compound events; what it waits for is not traced.
+    /// Returns a future that completes when the event is decided. It is meant for compound events, and its wait is not
+    /// traced.
     fn decision(&self) -> Pin<Box<dyn Future<Output = ()> + '_>>;
 
-    /// On whom a wait for it depends.
+    /// Returns the dependencies of a wait for this event.
     fn dependencies(&self) -> Vec<Dependency>;
 
-    /// The calls that a wait for it is [linked](crate::trace::Links) to. An event that is made of others passes theirs on.
+    /// Returns the calls to which a wait for this event is [linked](crate::trace::Links). A compound event returns the
+    /// calls of its parts.
     fn traced_calls(&self) -> Vec<TracedCall> {
         Vec::new()
     }
@@ -48,13 +50,13 @@ impl<E: Event + ?Sized> Event for &E {
 
 type Parts<'a> = Vec<Box<dyn Event + 'a>>;
 
-/// Is triggered when all its parts are; fails when one fails. Without parts it is triggered.
+/// An event that is triggered when all its parts are, and fails when any part fails. With no parts, it is triggered.
 pub struct AndEvent<'a> {
     env: Env,
     parts: Parts<'a>,
 }
 
-/// Is triggered when any of its parts is; fails when all fail. Without parts it fails.
+/// An event that is triggered when any of its parts is, and fails when all parts fail. With no parts, it fails.
 ///
 /// ```
 /// # use std::time::Duration;
@@ -121,7 +123,7 @@ impl<'a> OrEvent<'a> {
         self
     }
 
-    /// The first of the parts that are triggered, in the order in which they were added, from zero.
+    /// Returns the zero-based index of the first triggered part, in the order in which the parts were added.
     pub fn fired(&self) -> Option<usize> {
         let mut parts = self.parts.iter();
         parts.position(|part| part.decided() == Some(Outcome::Ready))
@@ -169,8 +171,8 @@ impl Event for OrEvent<'_> {
         decision(self, &self.parts)
     }
 
-    /// Who waits for one of several events is held up only by all of them: alternatives on single peers are together like a
-    /// quorum of one, and what happens on the node itself matters only if nothing else does.
+    /// The wait is slow only if all parts are. Parts that depend on single peers therefore count together as a quorum
+    /// of one, and local dependencies are reported only if there are no others.
     fn dependencies(&self) -> Vec<Dependency> {
         let is_peer = |dependency: &Dependency| matches!(dependency.on, WaitsOn::Peer(_));
         let is_remote = |dependency: &Dependency| is_peer(dependency) || matches!(dependency.on, WaitsOn::Quorum { .. });
@@ -198,7 +200,7 @@ impl Event for OrEvent<'_> {
     }
 }
 
-/// The outcome of a compound event of which so many parts have to be triggered.
+/// Returns the outcome of a compound event that requires `needed` triggered parts.
 fn decided(parts: &[Box<dyn Event + '_>], needed: usize) -> Option<Outcome> {
     let (mut ready, mut open) = (0, 0);
     for part in parts {
@@ -217,7 +219,7 @@ fn decided(parts: &[Box<dyn Event + '_>], needed: usize) -> Option<Outcome> {
     }
 }
 
-/// Is finished when `whole` is decided, which only its undecided parts can bring about.
+/// Returns a future that completes when `whole` is decided. Only the undecided parts have to be polled for that.
 fn decision<'e>(
     whole: &'e dyn Event,
     parts: &'e [Box<dyn Event + '_>],
@@ -225,7 +227,7 @@ fn decision<'e>(
     let mut open: Vec<_> = parts.iter().map(|_| None).collect();
     Box::pin(poll_fn(move |cx: &mut Context<'_>| {
         for (part, open) in parts.iter().zip(&mut open) {
-            // A part may be undecided again: a condition comes and goes.
+            // A part can become undecided again, because a condition can stop holding.
             if part.decided().is_none()
                 && open
                     .get_or_insert_with(|| part.decision())

@@ -8,14 +8,14 @@ use super::compound::{self, Event};
 use super::{Outcome, ValueEvent};
 use crate::trace::{Dependency, WaitsOn};
 
-/// That a [`ValueEvent`] satisfies a condition. It is triggered whenever it does: a condition may come and go.
+/// An event that is triggered while a [`ValueEvent`] satisfies a condition. The condition can become false again.
 pub struct Condition<T> {
     value: ValueEvent<T>,
     holds: Box<dyn Fn(&T) -> bool>,
 }
 
 impl<T: 'static> ValueEvent<T> {
-    /// Is triggered while `holds` says so.
+    /// Returns an event that is triggered while `holds` returns true.
     pub fn when(&self, holds: impl Fn(&T) -> bool + 'static) -> Condition<T> {
         Condition {
             value: self.clone(),
@@ -23,7 +23,7 @@ impl<T: 'static> ValueEvent<T> {
         }
     }
 
-    /// Is triggered while the value is `target`.
+    /// Returns an event that is triggered while the value is `target`.
     pub fn equals(&self, target: T) -> Condition<T>
     where
         T: PartialEq,
@@ -31,7 +31,7 @@ impl<T: 'static> ValueEvent<T> {
         self.when(move |value| *value == target)
     }
 
-    /// Is triggered while the value is `target` or more.
+    /// Returns an event that is triggered while the value is `target` or more.
     pub fn at_least(&self, target: T) -> Condition<T>
     where
         T: PartialOrd,

@@ -5,11 +5,11 @@ use std::fmt;
 /// How a wait on an event ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// It was triggered: enough members accepted, or all parts are triggered, or one is.
+    /// The event was triggered: enough members accepted, or the required parts were triggered.
     Ready,
-    /// It never will be: so many members refused, or so many parts failed.
+    /// The event can never be triggered, because too many members refused or too many parts failed.
     Fail,
-    /// Neither happened in time.
+    /// The event was not decided in time.
     Timeout,
 }
 

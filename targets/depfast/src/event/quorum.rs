@@ -15,7 +15,7 @@ use crate::id::NodeId;
 use crate::rpc::Call;
 use crate::trace::{Dependency, TracedCall, WaitsOn};
 
-/// What one member's answer means for the quorum.
+/// The way in which a member's answer counts in a quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// The member agrees.
@@ -54,7 +54,7 @@ struct Inner {
     members: RefCell<Vec<(NodeId, Option<Verdict>)>>,
     accepts: Cell<usize>,
     rejects: Cell<usize>,
-    /// Calls that may be given up.
+    /// The calls that can be abandoned after the decision.
     calls: RefCell<Vec<Call>>,
     /// All calls that were added while linking was on.
     traced: RefCell<Vec<TracedCall>>,
@@ -124,14 +124,15 @@ impl QuorumEvent {
         }
     }
 
-    /// What a member has answered so far.
+    /// Returns a member's verdict, if it has answered.
     pub fn verdict(&self, member: NodeId) -> Option<Verdict> {
         let members = self.0.members.borrow();
         let (_, verdict) = members.iter().find(|(known, _)| *known == member)?;
         *verdict
     }
 
-    /// Makes the answer to `call` count as `judge` says. A call that cannot be answered is a refusal, if `judge` agrees.
+    /// Counts the result of `call` with the verdict that `judge` returns. `judge` also decides how a failed call
+    /// counts.
     pub fn add(&self, call: RpcEvent, judge: impl FnOnce(&RpcResult) -> Verdict + 'static) {
         self.watch(&call, judge);
         drop(call);
@@ -156,22 +157,22 @@ impl QuorumEvent {
         self.let_go();
     }
 
-    /// From the decision on, drops the added calls that have not left this node, because the peer or the way to it is
-    /// slow: a broadcast needs only a quorum. They fail with [`RpcError::NotNeeded`](crate::RpcError::NotNeeded), so that
-    /// a protocol whose messages have to arrive in order knows where the order is broken.
+    /// Once the quorum is decided, drops the added calls that are still queued on this node because of a slow peer or
+    /// link. They fail with [`RpcError::NotNeeded`](crate::RpcError::NotNeeded), so that a protocol that needs ordered
+    /// messages learns where the gap is.
     pub fn drop_unsent(&self) {
         self.0.drops_unsent.set(true);
         self.let_go();
     }
 
-    /// Frees what late answers hold, `after` the decision: calls that are still unanswered then fail with
-    /// [`RpcError::Released`](crate::RpcError::Released), so that neither their place nor their closures are kept.
+    /// Abandons the calls that are still unanswered when the time `after` has passed since the decision. They fail with
+    /// [`RpcError::Released`](crate::RpcError::Released), which frees their slots and their closures.
     pub fn release(&self, after: Duration) {
         self.0.release.set(Some(after));
         self.let_go();
     }
 
-    /// Does what is to be done about calls once the quorum is decided.
+    /// Drops or releases the remaining calls as configured, if the quorum is decided.
     fn let_go(&self) {
         let Inner { env, calls, .. } = &*self.0;
         let lets_go = self.0.drops_unsent.get() || self.0.release.get().is_some();

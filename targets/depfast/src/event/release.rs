@@ -12,16 +12,17 @@ use crate::env::Env;
 use crate::rpc::Call;
 use crate::time::Instant;
 
-/// More quorums than this whose late answers are awaited, and the first is released at once.
+/// The maximum number of quorums that await late answers. Beyond it, the first is released immediately.
 const AWAITED: usize = 1 << 14;
 
-/// One list and one coroutine for all quorums of a node: a coroutine for each would cost more than the calls do.
+/// The scheduled releases of all quorums of a node. They share one coroutine, because one per quorum would cost more
+/// than the calls do.
 #[derive(Default)]
 pub(crate) struct Releases {
     due: RefCell<BTreeMap<(Instant, u64), Vec<Call>>>,
     serial: Cell<u64>,
     running: Cell<bool>,
-    /// The coroutine, which sleeps until the first is due.
+    /// The coroutine, which sleeps until the first release is due.
     sleeper: Waiters,
 }
 

@@ -18,13 +18,13 @@ pub type RpcResult = Result<Bytes, RpcError>;
 /// A call that was sent to one peer.
 ///
 /// Waiting on it makes the coroutine as slow as that peer. Put it into a [`QuorumEvent`](super::QuorumEvent), or
-/// observe it, wherever the protocol allows. Dropping it does not take the call back.
+/// observe it, wherever the protocol allows. Dropping it does not cancel the call.
 #[must_use = "an unobserved call has no effect here"]
 pub struct RpcEvent {
     pub(crate) peer: NodeId,
     pub(crate) completion: Completion<RpcResult>,
     pub(crate) env: Env,
-    /// What can still be done about it; nothing if it failed at once.
+    /// The handle for withdrawing or abandoning the call, or `None` if it failed immediately.
     pub(crate) call: Option<Call>,
     pub(crate) traced: Option<TracedCall>,
 }

@@ -80,7 +80,7 @@ impl Alarm {
             .timer
             .is_some_and(|key| timers.refresh(key, cx.waker()));
         if !pending {
-            // The first time, or the clock has slowed down since.
+            // Either this is the first poll, or the clock has slowed down since the timer was set.
             self.timer = Some(self.env.register_timer(self.at, cx.waker().clone()));
         }
         Poll::Pending

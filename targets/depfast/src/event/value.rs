@@ -47,7 +47,7 @@ impl<T> ValueEvent<T> {
         result
     }
 
-    /// Looks at the value.
+    /// Calls `look` with a reference to the value.
     pub fn with<R>(&self, look: impl FnOnce(&T) -> R) -> R {
         look(&self.0.value.borrow())
     }

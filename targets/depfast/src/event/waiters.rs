@@ -10,14 +10,14 @@ pub(crate) struct Waiters {
     last_id: Cell<u64>,
 }
 
-/// One coroutine's place among the waiters; it is given up when this is dropped.
+/// A coroutine's entry in the list of waiters, which is removed on drop.
 pub(super) struct WaiterSlot<'a> {
     waiters: &'a Waiters,
     id: u64,
 }
 
 impl Waiters {
-    /// A place for a coroutine that may have to wait.
+    /// Returns a slot for a coroutine that may have to wait.
     pub(super) fn place(&self) -> WaiterSlot<'_> {
         self.last_id.set(self.last_id.get() + 1);
         WaiterSlot {
@@ -26,7 +26,7 @@ impl Waiters {
         }
     }
 
-    /// Suspends the coroutine until `reached` holds, which it looks at whenever it is woken.
+    /// Suspends the coroutine until `reached` returns true, checking it at every wake-up.
     pub(crate) async fn wait_until(&self, reached: impl Fn() -> bool) {
         let place = self.place();
         poll_fn(|cx| {
@@ -40,7 +40,7 @@ impl Waiters {
     }
 
     pub(crate) fn wake_all(&self) {
-        // One by one, so that the list keeps its memory.
+        // The waiters are popped one by one, so that the list keeps its capacity.
         loop {
             let next = self.list.borrow_mut().pop();
             let Some((_, waker)) = next else { return };

@@ -4,11 +4,11 @@ use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-/// The control groups that this process is in, with those around them: any of them may have a budget, now or later.
+/// The control groups of this process and their ancestors. Any of them may have a CPU quota, now or later.
 pub(super) struct Budgets(Vec<File>);
 
 impl Budgets {
-    /// Those of this process, as far as it can see them: in a sandbox perhaps none.
+    /// Opens the control groups that are visible to this process. In a sandbox there may be none.
     pub(super) fn of_this_process() -> Self {
         let read = |path| fs::read_to_string(path).unwrap_or_default();
         let groups = groups(&read("/proc/self/cgroup"), &read("/proc/self/mountinfo"));
@@ -20,7 +20,7 @@ impl Budgets {
         budgets
     }
 
-    /// In how many periods this process, or all of its group together, used its budget up and had to wait for the next.
+    /// Returns the total number of periods in which these control groups were throttled.
     pub(super) fn held_back(&self) -> u64 {
         self.0.iter().filter_map(held_back).sum()
     }
@@ -36,7 +36,8 @@ fn held_back(file: &File) -> Option<u64> {
     line?.parse().ok()
 }
 
-/// The directories of the groups that may limit the CPU, innermost first, from what the kernel tells of a process.
+/// Returns the directories of the control groups that may limit the CPU, innermost first, given the process's `cgroup`
+/// and `mountinfo` files.
 fn groups(own: &str, mounts: &str) -> Vec<PathBuf> {
     let paths = own.lines().filter_map(|line| {
         let (controllers, path) = line.split_once(':')?.1.split_once(':')?;
@@ -56,7 +57,7 @@ fn groups(own: &str, mounts: &str) -> Vec<PathBuf> {
                 "cgroup2" => !is_v1,
                 _ => false,
             });
-        // What a container has mounted may begin at its own group.
+        // In a container, the mount may be rooted at the container's own control group.
         let inside =
             mount.and_then(|mount| Some((mount.point, path.strip_prefix(mount.root).ok()?)));
         if let Some((point, inside)) = inside {

@@ -1,4 +1,4 @@
-//! Time and timers. tokio's timers have a grain of one millisecond, so one timerfd carries all deadlines instead.
+//! Time and timers. tokio's timers have a resolution of one millisecond, so one timerfd carries all deadlines instead.
 
 use std::cell::Cell;
 use std::io;
@@ -16,7 +16,7 @@ pub(super) struct Clock {
     start: std::time::Instant,
     timers: Timers,
     timer: TimerFd,
-    /// The same timer, watched by the runtime.
+    /// The timer's descriptor as registered with the runtime.
     expired: AsyncFd<OwnedFd>,
     armed: Cell<Option<Instant>>,
 }

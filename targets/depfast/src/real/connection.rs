@@ -14,15 +14,15 @@ use super::queue::FrameQueue;
 use crate::env::{Frame, FrameId, Inbox, SendError};
 use crate::id::NodeId;
 
-/// No frame of any protocol here is larger; a larger one is not a peer.
+/// The maximum size of a frame. No protocol here sends larger ones, so their sender cannot be a peer.
 const FRAME_LIMIT: usize = 64 << 20;
-/// How much one peer may make us handle before others get their turn, in bytes and in messages: answers that a slow
-/// peer held back arrive all at once, and are worth least.
+/// The limits, in bytes and in messages, on the input that is handled from one peer before the others get a turn. A
+/// slow peer's delayed answers arrive in a burst, and are the least useful ones.
 const READ_BUDGET: usize = 256 << 10;
 const MESSAGE_BUDGET: usize = 256;
 const READ_AHEAD: usize = 64 << 10;
 
-/// What is to be said to the other side.
+/// The outgoing messages of a connection.
 pub(super) struct PeerOutbox {
     queue: RefCell<FrameQueue>,
     filled: Notify,
@@ -51,7 +51,7 @@ impl PeerOutbox {
     }
 }
 
-/// Sends what comes into `outbox` and delivers what is heard, until either direction ends.
+/// Sends the frames of `outbox` and delivers received frames to `inbox`, until either direction ends.
 pub(super) async fn converse(
     stream: &mut TcpStream,
     peer: NodeId,
@@ -65,7 +65,7 @@ pub(super) async fn converse(
     }
 }
 
-/// Sends one message that is in no queue.
+/// Sends the handshake, bypassing the queue.
 pub(super) async fn greet(stream: &TcpStream, mut hello: Bytes) -> io::Result<()> {
     while hello.has_remaining() {
         stream.writable().await?;

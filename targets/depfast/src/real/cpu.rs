@@ -10,7 +10,8 @@ use nix::time::{ClockId, clock_gettime};
 
 use crate::detect::CpuTimes;
 
-/// How long the worker thread was awake. Only that thread writes; it is shareable because the runtime's hooks have to be.
+/// How long the worker thread was awake. Only that thread writes; the type is `Sync` because the runtime's hooks
+/// require it.
 pub(super) struct AwakeTime {
     start: Instant,
     /// Nanoseconds slept, and when the current sleep began; zero while awake.
@@ -48,7 +49,7 @@ impl AwakeTime {
 /// The CPU times of the thread that made it.
 pub(super) struct Cpu {
     wakefulness: Arc<AwakeTime>,
-    /// "time running, time runnable but waiting, time slices", unless the kernel does not keep count.
+    /// The thread's `schedstat` file (running time, run queue time, time slices), if the kernel provides it.
     schedstat: Option<File>,
     start: CpuTimes,
 }
@@ -64,7 +65,7 @@ impl Cpu {
         cpu
     }
 
-    /// The times since this was made. To be asked on the same thread.
+    /// Returns the CPU times since this value was created. It must be called on the thread that created it.
     pub(super) fn times(&self) -> CpuTimes {
         let running =
             clock_gettime(ClockId::CLOCK_THREAD_CPUTIME_ID).map_or(Duration::ZERO, Duration::from);
@@ -85,9 +86,9 @@ impl Cpu {
     }
 }
 
-/// Memory that the process occupies, in bytes; zero if the kernel does not say.
+/// Returns the resident memory of the process in bytes, or zero if the kernel does not report it.
 pub(super) fn resident_memory() -> u64 {
-    // Sizes in pages: all, resident, …
+    // The first two fields are the total and the resident size, in pages.
     let pages = fs::read_to_string("/proc/self/statm")
         .ok()
         .and_then(|text| text.split_ascii_whitespace().nth(1)?.parse::<u64>().ok());

@@ -33,7 +33,8 @@ pub(super) fn perform(directory: &Path, operation: IoOperation) -> io::Result<Io
     }
 }
 
-/// What an earlier process left in the page cache is made durable as well, because those who read it rely on it.
+/// Opens a file and flushes any data that an earlier process left in the page cache, because readers assume that it is
+/// durable.
 fn open_durably(directory: &Path, name: &str, missing: Missing) -> io::Result<IoOutput> {
     fs::create_dir_all(directory)?;
     let file = OpenOptions::new()

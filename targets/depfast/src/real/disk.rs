@@ -21,7 +21,7 @@ pub(super) enum IoOutput {
     Done,
 }
 
-/// What an I/O thread reports: which operation, and its result.
+/// The ID and the result of an operation that an I/O thread has finished.
 type IoReport = (u64, io::Result<IoOutput>);
 
 /// A queue of operations to an I/O thread.
@@ -34,14 +34,14 @@ pub(super) struct RealDisk {
     directory: OnceCell<Operations<directory::IoOperation>>,
 }
 
-/// What the files and the directory have in common.
+/// The state that the files and the directory share.
 struct DiskShared {
     last_id: Cell<u64>,
     waiting: RefCell<BTreeMap<u64, Done<IoOutput>>>,
     reports: completion::UnboundedSender<IoReport>,
 }
 
-/// Passes the reports of the I/O threads on to those who wait for them.
+/// Passes the reports of the I/O threads on to the waiting events.
 pub(super) struct Completions {
     shared: Rc<DiskShared>,
     reports: completion::UnboundedReceiver<IoReport>,
@@ -165,9 +165,9 @@ impl DiskBackend for RealDisk {
     }
 }
 
-/// What may wait for a file's thread, in bytes. Protocols wait for their writes long before that.
+/// The maximum number of bytes queued for a file's thread. Protocols wait for their writes long before they reach it.
 const WAITING: usize = 256 << 20;
-/// What an operation costs besides its bytes.
+/// The bytes charged for each queued operation in addition to its data.
 const OVERHEAD: usize = 256;
 
 struct RealFile {

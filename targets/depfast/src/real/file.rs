@@ -56,7 +56,7 @@ fn read(file: &File, offset: u64, length: usize) -> io::Result<Bytes> {
     Ok(buffer.into())
 }
 
-/// The kernel takes at most 1024 pieces in one call.
+/// The kernel takes at most 1024 buffers in one call.
 const PIECES: usize = 1024;
 
 fn write(file: &File, mut offset: u64, parts: &[Bytes]) -> io::Result<()> {

@@ -23,8 +23,8 @@ impl DirectoryLock {
     ///
     /// # Errors
     ///
-    /// The directory cannot be opened, or somebody else still holds its lock after a second. The latter is an error of
-    /// kind [`ResourceBusy`](io::ErrorKind::ResourceBusy).
+    /// Fails if the directory cannot be opened, or somebody else still holds its lock after a second. The latter is an
+    /// error of kind [`ResourceBusy`](io::ErrorKind::ResourceBusy).
     pub fn acquire(path: &Path) -> io::Result<Self> {
         let named = |error: io::Error| {
             let text = format!("cannot use the data directory {}: {error}", path.display());

@@ -39,15 +39,15 @@ use cpu::{AwakeTime, Cpu};
 pub use lock::DirectoryLock;
 use turns::Turns;
 
-/// How the process takes part in the world.
+/// The settings of the real environment.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// The directory that [`Env::disk`] shows; it is created if need be.
+    /// The directory that [`Env::disk`] gives access to. It is created if necessary.
     pub data_dir: PathBuf,
     /// The seed of the node's random number generator.
     pub seed: u64,
-    /// Whether the worker waits up to half a millisecond from one turn to the next while a CPU budget holds it back. Batches
-    /// become larger and cheaper; a protocol in which replicas wait for one another in turn only becomes slower.
+    /// Whether the worker spaces the turns of its event loop up to half a millisecond apart while a CPU quota throttles
+    /// it. This makes batches larger and cheaper, but only slows down a protocol whose replicas take turns.
     pub larger_turns: bool,
 }
 
@@ -67,7 +67,8 @@ impl Options {
 
 /// Runs `main` and the coroutines it starts on this thread, until `main` returns.
 ///
-/// A panic in any coroutine ends the run with that panic: a node that has lost a coroutine must not go on by halves.
+/// A panic in any coroutine ends the run with that panic, because a node that has lost a coroutine would work only in
+/// part.
 ///
 /// # Errors
 ///
@@ -112,7 +113,8 @@ where
         backend.spawn(Box::pin(async move { clock.drive().await }));
         backend.spawn(Box::pin(completions.drive()));
         let env = Env::new(Rc::new(backend), options.seed);
-        // A coroutine like all others: what runs here directly is polled whenever any of them is.
+        // `main` is spawned like any other coroutine. If it ran here directly, it would be polled whenever any
+        // coroutine is.
         let (finished, output) = tokio::sync::oneshot::channel();
         let main = main(env.clone());
         env.spawn(async move {

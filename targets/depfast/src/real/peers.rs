@@ -20,11 +20,11 @@ use crate::env::{Frame, FrameId, Inbox, LocalFuture, SendError, Transport};
 use crate::id::NodeId;
 use crate::rpc::Endpoint;
 
-/// What a dialling node says first, before its id.
+/// The first bytes of the handshake, which the dialling node's ID follows.
 const MAGIC: &[u8; 4] = b"DPF1";
-/// Connections that others may have open to this node; each costs a bounded buffer.
+/// The maximum number of incoming connections. Each costs a bounded buffer.
 const ACCEPTED: usize = 256;
-/// How long one that has dialled may take to say who it is.
+/// The time limit for the handshake of an incoming connection.
 const HELLO_LIMIT: Duration = Duration::from_secs(10);
 const FIRST_BACKOFF: Duration = Duration::from_millis(20);
 const LAST_BACKOFF: Duration = Duration::from_millis(500);
@@ -164,7 +164,7 @@ impl Peers {
                 continue;
             };
             let Ok(place) = Arc::clone(&places).try_acquire_owned() else {
-                // The caller comes back later.
+                // The caller will reconnect later.
                 continue;
             };
             let this = Rc::clone(&self);

@@ -7,16 +7,16 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 use crate::env::{Frame, FrameId, SendError};
 
-/// Pieces up to this size are copied together; larger ones are sent from where they are.
+/// Buffers up to this size are coalesced by copying. Larger ones are sent without a copy.
 const COPIED: usize = 2048;
-/// So much is made ready to be written at a time; what is behind it can be taken back.
+/// The number of bytes that are prepared for writing at a time. The frames behind them can still be withdrawn.
 const READY: usize = 128 << 10;
-/// What a waiting frame costs besides its bytes.
+/// The bytes charged for each queued frame in addition to its data.
 const OVERHEAD: usize = 64;
 
 /// A bounded queue of frames, of which the first are ready to be written.
 pub(super) struct FrameQueue {
-    /// By id. An empty one was withdrawn.
+    /// The queued frames, sorted by ID. An empty frame has been withdrawn.
     frames: VecDeque<(FrameId, Frame)>,
     taken_back: usize,
     ready: EncodedFrames,
@@ -48,7 +48,7 @@ impl FrameQueue {
         }
     }
 
-    /// Takes the frame whole, or not at all. A frame larger than the limit passes only an empty queue.
+    /// Queues the whole frame, or fails. A frame larger than the limit is accepted only if the queue is empty.
     pub(super) fn push(&mut self, frame_id: FrameId, frame: Frame) -> Result<(), SendError> {
         let cost = cost(&frame);
         if !self.is_empty() && self.cost + self.ready.bytes + cost > self.limit {
@@ -59,7 +59,7 @@ impl FrameQueue {
         Ok(())
     }
 
-    /// Takes a frame back that is not ready to be written yet; returns whether there was one.
+    /// Removes a frame that has not been prepared for writing yet. Returns whether it was found.
     pub(super) fn withdraw(&mut self, frame_id: FrameId) -> bool {
         let Ok(place) = self
             .frames
@@ -88,7 +88,7 @@ impl FrameQueue {
         *self = Self::new(self.limit);
     }
 
-    /// Offers the front of the queue to `write` and removes what it took.
+    /// Passes the front of the queue to `write`, and removes the bytes that were written.
     pub(super) fn drain<E>(
         &mut self,
         write: impl FnOnce(&[IoSlice<'_>]) -> Result<usize, E>,

@@ -5,22 +5,23 @@ use std::time::Duration;
 
 use nix::libc;
 
-/// The slice asked for. Shorter than what a program gets that asks for nothing (1.4 ms on two cores, 2.8 ms on eight),
-/// longer than a flush's or a batch's work takes.
+/// The requested time slice. It is shorter than the default (1.4 ms on two cores, 2.8 ms on eight), but longer than the
+/// work for a flush or a batch.
 const SLICE: Duration = Duration::from_micros(300);
 
 /// Asks for short slices for this thread and those it will start.
 ///
-/// Since Linux 6.12 a thread that is woken and wants a shorter slice takes over from one with a longer slice at once, not at
-/// the next tick (4 ms on many kernels). It gets no larger share of the core. A node waits far more often than it computes, so
-/// this is what it loses to a program that computes beside it. Earlier kernels ignore the wish, and so may a sandbox.
+/// Since Linux 6.12, a waking thread with a shorter slice preempts one with a longer slice immediately, instead of at
+/// the next tick (4 ms on many kernels). It gets no larger share of the core. A node waits far more often than it
+/// computes, so this wake-up latency is what a CPU-bound neighbour costs it. Earlier kernels ignore the request, and so
+/// may a sandbox.
 pub(super) fn ask_for_short_slices() {
     let mut attributes: libc::sched_attr = {
-        // SAFETY: the structure consists of integers, for which zero is a value.
+        // SAFETY: the structure consists of integers, for which zero is a valid value.
         unsafe { zeroed() }
     };
     let size = size_of::<libc::sched_attr>() as libc::c_uint;
-    // SAFETY: both calls concern only this thread, and the structure is as large as they are told.
+    // SAFETY: both calls concern only this thread, and the size that they are given is that of the structure.
     unsafe {
         if libc::syscall(libc::SYS_sched_getattr, 0, &raw mut attributes, size, 0) != 0 {
             return;

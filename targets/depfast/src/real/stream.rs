@@ -12,7 +12,7 @@ use tokio::net::{TcpListener, TcpStream};
 
 use crate::stream::{Listener, ListenerBackend, Stream, StreamBackend};
 
-/// Room that a read makes when the caller has left none.
+/// The capacity that a read reserves if the caller's buffer is full.
 const READ_ROOM: usize = 4096;
 
 pub(super) async fn listen(address: String) -> io::Result<Listener> {

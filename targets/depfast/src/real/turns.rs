@@ -10,16 +10,16 @@ use std::time::{Duration, Instant};
 
 use super::budget::Budgets;
 
-/// How often the worker looks whether it was held back.
+/// The interval at which the worker checks whether it was throttled.
 const LOOK: Duration = Duration::from_millis(10);
-/// From the beginning of one turn to that of the next, for a worker that is held back: at first, and at most.
+/// The initial and the maximum interval between the starts of two turns of a throttled worker.
 const FIRST: Duration = Duration::from_micros(100);
 const MOST: Duration = Duration::from_micros(500);
-/// One part in so many is taken off at each look that finds it was not held back: half of it in half a minute. Sooner, and the
-/// worker would find out every second that it still has too little.
+/// Each check without throttling shortens the interval by `1 / DECAY`, which halves it in half a minute. With a faster
+/// decay, the worker would be throttled again every second.
 const DECAY: u32 = 4096;
 
-/// The turns of a worker thread. Only that thread calls it; it is shareable because the runtime's hooks have to be.
+/// The turns of a worker thread. Only that thread calls it; the type is `Sync` because the runtime's hooks require it.
 pub(super) struct Turns(Mutex<TurnState>);
 
 struct TurnState {
@@ -42,12 +42,12 @@ impl Turns {
         }))
     }
 
-    /// The worker has something to do again.
+    /// Records the start of a turn, when the worker wakes up.
     pub(super) fn begin(&self) {
         self.with(|state| state.began = Instant::now());
     }
 
-    /// The worker has done what there was, and sleeps before it looks for more if it is short of CPU.
+    /// Ends a turn. A throttled worker sleeps before it looks for more work.
     pub(super) fn end(&self) {
         let rest = self.with(TurnState::end);
         if !rest.is_zero() {
@@ -72,7 +72,7 @@ impl TurnState {
     }
 }
 
-/// The least time from the beginning of one turn to that of the next; zero for a worker that is not held back.
+/// The minimum time between the starts of two turns, which is zero for a worker that is not throttled.
 #[derive(Default)]
 struct TurnInterval(Duration);
 

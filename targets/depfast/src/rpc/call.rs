@@ -14,13 +14,13 @@ pub(crate) struct Call {
 }
 
 impl Call {
-    /// Whether it is unanswered and not given up.
+    /// Whether the call has been neither answered nor abandoned.
     pub(crate) fn is_open(&self) -> bool {
         let rpc = self.rpc.upgrade();
         rpc.is_some_and(|rpc| rpc.pending.borrow().is_open(self.peer, self.id))
     }
 
-    /// Gives it up if it has not left this node. Returns whether it is over.
+    /// Abandons the call if it has not left this node. Returns whether the call has ended.
     pub(crate) fn drop_unsent(&self) -> bool {
         let Some(rpc) = self.rpc.upgrade() else {
             return true;
@@ -32,7 +32,7 @@ impl Call {
         !open
     }
 
-    /// Gives it up in any case.
+    /// Abandons the call, whether or not it was sent.
     pub(crate) fn release(&self) {
         if let Some(rpc) = self.rpc.upgrade() {
             rpc.withdraw(self.peer, self.id);

@@ -29,7 +29,7 @@
 /// }
 /// ```
 ///
-/// Each method of the stub returns a [`Request`](crate::rpc::Request). The names `new` and `serve` are taken.
+/// Each method of the stub returns a [`Request`](crate::rpc::Request). The names `new` and `serve` are reserved.
 ///
 /// A call is the method's number and the [`Wire`](crate::wire::Wire) bytes of its arguments, and the answer is those of the
 /// result. Either side may therefore be written by hand, with [`Rpc::call`](crate::Rpc::call) or
@@ -38,7 +38,7 @@
 /// Each call is served by a coroutine of its own, which may wait, so calls can overtake each other. A call is dropped, as a
 /// network may drop it, if its number is unknown, its arguments cannot be read, or 4096 calls of its sender are being served.
 ///
-/// Two methods cannot have one number:
+/// Two methods cannot have the same number:
 ///
 /// ```compile_fail,E0081
 /// depfast::service! {

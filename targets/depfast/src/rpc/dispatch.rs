@@ -21,14 +21,14 @@ pub struct Handler {
 }
 
 impl Handler {
-    /// `name` is that of the method in traces.
+    /// Creates a handler. `name` identifies the method in traces.
     pub fn new<T: Wire>(name: &'static str, answer: impl Future<Output = T> + 'static) -> Self {
         let answer = Box::pin(async move { answer.await.encode() });
         Self { name, answer }
     }
 }
 
-/// Serves each call for which `read` gives a handler.
+/// Serves each call for which `read` returns a handler.
 pub fn serve(rpc: &Rpc, read: impl Fn(NodeId, u8, &mut Bytes) -> Option<Handler> + 'static) {
     rpc.serve(Rc::new(Dispatcher {
         env: rpc.0.env.clone(),
@@ -42,7 +42,8 @@ struct Dispatcher<R> {
     env: Env,
     me: NodeId,
     read: R,
-    /// The coroutines of each caller. They are limited, because they would pile up behind a slow disk.
+    /// The number of running coroutines for each caller. They are limited, because they would pile up behind a slow
+    /// disk.
     running: Rc<RefCell<BTreeMap<NodeId, usize>>>,
 }
 

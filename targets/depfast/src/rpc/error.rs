@@ -9,15 +9,15 @@ use crate::env::SendError;
 pub enum RpcError {
     /// The queue to the peer was full, so that the call was never sent.
     QueueFull,
-    /// There is no connection to the peer, or it broke, or it is no peer.
+    /// There is no connection to the node, the connection broke, or the node is not a peer.
     Disconnected,
-    /// So many later calls to this peer are unanswered that this one was given up.
+    /// The call was abandoned because too many later calls to this peer are unanswered.
     Superseded,
-    /// It had not left this node when the quorum that it was for was decided, so it was dropped.
+    /// The call was dropped because its quorum was decided before it left this node.
     NotNeeded,
-    /// It was still unanswered a while after the quorum that it was for was decided, so it was given up.
+    /// The call was abandoned because it was still unanswered some time after its quorum was decided.
     Released,
-    /// The coroutine has waited for it as long as [`set_default_timeout`](crate::Env::set_default_timeout) allows.
+    /// The wait exceeded the limit of [`set_default_timeout`](crate::Env::set_default_timeout).
     TimedOut,
 }
 

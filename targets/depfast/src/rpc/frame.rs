@@ -1,10 +1,10 @@
-//! The bytes around a call: `length u32 | kind u8 | method u8 | id u64 | body`, little endian.
+//! The frame format of calls and answers: `length u32 | kind u8 | method u8 | id u64 | body`, little endian.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 use crate::env::Frame;
 
-/// Whether a frame asks or answers.
+/// Whether a frame is a request or a reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     Request,
@@ -18,10 +18,10 @@ pub(crate) struct RpcHeader {
     pub(crate) id: u64,
 }
 
-/// Length of a header without the length in front of it.
+/// The length of a header, excluding the length prefix.
 const HEADER: usize = 10;
 
-/// Puts length and header before `body`.
+/// Prepends the length and the header to `body`.
 pub(super) fn seal(header: RpcHeader, mut body: Vec<Bytes>) -> Frame {
     let length = HEADER + body.iter().map(Bytes::len).sum::<usize>();
     let mut front = BytesMut::with_capacity(4 + HEADER);
@@ -37,7 +37,7 @@ pub(super) fn seal(header: RpcHeader, mut body: Vec<Bytes>) -> Frame {
     body
 }
 
-/// Takes the header off a frame whose length was already removed; `None` if it is not one of ours.
+/// Removes the header from a frame that no longer has its length prefix. Returns `None` if the header is invalid.
 pub(crate) fn open(frame: &mut Bytes) -> Option<RpcHeader> {
     if frame.len() < HEADER {
         return None;

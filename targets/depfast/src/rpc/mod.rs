@@ -32,15 +32,15 @@ pub use promises::Promises;
 pub use service::{Responder, Service};
 pub use typed::{CallEvent, Request};
 
-/// The number of a message that wants no answer. Calls are numbered from one, so an answer to it is an answer to nothing.
+/// The ID of a one-way message. Call IDs start at one, so an answer with this ID matches no call.
 const CAST: u64 = 0;
 
-/// Where a node takes part in the group.
+/// The network configuration of a node.
 #[derive(Clone, Debug)]
 pub struct Endpoint {
     /// The ID by which the peers know this node.
     pub me: NodeId,
-    /// Where it listens for its peers, `host:port`.
+    /// The address on which the node listens for its peers, as `host:port`.
     pub listen: String,
     /// The other members and where they listen.
     pub peers: Addresses,
@@ -48,7 +48,7 @@ pub struct Endpoint {
     pub queue_bytes: usize,
 }
 
-/// A node's membership in the group. Clones are handles to the same one.
+/// A node's RPC endpoint. Clones are handles to the same endpoint.
 #[derive(Clone)]
 pub struct Rpc(Rc<Inner>);
 
@@ -83,7 +83,7 @@ impl Rpc {
         Ok(Self(inner))
     }
 
-    /// From now on, has `service` handle the calls of peers. Earlier ones were dropped.
+    /// Sets the service that handles the calls of peers. Calls that arrive before a service is set are dropped.
     pub fn serve(&self, service: Rc<dyn Service>) {
         *self.0.service.borrow_mut() = Some(service);
     }
@@ -93,11 +93,10 @@ impl Rpc {
         self.0.peers.borrow().keys().copied().collect()
     }
 
-    /// Makes `id`, which listens at `address`, a peer that can be called; it may have been one at another address. Nothing
-    /// happens if it is one at this address.
+    /// Adds a peer that can be called, or changes its address. Does nothing if the peer already has this address.
     ///
-    /// A node need not be a peer to call this one and to be answered: in a group that changes, some know of a new member
-    /// before others do.
+    /// A node need not be a peer to call this one and to be answered, because some members learn of a new member before
+    /// others do.
     pub fn add_peer(&self, id: NodeId, address: &str) {
         let known = self.0.peers.borrow_mut().insert(id, address.to_owned());
         if known.is_some_and(|known| known == address) {
@@ -163,8 +162,8 @@ impl Rpc {
 
     /// Calls `method` of all peers with `body`; each answer counts in `quorum` as `judge` says.
     ///
-    /// A broadcast needs only a quorum: once that is decided, what waits in this node's queue for a slow peer is dropped
-    /// ([`QuorumEvent::drop_unsent`]).
+    /// A broadcast needs only a quorum: once that is decided, the calls that are still queued for slow peers are
+    /// dropped ([`QuorumEvent::drop_unsent`]).
     pub fn broadcast(
         &self,
         quorum: &QuorumEvent,
@@ -180,7 +179,7 @@ impl Rpc {
         }
     }
 
-    /// Tells a peer something that needs no answer; it may be lost, as a network may lose it.
+    /// Sends a one-way message to a peer. Like any message, it may be lost.
     pub fn cast(&self, to: NodeId, method: u8, body: Vec<Bytes>) {
         let header = RpcHeader {
             kind: Kind::Request,
@@ -223,7 +222,7 @@ impl Inner {
         self.env.trace().set_members(self.me, peers);
     }
 
-    /// Takes a call back that has not left this node; returns whether it had not.
+    /// Removes a call from the send queue. Returns whether it was still there.
     fn withdraw(&self, to: NodeId, id: u64) -> bool {
         let frame_id = self.pending.borrow().frame_id(to, id);
         let transport = self.transport.borrow();
@@ -280,7 +279,7 @@ impl Inbox for Inner {
     }
 
     fn closed(&self) {
-        // Service and observers of answers hold what holds this.
+        // The service and the observers of answers hold references to this endpoint, so the cycle must be broken.
         let (service, calls) = (self.service.take(), self.pending.borrow_mut().drain_all());
         for call in calls {
             call.forget();

@@ -6,7 +6,8 @@ use crate::env::FrameId;
 use crate::event::{Completion, RpcResult};
 use crate::id::NodeId;
 
-/// More unanswered calls than this and the oldest is given up: a stopped peer must not cost memory.
+/// The maximum number of unanswered calls to one peer. Beyond it the oldest is abandoned, so that a stopped peer costs
+/// bounded memory.
 pub(super) const PER_PEER: usize = 4096;
 
 #[derive(Default)]
@@ -21,8 +22,8 @@ pub(super) struct Unanswered {
 }
 
 impl PendingCalls {
-    /// Numbers calls from a number that no earlier life of the node began near: an answer that a peer owed that life would
-    /// else be taken for one to a call of this life.
+    /// Starts the call IDs at a random number. Otherwise a late answer to a call from before a restart could be
+    /// mistaken for the answer to a new call.
     pub(super) fn of_life(random: u64) -> Self {
         Self {
             last_id: random >> 1,
@@ -30,7 +31,7 @@ impl PendingCalls {
         }
     }
 
-    /// Opens a call; also returns the one that has to be given up for it.
+    /// Registers a call. Also returns the ID of an older call that must be abandoned to stay within `limit`, if any.
     pub(super) fn open(
         &mut self,
         peer: NodeId,
@@ -52,7 +53,7 @@ impl PendingCalls {
         (self.last_id, completion, surplus)
     }
 
-    /// Notes by which name the transport knows a call.
+    /// Records the ID of the frame that carries a call.
     pub(super) fn sent(&mut self, peer: NodeId, id: u64, frame_id: FrameId) {
         if let Some(call) = self
             .calls
@@ -81,7 +82,7 @@ impl PendingCalls {
         calls.into_values().map(|call| call.completion).collect()
     }
 
-    /// All calls to all peers.
+    /// Removes and returns the pending calls to all peers.
     pub(super) fn drain_all(&mut self) -> Vec<Completion<RpcResult>> {
         let calls = std::mem::take(&mut self.calls).into_values().flatten();
         calls.map(|(_, call)| call.completion).collect()

@@ -13,8 +13,8 @@ use crate::event::ValueEvent;
 const MAX_ANSWERS: usize = 1 << 16;
 const MAX_BYTES: usize = 64 << 20;
 
-/// Answers that tell peers something of a node's state, and so must not leave before its log has that on stable storage.
-/// `P` is a point in the log.
+/// A queue of answers that report a node's state, and so must not be sent before that state is durable. `P` is a log
+/// position.
 pub struct Promises<P> {
     durable: ValueEvent<P>,
     waiting: RefCell<VecDeque<(P, Responder, Bytes)>>,
@@ -23,7 +23,7 @@ pub struct Promises<P> {
 }
 
 impl<P: Copy + PartialOrd + 'static> Promises<P> {
-    /// No answers yet; `durable` is how far the log is on stable storage.
+    /// Creates an empty queue. `durable` is the position up to which the log is on stable storage.
     pub fn new(env: &Env, durable: &ValueEvent<P>) -> Self {
         Self {
             durable: durable.clone(),
@@ -54,7 +54,7 @@ impl<P: Copy + PartialOrd + 'static> Promises<P> {
         }
     }
 
-    /// Sends the answers that have to wait, for ever.
+    /// Sends the queued answers as the log becomes durable. Never returns.
     pub async fn drive(&self) {
         loop {
             self.any_waits

@@ -8,13 +8,14 @@ use super::frame::{self, Kind, RpcHeader};
 use crate::env::Transport;
 use crate::id::NodeId;
 
-/// What a node does for its peers.
+/// A handler for the calls of peers.
 pub trait Service {
-    /// Handles one call. It must not block; a long answer is given later, by a coroutine that holds `respond`.
+    /// Handles one call. It must not block. If the answer takes time, pass `respond` to a coroutine that sends it
+    /// later.
     fn handle(&self, from: NodeId, method: u8, body: Bytes, respond: Responder);
 }
 
-/// The way back to a caller.
+/// The handle with which a call is answered.
 pub struct Responder {
     pub(super) transport: Rc<dyn Transport>,
     pub(super) to: NodeId,
@@ -28,7 +29,7 @@ impl Responder {
         self.to
     }
 
-    /// Answers the call. If the caller cannot take the answer now it is lost, as a network may lose it.
+    /// Answers the call. If the answer cannot be queued now, it is lost like any other message.
     pub fn send(self, body: Vec<Bytes>) {
         let header = RpcHeader {
             kind: Kind::Response,

@@ -35,7 +35,7 @@ impl<T: Wire + 'static> Request<T> {
         }
     }
 
-    /// Sends it to one peer, like [`Rpc::call`].
+    /// Sends the request to one peer, like [`Rpc::call`].
     pub fn call(&self, to: NodeId) -> CallEvent<T> {
         CallEvent {
             event: self.rpc.call(to, self.method, vec![self.body.clone()]),
@@ -43,7 +43,7 @@ impl<T: Wire + 'static> Request<T> {
         }
     }
 
-    /// Sends it to all peers, like [`Rpc::broadcast`]; each answer counts in `quorum` as `judge` says.
+    /// Sends the request to all peers, like [`Rpc::broadcast`]; each answer counts in `quorum` as `judge` says.
     pub fn broadcast(
         &self,
         quorum: &QuorumEvent,
@@ -54,7 +54,7 @@ impl<T: Wire + 'static> Request<T> {
         self.rpc.broadcast(quorum, self.method, body, judge);
     }
 
-    /// Sends it to one peer and wants no answer, like [`Rpc::cast`].
+    /// Sends the request to one peer as a one-way message, like [`Rpc::cast`].
     pub fn cast(&self, to: NodeId) {
         self.rpc.cast(to, self.method, vec![self.body.clone()]);
     }
@@ -73,7 +73,7 @@ impl<T: Wire + 'static> CallEvent<T> {
         self.event.peer()
     }
 
-    /// Makes the answer count in `quorum` as `judge` says. It may count in several.
+    /// Counts the answer in `quorum` with the verdict that `judge` returns. One answer can count in several quorums.
     pub fn count_in(
         &self,
         quorum: &QuorumEvent,

@@ -1,4 +1,4 @@
-//! Clocks of nodes that are ahead, or go too fast or too slowly.
+//! Simulated clocks with an offset and a drift.
 
 use std::time::Duration;
 
@@ -7,9 +7,9 @@ use crate::time::Instant;
 /// How a node's clock differs from the true time.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ClockSkew {
-    /// How far it is ahead at first.
+    /// The initial offset from the true time.
     pub ahead: Duration,
-    /// How fast it goes: 1 is right, 1.01 gains a hundredth.
+    /// The clock's rate: 1 is exact, and 1.01 runs 1 % fast.
     pub rate: f64,
 }
 
@@ -25,7 +25,7 @@ impl Default for ClockSkew {
 /// A clock that never goes back, whatever its rate is changed to.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Clock {
-    /// It showed `local` when the true time was `truth`.
+    /// The clock's reading at the true time `truth`.
     local: Instant,
     truth: Instant,
     rate: f64,
@@ -42,7 +42,7 @@ impl Default for Clock {
 }
 
 impl Clock {
-    /// What it shows at the time `truth`.
+    /// Converts a true time to this clock's reading.
     pub(super) fn local(&self, truth: Instant) -> Instant {
         if self.rate == 1.0 {
             return self.local + truth.since(self.truth);
@@ -50,7 +50,7 @@ impl Clock {
         self.local + scaled(truth.since(self.truth), self.rate)
     }
 
-    /// When it will show `local`, or a moment after that.
+    /// Converts a reading of this clock to the true time, rounding up.
     pub(super) fn truth(&self, local: Instant) -> Instant {
         if self.rate == 1.0 {
             return self.truth + local.since(self.local);
@@ -58,7 +58,7 @@ impl Clock {
         self.truth + scaled(local.since(self.local), self.rate.recip()) + Duration::from_nanos(2)
     }
 
-    /// The clock that goes on from here, at the time `truth`, with this skew.
+    /// Returns a clock that continues from this one at the true time `truth`, with a new skew.
     pub(super) fn skewed(&self, truth: Instant, skew: ClockSkew) -> Self {
         Self {
             local: self.local(truth) + skew.ahead,
@@ -68,7 +68,8 @@ impl Clock {
     }
 }
 
-/// Clocks are looked at all the time, and `Duration` multiplies slowly, in seconds.
+/// Scales a duration in nanoseconds. Clocks are read very often, and `Duration`'s own multiplication, in seconds, is
+/// slow.
 fn scaled(time: Duration, rate: f64) -> Duration {
     let nanos = time.as_secs() as f64 * 1e9 + f64::from(time.subsec_nanos());
     Duration::from_nanos((nanos * rate) as u64)

@@ -1,4 +1,4 @@
-//! What is in a simulated file, and what a crash leaves of it.
+//! The contents of a simulated file, and the effect of a crash on them.
 
 use bytes::Bytes;
 
@@ -7,16 +7,16 @@ use crate::time::Instant;
 
 #[derive(Default)]
 pub(super) struct FileContent {
-    /// What readers see.
+    /// The bytes that reads return.
     pub(super) live: Vec<u8>,
-    /// What survives a crash for certain.
+    /// The bytes that are certain to survive a crash.
     pub(super) stable: Vec<u8>,
     pub(super) unflushed: Vec<(usize, Bytes)>,
     /// When the last submitted operation will be done: operations keep their order.
     pub(super) busy_until: Instant,
 }
 
-/// What a disk writes whole or not at all. Small, so that the small writes of a simulation have holes.
+/// The unit of atomic writes. It is small, so that even the small writes of a simulation can be torn.
 const PAGE: usize = 64;
 
 impl FileContent {

@@ -9,12 +9,12 @@ use crate::detect::CpuTimes;
 use crate::id::NodeId;
 use crate::time::Instant;
 
-/// How fast the worker thread of a node is. Without one, whatever a node does takes no time.
+/// The speed of a node's worker thread. By default, a node's work takes no virtual time.
 #[derive(Clone, Debug)]
 pub struct CpuSpeed {
-    /// The CPU time of one step: a coroutine's way to its next wait, or the handling of one message.
+    /// The CPU time of one step, which runs a coroutine until its next wait or handles one message.
     pub step: Range<Duration>,
-    /// The part of a CPU that it gets, above 0 and up to 1. At a twentieth, a step takes twenty times as long.
+    /// The share of a CPU that the thread gets, above 0 and up to 1. At a twentieth, a step takes twenty times as long.
     pub share: f64,
 }
 
@@ -28,7 +28,7 @@ pub(super) struct Cpu {
 }
 
 impl Cpu {
-    /// Forgets what an earlier life still had to do.
+    /// Discards the work and the pause that were pending before the restart.
     pub(super) const fn restart(&mut self, now: Instant) {
         self.busy_until = now;
         self.paused_until = now;
@@ -49,7 +49,8 @@ impl World {
         }
     }
 
-    /// Books one step of a node's worker thread; returns the time until it is done, unless steps take no time there.
+    /// Accounts for one step of a node's worker thread. Returns the time until it completes, or `None` if it can run
+    /// immediately.
     pub(super) fn cpu_delay(&self, node: NodeId) -> Option<Duration> {
         if !self.slow_cpus.get() {
             return None;

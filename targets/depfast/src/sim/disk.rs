@@ -21,7 +21,7 @@ use crate::time::Instant;
 /// How long the operations of a disk take.
 #[derive(Clone, Debug)]
 pub struct DiskSpeed {
-    /// A read, or a write that is not flushed.
+    /// The duration of a read, or of a write that is not flushed.
     pub access: Range<Duration>,
     /// The duration of a flush to stable storage.
     pub flush: Range<Duration>,
@@ -48,9 +48,9 @@ pub enum DiskFault {
     Dead,
     /// Reads and listings fail.
     Unreadable,
-    /// Flushes fail, and what they should have kept is forgotten: after that the kernel does not try again.
+    /// Flushes fail and discard the unflushed data, as the kernel does not retry a failed write-back.
     FlushFails,
-    /// There is no space left: files cannot grow, but what they have can be written.
+    /// There is no space left: files cannot grow, but their existing bytes can be overwritten.
     Full,
     /// Flushes report success but keep nothing: a lying disk, or a protocol that forgot to flush.
     IgnoresFlush,
@@ -69,17 +69,17 @@ impl DiskFault {
 #[derive(Default)]
 pub(super) struct SimDisk {
     pub(super) speed: RefCell<DiskSpeed>,
-    /// How the names of files end that have a speed of their own, and that speed.
+    /// A file name suffix, and the speed that overrides the disk's for matching files.
     pub(super) file_speed: RefCell<Option<(String, DiskSpeed)>>,
     pub(super) fault: Cell<DiskFault>,
     is_stalled: Cell<bool>,
-    /// The ends of the operations that a stall holds up, in order.
+    /// The completions of the operations that a stall holds up, in order.
     pub(super) overdue: RefCell<Vec<SimAction>>,
     pub(super) files: RefCell<BTreeMap<String, Rc<RefCell<FileContent>>>>,
     directory: RefCell<Directory>,
 }
 
-/// The changes of a directory that are under way: a crash lets the first of them happen, as many as chance has it.
+/// The directory changes in progress. A crash applies a random prefix of them.
 #[derive(Default)]
 struct Directory {
     changes: VecDeque<DirectoryChange>,
@@ -173,7 +173,7 @@ impl DiskBackend for NodeDisk {
             }
             let content = Rc::clone(files.entry(name).or_default());
             drop(files);
-            // What an earlier process left in the page cache becomes durable.
+            // Data that an earlier process left in the page cache becomes durable.
             if disk.fault.get() != DiskFault::IgnoresFlush {
                 content.borrow_mut().flush();
             }
@@ -282,7 +282,7 @@ impl FileBackend for SimFile {
         let duration = self.duration(&operation, &mut world.rng.borrow_mut());
         let finished = self.content.borrow().busy_until.max(world.now()) + duration;
         self.content.borrow_mut().busy_until = finished;
-        // Written from now on, durable only at the end: a crash in between may tear it.
+        // The data is written now but becomes durable only on completion, so a crash in between may tear it.
         let failure = self.start(&operation);
         let (node, epoch) = (self.node, self.epoch);
         let (content, disk) = (Rc::clone(&self.content), Rc::clone(&self.disk));
@@ -361,7 +361,7 @@ fn finish(content: &mut FileContent, operation: &FileOp, fault: DiskFault) -> By
             let length = usize::try_from(*length).expect("simulated files are small");
             let length = length.max(content.live.len());
             content.live.resize(length, 0);
-            // Not a flush: what was written before may still be lost.
+            // This is not a flush, so earlier writes may still be lost.
             let stable = length.max(content.stable.len());
             content.stable.resize(stable, 0);
         }

@@ -9,7 +9,7 @@ use std::task::{Context, Poll, Wake, Waker};
 use crate::env::LocalFuture;
 use crate::id::NodeId;
 
-/// Names a coroutine: where it is kept, and its number, which no other ever had.
+/// Identifies a coroutine by its slot and by a serial number that is never reused.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct TaskId {
     slot: usize,
@@ -19,7 +19,7 @@ pub(super) struct TaskId {
 #[derive(Default)]
 pub(super) struct Executor {
     tasks: RefCell<Tasks>,
-    /// Those that became runnable, as far as they were taken out of the shared queue: before all that are in it.
+    /// Runnable tasks that were moved out of the shared queue. They run before those that are still in it.
     taken: RefCell<VecDeque<TaskId>>,
     ready: Arc<ReadyTasks>,
 }
@@ -34,7 +34,7 @@ struct Tasks {
 struct Task {
     serial: u64,
     node: NodeId,
-    /// Absent while it runs.
+    /// This is `None` while the task runs.
     body: Option<Body>,
 }
 
@@ -68,12 +68,12 @@ impl Tasks {
     }
 }
 
-/// A waker has to be shareable between threads by its type, hence the lock; there is only one thread.
+/// The queue of runnable tasks. There is only one thread, but a waker must be `Send` and `Sync`, hence the lock.
 #[derive(Default)]
 struct ReadyTasks(Mutex<VecDeque<TaskId>>);
 
 impl ReadyTasks {
-    /// Takes everything at once: locks cost time.
+    /// Takes the whole queue at once, to lock less often.
     fn take_into(&self, taken: &mut VecDeque<TaskId>) {
         let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         std::mem::swap(&mut *queue, taken);
@@ -82,7 +82,7 @@ impl ReadyTasks {
 
 struct TaskWaker {
     id: TaskId,
-    /// Whether it is runnable: in the queue, or on its way there through a slow CPU.
+    /// Whether the task is runnable, which means that it is queued or is waiting for a slow CPU.
     runnable: AtomicBool,
     ready: Arc<ReadyTasks>,
 }
@@ -147,7 +147,7 @@ impl Executor {
         let Some(mut body) = self.tasks.borrow_mut().get_mut(id).and_then(body) else {
             return;
         };
-        // From here on it may become runnable again.
+        // From here on the task may become runnable again.
         body.this.runnable.store(false, Relaxed);
         let mut context = Context::from_waker(&body.waker);
         let poll = body.coroutine.as_mut().poll(&mut context);
@@ -159,7 +159,7 @@ impl Executor {
                 drop(tasks);
                 drop(body);
             }
-            // Its node crashed while it ran.
+            // The task's node crashed while the task was running.
             (_, None) => {
                 drop(tasks);
                 drop(body);
@@ -177,7 +177,7 @@ impl Executor {
                 killed.extend(tasks.remove(slot));
             }
         }
-        // What they drop may want to look at the executor.
+        // The destructors of the tasks may access the executor.
         drop(tasks);
         killed.sort_by_key(|task| task.serial);
         drop(killed);

@@ -46,7 +46,8 @@ const TESTER: NodeId = NodeId(u32::MAX);
 /// The system ends when the value that [`Sim::new`] returned is dropped; its clones then do nothing any more.
 pub struct Sim {
     world: Rc<World>,
-    /// Whether it is the first handle. Coroutines hold others, and the system holds the coroutines.
+    /// Whether this is the original handle, whose drop ends the system. Coroutines hold clones and the system holds the
+    /// coroutines, which is a reference cycle.
     first: bool,
 }
 
@@ -75,7 +76,7 @@ impl Sim {
         Self { world, first: true }
     }
 
-    /// Starts, or restarts, a node with the disk it had. When `main` returns, the node is gone like a process is.
+    /// Starts, or restarts, a node with the disk it had. When `main` returns, the node exits like a process.
     pub fn start<F: Future<Output = ()> + 'static>(
         &self,
         node: NodeId,
@@ -97,7 +98,7 @@ impl Sim {
         });
     }
 
-    /// Ends a node at once. What its files had not flushed is lost, torn or kept, as chance has it.
+    /// Crashes a node. Each of its unflushed writes is randomly lost, torn or kept.
     pub fn crash(&self, node: NodeId) {
         self.world.crash(node);
     }
@@ -116,17 +117,17 @@ impl Sim {
     ///
     /// # Errors
     ///
-    /// Nobody listens there now.
+    /// Fails if no node listens at the address.
     pub fn connect(&self, address: &str) -> io::Result<Stream> {
         stream::connect(&self.world, None, address)
     }
 
-    /// Connects a client that the network knows as `client`: links and partitions between it and the server's node delay
-    /// what the two send each other, and hold it back as long as they are cut off. Nothing is lost or overtaken.
+    /// Connects a client with the network identity `client`. The link to the server's node delays their data, and a
+    /// partition holds it back until it heals. Nothing is lost or reordered.
     ///
     /// # Errors
     ///
-    /// Nobody listens there now, or nobody is reached.
+    /// Fails if no node listens at the address, or if that node is unreachable.
     pub fn connect_from(&self, client: NodeId, address: &str) -> io::Result<Stream> {
         stream::connect(&self.world, Some(client), address)
     }
@@ -161,24 +162,25 @@ impl Sim {
         network.queues.clear();
     }
 
-    /// Loses every message between `island` and the rest, in both directions, instead of an earlier island's.
+    /// Drops every message between `island` and the other nodes, in both directions. This replaces any earlier
+    /// partition.
     pub fn partition(&self, island: &[NodeId]) {
         self.world.network.borrow_mut().island = island.to_vec();
     }
 
-    /// Loses every message from one node to another, but not back, until [`restore`](Self::restore).
+    /// Drops every message from one node to another, but not back, until [`restore`](Self::restore).
     pub fn cut(&self, from: NodeId, to: NodeId) {
         self.world.network.borrow_mut().cuts.insert((from, to));
     }
 
-    /// Takes all partitions and cuts away.
+    /// Removes all partitions and cuts.
     pub fn restore(&self) {
         let mut network = self.world.network.borrow_mut();
         network.island.clear();
         network.cuts.clear();
     }
 
-    /// Sets how fast a node's CPU is; with `None`, what it does takes no time.
+    /// Sets the speed of a node's CPU. With `None`, its work takes no virtual time.
     pub fn set_cpu(&self, node: NodeId, speed: Option<CpuSpeed>) {
         self.world.slow_cpus.set(true);
         self.world.with_cpu(node, |cpu| cpu.speed = speed);
@@ -191,9 +193,9 @@ impl Sim {
         self.world.with_cpu(node, |cpu| cpu.pause(until));
     }
 
-    /// Has a node handle its messages in bursts, with no coroutine running between them, as a real node does with what one
-    /// read returns. A burst holds what arrives within a random time up to `window`, or during a [pause](Self::pause).
-    /// With `None`, each message is handled by itself.
+    /// Makes a node handle its messages in bursts, with no coroutine running between them, as a real node does with
+    /// what one read returns. A burst holds what arrives within a random time up to `window`, or during a
+    /// [pause](Self::pause). With `None`, each message is handled by itself.
     pub fn set_bursts(&self, node: NodeId, window: Option<Duration>) {
         let bursts = &mut self.world.network.borrow_mut().bursts;
         match window {
@@ -202,7 +204,7 @@ impl Sim {
         };
     }
 
-    /// Sets how a node's clock goes from now on. Deadlines that are pending may be met late.
+    /// Sets the skew of a node's clock. Pending timers may fire late.
     pub fn set_clock(&self, node: NodeId, skew: ClockSkew) {
         let clock = self.world.clock(node);
         clock.set(clock.get().skewed(self.now(), skew));
@@ -213,14 +215,14 @@ impl Sim {
         self.world.disk(node).speed.replace(speed);
     }
 
-    /// Gives those files of a node whose names end in `suffix` a speed of their own, so that writes to its other files
-    /// overtake theirs. It replaces an earlier setting, and `None` takes it away.
+    /// Sets a separate speed for the files of a node whose names end in `suffix`, so that writes to its other files can
+    /// overtake theirs. This replaces any earlier setting, and `None` removes it.
     pub fn set_file_speed(&self, node: NodeId, suffix: &str, speed: Option<DiskSpeed>) {
         let own = speed.map(|speed| (suffix.to_owned(), speed));
         self.world.disk(node).file_speed.replace(own);
     }
 
-    /// Makes a node's disk fail, or well again.
+    /// Sets or clears the failure mode of a node's disk.
     pub fn set_disk_fault(&self, node: NodeId, fault: DiskFault) {
         self.world.disk(node).fault.set(fault);
     }
@@ -246,8 +248,8 @@ impl Sim {
         }
     }
 
-    /// Flips a bit, any one, of what is durable in those files of a node whose names end in `suffix`; returns whether there was
-    /// one to flip.
+    /// Flips a random durable bit in the files of a node whose names end in `suffix`. Returns whether there was a bit
+    /// to flip.
     pub fn flip_bit(&self, node: NodeId, suffix: &str) -> bool {
         let disk = self.world.disk(node);
         disk.flip_bit(suffix, &mut self.world.rng.borrow_mut())
@@ -259,7 +261,8 @@ impl Sim {
             .with_cpu(node, |cpu| cpu.times = cpu.times + times);
     }
 
-    /// Calls `observe` with the node and the label whenever a coroutine begins to wait, instead of an earlier observer.
+    /// Calls `observe` with the node and the label whenever a coroutine begins to wait. This replaces any earlier
+    /// observer.
     ///
     /// This lets a test aim a fault at a moment of the protocol, such as a flush during an election. The observer runs in
     /// the middle of that coroutine, so it should start a coroutine of its own for anything that it wants to do to the node.
@@ -267,8 +270,9 @@ impl Sim {
         self.world.wait_observer.replace(Some(Box::new(observe)));
     }
 
-    /// Calls `observe` whenever a node sends a message, instead of an earlier observer. It runs in the middle of the
-    /// sender's step, so it can check that what the message promises is [durable](Self::inspect_durable) by then.
+    /// Calls `observe` whenever a node sends a message. This replaces any earlier observer. The observer runs in the
+    /// middle of the sender's step, so it can check that what the message promises is [durable](Self::inspect_durable)
+    /// by then.
     pub fn on_send(&self, observe: impl Fn(&SentMessage) + 'static) {
         self.world.send_observer.replace(Some(Box::new(observe)));
     }
@@ -291,12 +295,12 @@ impl Sim {
         reached()
     }
 
-    /// The present of the virtual clock.
+    /// Returns the current virtual time.
     pub fn now(&self) -> Instant {
         self.world.now()
     }
 
-    /// How many steps the system has taken; equal runs take equal numbers.
+    /// Returns the number of steps so far, which is the same in identical runs.
     pub fn steps(&self) -> u64 {
         self.world.steps.get()
     }

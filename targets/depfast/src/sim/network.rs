@@ -56,11 +56,11 @@ pub struct SentMessage {
 pub(super) struct Network {
     pub(super) default: Link,
     pub(super) links: BTreeMap<(NodeId, NodeId), Link>,
-    /// How long messages wait in the sender's queue, where they do.
+    /// The time that messages spend in the sender's queue, for the links that have one.
     pub(super) queues: BTreeMap<(NodeId, NodeId), Range<Duration>>,
     pub(super) max_pending_calls: Option<usize>,
     pub(super) island: Vec<NodeId>,
-    /// Ways that lead nowhere, each in one direction.
+    /// The links that are cut, each in one direction.
     pub(super) cuts: BTreeSet<(NodeId, NodeId)>,
     /// The nodes that handle their messages in bursts, and the longest time for which each collects them.
     pub(super) bursts: BTreeMap<NodeId, Duration>,
@@ -85,7 +85,7 @@ pub(super) struct NodeTransport {
     pub(super) queue: Rc<RefCell<SendQueue>>,
 }
 
-/// What has not left a node yet.
+/// The messages that have not left a node yet.
 pub(super) struct SendQueue {
     /// How many bytes may wait for one peer.
     limit: usize,
@@ -192,7 +192,7 @@ impl Transport for NodeTransport {
             return Err(SendError::Disconnected);
         }
         let from = self.node;
-        // The length in front is for streams; here every message stands for itself.
+        // Only streams need the length prefix. The simulated network delivers whole messages.
         let message = Bytes::from(frame.concat()).slice(4..);
         report(&world, from, to, &message);
         let wait = world.network.borrow().queues.get(&(from, to)).cloned();
@@ -216,7 +216,7 @@ impl Transport for NodeTransport {
         self.queue.borrow_mut().waiting.remove(&frame_id).is_some()
     }
 
-    // The simulated network reaches everyone by name.
+    // The simulated network reaches every node by its ID.
     fn add_peer(&self, _id: NodeId, _address: String) {}
 
     fn remove_peer(&self, _id: NodeId) {}

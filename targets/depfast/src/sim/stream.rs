@@ -14,11 +14,11 @@ use crate::id::NodeId;
 use crate::stream::{Listener, ListenerBackend, Stream, StreamBackend};
 use crate::time::Instant;
 
-/// What fits into one direction of a connection.
+/// The buffer size of one direction of a connection.
 const WINDOW: usize = 64 << 10;
-/// How long bytes of the test's own clients take.
+/// The network delay for the test's own clients.
 const DELAY: Duration = Duration::from_micros(50);
-/// How long it takes until what was lost is sent again.
+/// The delay before lost data is retransmitted.
 const RETRANSMISSION: Duration = Duration::from_millis(50);
 
 /// Clients that wait to be accepted.
@@ -99,13 +99,13 @@ impl ListenerBackend for SimListener {
 
 /// One direction of a connection.
 pub(super) struct Pipe {
-    /// From whom to whom, if the network between them matters.
+    /// The sender and the receiver, if the simulated link between them applies.
     way: Option<(NodeId, NodeId)>,
-    /// Written but not arrived; `None` is the end.
+    /// The data in transit. `None` marks the end of the stream.
     under_way: RefCell<VecDeque<Option<Vec<u8>>>>,
     last_arrival: Cell<Instant>,
     arrived: RefCell<VecDeque<u8>>,
-    /// Written but not yet read.
+    /// The number of bytes that were written but not yet read.
     outstanding: Cell<usize>,
     state: Cell<PipeState>,
     reader: Cell<Option<Waker>>,
@@ -134,7 +134,7 @@ impl Pipe {
         }
     }
 
-    /// Sends bytes, or the end, on their way. They arrive in order, whatever the link does.
+    /// Sends bytes, or the end of the stream for `None`. They arrive in order, however the link behaves.
     fn send(self: &Rc<Self>, world: &World, bytes: Option<Vec<u8>>) {
         self.under_way.borrow_mut().push_back(bytes);
         let mut delay = DELAY;
@@ -247,7 +247,7 @@ impl StreamBackend for SimStream {
 
     fn close(&self) {
         self.read.end(PipeState::Closed);
-        // What is under way still arrives before the end does.
+        // Data in transit still arrives before the end of the stream.
         if let Some(world) = self.world.upgrade() {
             self.write.send(&world, None);
         }

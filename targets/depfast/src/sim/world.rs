@@ -36,7 +36,7 @@ pub(super) struct World {
     actions: RefCell<BTreeMap<(Instant, u64), SimAction>>,
     scheduled: Cell<u64>,
     nodes: RefCell<BTreeMap<NodeId, SimNode>>,
-    /// Whether any node's CPU takes time: most runs need not ask each node.
+    /// Whether any node's CPU takes time. In most runs none does, which saves a look-up at each step.
     pub(super) slow_cpus: Cell<bool>,
     this: Weak<World>,
 }
@@ -44,7 +44,7 @@ pub(super) struct World {
 #[derive(Default)]
 struct SimNode {
     up: bool,
-    /// Counts the starts, so that what an earlier life began cannot reach a later one.
+    /// The number of starts, which keeps operations from before a restart from affecting the restarted node.
     epoch: u64,
     inbox: Option<Rc<dyn Inbox>>,
     pipes: Vec<Weak<Pipe>>,
@@ -143,7 +143,7 @@ impl World {
         act(&mut nodes.entry(node).or_default().cpu)
     }
 
-    /// The clock of a node, whichever of its lives looks at it.
+    /// Returns a node's clock, which persists across restarts.
     pub(super) fn clock(&self, node: NodeId) -> Rc<Cell<Clock>> {
         Rc::clone(&self.nodes.borrow_mut().entry(node).or_default().clock)
     }

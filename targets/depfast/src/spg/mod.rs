@@ -1,9 +1,10 @@
 //! The slowness propagation graph: who waits for whom in a running system.
 //!
 //! Each node exports what it has waited for ([`Trace::export`](crate::trace::Trace::export)); the graphs of all nodes,
-//! of one group or several, merge into one. An edge says that its origin waits for its end. It is **red** if the origin
-//! cannot go on without that one node, so that slowness spreads along it, and **green** if enough others may answer
-//! instead. Its label `k/n` says how many of how many are needed. A group that tolerates slow nodes has no red edge.
+//! of one group or several, merge into one. An edge says that its source waits for its target. It is **red** if the
+//! source cannot go on without that one node, so that slowness spreads along it, and **green** if enough others may
+//! answer instead. Its label `k/n` says that `k` of `n` answers are needed. A group that tolerates slow nodes has no
+//! red edge.
 //!
 //! ```
 //! use depfast::spg::{Color, Edge, Graph};
@@ -37,25 +38,25 @@ use crate::trace::{WaitStats, WaitsOn};
 pub struct Graph {
     /// All nodes that are known, by group and name.
     pub nodes: Vec<Node>,
-    /// At most one for each group, origin, end and quorum, in that order.
+    /// The edges, sorted by group, source, target and quorum, with at most one for each combination.
     pub edges: Vec<Edge>,
 }
 
 /// A node, and everything that it has waited for.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Node {
-    /// The group it belongs to; empty if groups have no names.
+    /// The node's group, which is empty if groups have no names.
     pub group: String,
-    /// Its name, unique within its group.
+    /// The node's name, which is unique within its group.
     pub name: String,
-    /// All its waits, also those for its disk, the clock and itself.
+    /// All waits of the node, including those for its disk, its timers and its own coroutines.
     pub waits: Vec<Wait>,
 }
 
-/// Waits of one node that another takes part in.
+/// The waits of one node that depend on another node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Edge {
-    /// The group of both.
+    /// The group to which both nodes belong.
     pub group: String,
     /// The name of the node that waits.
     pub from: String,
@@ -63,7 +64,7 @@ pub struct Edge {
     pub to: String,
     /// The number of members that must agree for the wait to succeed.
     pub needed: usize,
-    /// Out of how many; both are 1 if it waits for this one alone.
+    /// The number of members that can vote. Both numbers are 1 for a wait on a single peer.
     pub total: usize,
     /// The waits by their labels.
     pub waits: Vec<Wait>,
@@ -74,7 +75,7 @@ pub struct Edge {
 pub struct Wait {
     /// The label in the protocol's code.
     pub label: String,
-    /// On whom it depends, as [`WaitsOn`] prints it.
+    /// The dependency of the wait, as [`WaitsOn`] displays it.
     pub on: String,
     /// How often a coroutine was suspended.
     pub count: u64,
@@ -87,7 +88,7 @@ pub struct Wait {
 /// Whether slowness can spread along an edge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Color {
-    /// It can: the origin needs the end.
+    /// Slowness can spread along the edge, because its source cannot proceed without its target.
     Red,
     /// Slowness cannot spread along the edge, because other nodes can answer instead.
     Green,
@@ -98,7 +99,7 @@ impl Graph {
     ///
     /// # Errors
     ///
-    /// Says where `json` is not such a graph.
+    /// Fails if `json` is not an exported graph.
     pub fn from_json(json: &str) -> Result<Self, serde_json::Error> {
         serde_json::from_str(json)
     }
@@ -118,7 +119,7 @@ impl Graph {
         self.edges.iter().filter(|edge| edge.color() == Color::Red)
     }
 
-    /// Adds the waits of `other`. Nodes and edges that both have become one.
+    /// Adds the waits of `other`, combining the nodes and edges that occur in both graphs.
     pub fn merge(&mut self, other: &Self) {
         let mut nodes = BTreeMap::new();
         for node in self.nodes.drain(..).chain(other.nodes.iter().cloned()) {
@@ -140,8 +141,8 @@ impl Graph {
         self.edges = edges.into_values().collect();
     }
 
-    /// Adds one wait of `from` for `to`, of which nobody knows how long it took: for clients and others that export
-    /// nothing themselves.
+    /// Adds one wait of unknown duration by `from` for `to`. This is meant for clients and other nodes that export no
+    /// trace.
     pub fn add_wait(
         &mut self,
         group: &str,
@@ -179,7 +180,7 @@ impl Graph {
 }
 
 impl Edge {
-    /// Red if the quorum cannot be reached without the edge's end.
+    /// Returns red if the quorum cannot be reached without the edge's target, and green otherwise.
     pub const fn color(&self) -> Color {
         if self.needed < self.total {
             Color::Green
@@ -224,7 +225,7 @@ fn merge_waits(waits: &mut Vec<Wait>, more: &[Wait]) {
     }
 }
 
-/// How many of how many a wait on others needs.
+/// Returns the needed and the total number of answers, if the wait depends on other nodes.
 pub(crate) const fn quorum(on: WaitsOn) -> Option<(usize, usize)> {
     match on {
         WaitsOn::Peer(_) => Some((1, 1)),

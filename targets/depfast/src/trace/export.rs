@@ -7,7 +7,7 @@ use crate::id::NodeId;
 use crate::spg::{self, Edge, Graph, Node, Wait};
 
 impl Trace {
-    /// Names the group that the node belongs to: needed where the graphs of several groups are put together.
+    /// Sets the name of the node's group, which is needed to merge the graphs of several groups.
     pub fn set_group(&self, group: &str) {
         group.clone_into(&mut self.group.borrow_mut());
     }
@@ -47,7 +47,7 @@ impl Trace {
                 waits: vec![Wait::of(wait)],
             };
             let edges = self.others_in(wait, me).into_iter().map(edge).collect();
-            // Merging puts together what differs only in its label.
+            // Merging combines the edges that differ only in the labels of their waits.
             let nodes = Vec::new();
             graph.merge(&Graph { nodes, edges });
         }
@@ -59,7 +59,7 @@ impl Trace {
         self.graph().to_json()
     }
 
-    /// Whom a wait depends on besides the node itself.
+    /// Returns the other nodes on which a wait depends.
     fn others_in(&self, wait: &WaitStats, me: NodeId) -> BTreeSet<NodeId> {
         let mut others = match wait.on {
             WaitsOn::Peer(peer) => BTreeSet::from([peer]),
@@ -67,7 +67,8 @@ impl Trace {
         };
         others.remove(&me);
         if let WaitsOn::Quorum { total, .. } = wait.on {
-            // A member that never answered has no name in the statistics, but a quorum over the whole group names all.
+            // A member that never answered is missing from the statistics, but a quorum over the whole group includes
+            // every peer.
             let peers = self.peers.borrow();
             if others.len() + 1 < total && peers.len() + 1 == total {
                 others.extend(peers.iter());

@@ -11,7 +11,7 @@ use super::{Recording, Trace, WaitGuard, WaitsOn};
 use crate::env::LocalFuture;
 use crate::id::NodeId;
 
-/// So many waits are kept, and as many serving coroutines.
+/// The maximum number of waits that are kept, and also of serving coroutines.
 const KEPT: usize = 4096;
 
 /// A call that was made while linking was on.
@@ -38,7 +38,7 @@ pub(super) struct Linking {
     is_on: Cell<bool>,
     /// The call that the running coroutine serves.
     serving: Cell<Option<CallId>>,
-    /// By the serial number of the wait.
+    /// The recorded waits, keyed by serial number.
     waits: RefCell<BTreeMap<u64, WaitRecord>>,
     served: RefCell<BTreeMap<u64, Served>>,
     last_served: Cell<u64>,
@@ -66,8 +66,8 @@ impl WaitRecord {
 }
 
 impl Trace {
-    /// Turns on the records that link waits to the coroutines that serve them, or turns them off and forgets them. They are
-    /// off from the start, and have only waits that are [recorded](Self::set_recording).
+    /// Turns the linking of waits to their serving coroutines on or off. Turning it off discards the records. Linking
+    /// is off by default, and covers only the waits that are [recorded](Self::set_recording).
     pub fn set_linking(&self, linking: Recording) {
         self.linking.is_on.set(linking == Recording::On);
         if linking == Recording::Off {
@@ -122,7 +122,7 @@ impl Trace {
         output
     }
 
-    /// Records an open wait, if it is for calls or holds one up.
+    /// Records a wait in progress, if it waits for calls or its coroutine is serving one.
     #[cold]
     pub(super) fn link(&self, slot: Option<usize>, mut calls: Vec<TracedCall>) {
         let serving = self.linking.serving.get();
@@ -132,7 +132,7 @@ impl Trace {
         };
         let stats = &self.stats.borrow()[open.stats];
         let (label, on) = (stats.label, stats.on);
-        // The time limit of a wait begins right after it under the same label, and would show it twice.
+        // The timeout of a wait starts right after it under the same label, and would make the wait appear twice.
         let is_limited =
             |record: &WaitRecord| (record.label, record.serving, record.took) == (label, serving, None);
         let waits = &self.linking.waits;
@@ -162,7 +162,7 @@ impl Trace {
         if let Some(wait) = self.linking.waits.borrow_mut().get_mut(&serial) {
             wait.took = Some(took);
             for call in &mut wait.calls {
-                // A copy, because answers from now on are not within this wait.
+                // The state is copied, because later answers do not belong to this wait.
                 call.0 = Rc::new(Cell::new(call.0.get()));
             }
         }
@@ -170,7 +170,7 @@ impl Trace {
 }
 
 impl WaitGuard {
-    /// Notes the calls that are waited for. They are asked for only while linking is on.
+    /// Records the awaited calls. `calls` is evaluated only while linking is on.
     pub(crate) fn link(&self, calls: impl FnOnce() -> Vec<TracedCall>) {
         if self.trace.is_linking() {
             self.trace.link(self.slot, calls());

@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::id::NodeId;
 
-/// Names a call on both of its nodes. Every message has all of this anyway, so linking sends nothing.
+/// Identifies a call at both the caller and the callee. Every message already carries this information, so linking adds
+/// no traffic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct CallId {
     /// The node that called.
@@ -27,7 +28,7 @@ impl CallId {
     }
 }
 
-/// One wait, for calls or of a coroutine that serves a call.
+/// A wait for calls, or a wait of a coroutine that serves a call.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct LinkedWait {
@@ -35,9 +36,9 @@ pub struct LinkedWait {
     pub node: NodeId,
     /// The label in the protocol's code.
     pub label: String,
-    /// On whom it waited, as [`WaitsOn`](super::WaitsOn) is displayed.
+    /// The dependency of the wait, as [`WaitsOn`](super::WaitsOn) displays it.
     pub on: String,
-    /// How long it took; `None` if it has not ended.
+    /// The duration of the wait, or `None` if it has not ended.
     pub took: Option<Duration>,
     /// The call that the waiting coroutine served.
     pub serving: Option<CallId>,
@@ -51,7 +52,7 @@ pub struct LinkedWait {
 pub struct AwaitedCall {
     /// The ID of the call, which is the same at the caller and at the serving node.
     pub id: CallId,
-    /// Whether its answer came before the wait ended. That of a quorum's slow member does not.
+    /// Whether the answer arrived before the wait ended. This is false for the slow members of a quorum.
     pub answered: bool,
 }
 
@@ -63,11 +64,12 @@ pub struct Served {
     pub call: CallId,
     /// The service and its method, such as `Store::write`.
     pub method: String,
-    /// How long it took; `None` if it has not ended.
+    /// The duration of the coroutine, or `None` if it has not ended.
     pub took: Option<Duration>,
 }
 
-/// What [`Trace::links`](super::Trace::links) gives, of one node or of several. It can be serialized, to be merged elsewhere.
+/// The records that [`Trace::links`](super::Trace::links) returns, for one or several nodes. They can be serialized and
+/// merged elsewhere.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Links {
@@ -89,13 +91,13 @@ impl Links {
         self.served.iter().find(|served| served.call == call)
     }
 
-    /// What the callee waited for while it served a call.
+    /// Returns the callee's waits while it served a call.
     pub fn waits_behind(&self, call: CallId) -> impl Iterator<Item = &LinkedWait> {
         let waits = self.waits.iter();
         waits.filter(move |wait| wait.serving == Some(call))
     }
 
-    /// A wait, the coroutines that served it, their waits and so on, as indented lines.
+    /// Formats a wait, the coroutines that served it, their waits and so on, as indented lines.
     pub fn explain(&self, wait: &LinkedWait) -> String {
         self.lines(wait, "", &mut BTreeSet::new()).join("\n")
     }

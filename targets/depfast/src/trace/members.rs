@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::id::NodeId;
 
-/// A set of nodes to which the same few are added again and again.
+/// A set of nodes that is optimized for repeated insertions of the same few IDs.
 #[derive(Default)]
 pub(super) struct NodeIdSet {
     /// One bit for each of the nodes below 64.

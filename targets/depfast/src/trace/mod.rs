@@ -28,7 +28,7 @@ use members::NodeIdSet;
 use open::OpenWaits;
 pub use stats::{Histogram, WaitStats};
 
-/// On whom a wait depends.
+/// The kind of thing that a wait depends on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum WaitsOn {
     /// Another coroutine of the same node.
@@ -60,10 +60,10 @@ impl fmt::Display for WaitsOn {
     }
 }
 
-/// On whom a wait depends, by name as far as that is known.
+/// A dependency of a wait, with the nodes that are known to be involved.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Dependency {
-    /// On whom it depends.
+    /// The kind of dependency.
     pub on: WaitsOn,
     /// The peer, or those members of the quorum that were asked or have answered.
     pub members: Vec<NodeId>,
@@ -80,7 +80,7 @@ impl Dependency {
 pub struct WaitCount {
     /// The label in the protocol's code.
     pub label: &'static str,
-    /// On whom it waited.
+    /// The dependency of the wait.
     pub on: WaitsOn,
     /// How many times a coroutine was suspended on this wait.
     pub count: u64,
@@ -91,11 +91,11 @@ pub struct WaitCount {
 pub struct OpenWait {
     /// The label in the protocol's code.
     pub label: &'static str,
-    /// On whom it waits.
+    /// The dependency of the wait.
     pub on: WaitsOn,
     /// The time at which the wait began.
     pub since: Instant,
-    /// Tells this wait from all others of the node.
+    /// A number that is unique among the waits of the node.
     pub serial: u64,
 }
 
@@ -104,7 +104,7 @@ pub struct OpenWait {
 pub enum Recording {
     /// Every wait is recorded.
     On,
-    /// None is: for measuring what recording costs.
+    /// No wait is recorded. This serves to measure the cost of recording.
     Off,
 }
 
@@ -115,14 +115,14 @@ pub struct Trace {
     node: Cell<Option<NodeId>>,
     group: RefCell<String>,
     peers: RefCell<BTreeSet<NodeId>>,
-    /// Where the statistics of a label are. Labels are compared by address, which is quicker; equal ones at different
-    /// addresses are put together when they are looked at.
+    /// The index of each label's statistics. Labels are compared by address for speed, and equal labels at different
+    /// addresses are merged when the statistics are read.
     index: RefCell<BTreeMap<(usize, usize, WaitsOn), usize>>,
     stats: RefCell<Vec<WaitStats>>,
-    /// Who was seen to be asked or to answer in the quorums behind each of the statistics.
+    /// For each entry of the statistics, the quorum members that were asked or have answered.
     members: RefCell<Vec<NodeIdSet>>,
     open: RefCell<OpenWaits>,
-    /// What the protocol has timed itself.
+    /// The durations that the protocol has recorded itself.
     timings: RefCell<Vec<WaitStats>>,
     linking: Linking,
 }
@@ -150,24 +150,24 @@ impl Trace {
         }
     }
 
-    /// Turns recording on or off. It is on from the start.
+    /// Turns recording on or off. It is on by default.
     pub fn set_recording(&self, recording: Recording) {
         self.recording.set(recording);
     }
 
-    /// The node's name, once it has joined a group.
+    /// The node's ID, once it has joined a group.
     pub fn node(&self) -> Option<NodeId> {
         self.node.get()
     }
 
-    /// Notes who the node is and whom it can call.
+    /// Records the node's ID and its peers.
     pub(crate) fn set_members(&self, node: NodeId, peers: BTreeSet<NodeId>) {
         self.node.set(Some(node));
         *self.peers.borrow_mut() = peers;
     }
 
-    /// Records a time that is no single wait, such as a stage of a request. It is exported with the node's waits, but no
-    /// detector sees it.
+    /// Records a duration that is not a single wait, such as a stage of a request. It is exported with the node's
+    /// waits, but no detector sees it.
     pub fn record(&self, label: &'static str, took: Duration) {
         if self.recording.get() == Recording::Off {
             return;
@@ -288,7 +288,7 @@ impl fmt::Debug for Trace {
 }
 
 impl WaitGuard {
-    /// Notes who belongs to the quorum that is waited for.
+    /// Records the members of the awaited quorum.
     pub(crate) fn met(&self, members: impl Iterator<Item = NodeId>) {
         let open = self
             .slot

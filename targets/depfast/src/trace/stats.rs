@@ -7,18 +7,18 @@ use super::WaitsOn;
 /// Buckets of the histogram: the last one holds everything from about two minutes on.
 const BUCKETS: usize = 28;
 
-/// All waits with one label on one thing.
+/// The statistics of all waits with the same label and dependency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WaitStats {
     /// The label in the protocol's code.
     pub label: &'static str,
-    /// On whom it waited.
+    /// The dependency of the waits.
     pub on: WaitsOn,
-    /// How often a coroutine was suspended, also those that still are.
+    /// The number of times that a coroutine was suspended, including the waits in progress.
     pub count: u64,
-    /// The time spent in those that have ended, whether the event came or was given up.
+    /// The total duration of the finished waits, including cancelled ones.
     pub total: Duration,
-    /// The longest of those.
+    /// The duration of the longest finished wait.
     pub longest: Duration,
     /// The approximate distribution of the durations.
     pub histogram: Histogram,
@@ -56,14 +56,14 @@ impl WaitStats {
         self.histogram.count()
     }
 
-    /// The time of an average wait that has ended; zero if none has.
+    /// Returns the mean duration of the finished waits, or zero if there are none.
     pub fn mean(&self) -> Duration {
         let nanos = self.total.as_nanos() / u128::from(self.ended().max(1));
         Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX))
     }
 }
 
-/// A coarse histogram: each bucket reaches twice as far as the one before it.
+/// A coarse histogram in which the upper bound doubles from each bucket to the next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Histogram([u64; BUCKETS]);
 
@@ -78,8 +78,8 @@ impl Histogram {
         self.0.iter().sum()
     }
 
-    /// The buckets that are not empty: an upper bound of the time, and how many took less than that but not less than
-    /// half of it.
+    /// Returns the upper bound and the count of each non-empty bucket. A bucket counts the durations from half its
+    /// bound up to, but excluding, the bound.
     pub fn buckets(&self) -> impl Iterator<Item = (Duration, u64)> {
         (0u32..)
             .zip(self.0)
@@ -87,7 +87,7 @@ impl Histogram {
             .map(|(bits, count)| (Duration::from_micros(1 << bits), count))
     }
 
-    /// An upper bound of the time that the given share of the waits took, from 0 to 1; `None` if there are none.
+    /// Returns an upper bound of the quantile `share` (from 0 to 1), or `None` if the histogram is empty.
     pub fn quantile(&self, share: f64) -> Option<Duration> {
         let mut left = (self.count() as f64 * share).ceil() as u64;
         self.buckets().find_map(|(bound, count)| {

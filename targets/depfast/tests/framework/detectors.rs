@@ -1,4 +1,4 @@
-//! Detectors: what they find, and what they leave alone.
+//! Tests of when the detectors raise alerts, and when they do not.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,7 +17,7 @@ use crate::support::{MILLI, ONE, SECOND, vote_later};
 
 const PERIOD: Duration = Duration::from_millis(100);
 
-/// A worker that wanted to run for `awake`, and ran for a part of that.
+/// Returns the CPU times of a worker that wanted to run for `awake`, and ran for `share` of that time.
 fn times(awake: Duration, share: f64) -> CpuTimes {
     CpuTimes {
         running: awake.mul_f64(share),
@@ -26,7 +26,7 @@ fn times(awake: Duration, share: f64) -> CpuTimes {
     }
 }
 
-/// Has a worker get the given parts of the CPU time that it wants, one per observation.
+/// Gives a worker these shares of the CPU time that it wants, one per observation, and returns the alerts.
 fn cpu_alerts(shares: &[f64]) -> Vec<Alert> {
     let sim = Sim::new(1);
     let (sender, alerts) = std::sync::mpsc::channel();

@@ -48,7 +48,7 @@ fn every_wait_is_counted_with_whom_it_depends_on() {
         let quorum = QuorumEvent::majority(&env, 3);
         vote_later(&env, &quorum, &[(SECOND, Verdict::Accept); 3]);
         quorum.wait("members").await;
-        // Already decided: no wait.
+        // The quorum is already decided, so this does not suspend.
         quorum.wait("members").await;
         env.trace().counts()
     });

@@ -1,4 +1,4 @@
-//! The "reversed backlog": what one peer held back arrives all at once, and must not keep others waiting.
+//! The "reversed backlog": one peer's delayed messages arrive in a burst, which must not keep other peers waiting.
 
 use std::cell::{Cell, RefCell};
 use std::io::Write;
@@ -22,7 +22,7 @@ struct Counting {
     handled: Cell<u32>,
     before_prompt: ValueEvent<Option<u32>>,
     greeted: ValueEvent<u32>,
-    /// Says that everything was sent.
+    /// Signals that all messages have been sent.
     sent: RefCell<Option<Receiver<()>>>,
 }
 
@@ -34,7 +34,7 @@ impl Service for Counting {
             return self.greeted.update(|greeted| *greeted += 1);
         }
         if let Some(sent) = self.sent.take() {
-            // The first message of all: keeps the worker busy until the others have arrived as well.
+            // The very first message blocks the worker until the others have arrived as well.
             sent.recv_timeout(Duration::from_secs(60)).unwrap();
         }
         match from.0 {
@@ -44,7 +44,7 @@ impl Service for Counting {
     }
 }
 
-/// A call as it travels: length, kind, method, id.
+/// Encodes a call's frame: length, kind, method and ID.
 fn call(method: u8) -> Vec<u8> {
     [&10u32.to_le_bytes()[..], &[0, method], &[0; 8]].concat()
 }

@@ -1,4 +1,4 @@
-//! What can go wrong in the simulated world besides crashes: clocks, CPUs, one-way cuts, clients that are cut off.
+//! Simulated faults other than crashes: skewed clocks, slow CPUs, one-way cuts and partitioned clients.
 
 use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};

@@ -12,7 +12,7 @@ fn set_linking(nodes: &[Env], linking: Recording) {
     }
 }
 
-/// By way of JSON, as the records of several processes come together.
+/// Merges the nodes' records through JSON, as those of separate processes would be merged.
 fn merged(nodes: &[Env]) -> Links {
     let mut links = Links::default();
     for env in nodes {

@@ -6,7 +6,7 @@ use depfast::{Env, RpcError, real};
 
 use crate::support::{ONE, TWO, call, endpoint, free_addresses, join_at, run_on};
 
-/// A newcomer that knows the old member calls it before that knows the newcomer; then it is added, and removed.
+/// A new node calls an existing member that does not know it yet. It is then added as a peer, and removed again.
 async fn come_and_go(env: Env, old_address: String, new_address: String) {
     let (old_id, new_id) = (ONE, TWO);
     let old = join_at(&env, endpoint(old_id, &old_address, &[])).await;

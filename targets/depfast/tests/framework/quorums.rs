@@ -159,7 +159,7 @@ fn late_answers_are_awaited_for_a_while_and_then_released() {
         assert_eq!(last.get(), Some(Some(RpcError::Released)));
         assert_eq!((quorum.accepts(), quorum.rejects()), (3, 1));
 
-        // What is released sooner does not wait for what is released later.
+        // A release that is due earlier does not wait for one that is due later.
         for seconds in [50, 1] {
             let quorum = QuorumEvent::new(&env, 1, 1);
             let held = Rc::clone(&held);

@@ -1,4 +1,5 @@
-//! Every public item of version 0.1.0, used as its users may: one that is gone, or has another signature, does not compile here.
+//! Uses every public item of version 0.1.0, so that this file fails to compile if an item is removed or its signature
+//! changes.
 //!
 //! An item that gets another name keeps the old one as a deprecated alias.
 
@@ -36,7 +37,7 @@ use depfast::{
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// What the crate also shows in the modules that it comes from.
+/// The re-exported items are also reachable through their own modules.
 #[expect(unused_imports, reason = "it is enough that they are there")]
 mod by_module {
     use depfast::disk::{Disk, File};
@@ -54,7 +55,7 @@ const SECOND: Duration = Duration::from_secs(1);
 /// Compiles if a function can be called like this.
 fn signature<F>(_: F) {}
 
-/// Compiles if an asynchronous function gives this.
+/// Compiles if the future's output is `T`.
 fn awaits<T>(_: impl Future<Output = T>) {}
 
 /// Compiles if each type has its traits.
@@ -109,7 +110,7 @@ fn environment() {
     traits! { Env: Clone; }
 }
 
-/// An event of a user's own.
+/// A user-defined event.
 struct Never;
 
 impl Event for Never {
@@ -327,7 +328,7 @@ fn frames_of_log_files() {
     }
 }
 
-/// A detector of a user's own.
+/// A user-defined detector.
 struct Memory;
 
 impl Detector for Memory {

@@ -16,10 +16,10 @@ pub(crate) const THREE: NodeId = NodeId(3);
 depfast::service! {
     pub(crate) trait Work, stub WorkStub {
         1 => fn subtract(from: u64, body: u32) -> u64;
-        /// Takes so many milliseconds, times the number of the node, and names the caller.
+        /// Sleeps for `millis` times the node's ID, and returns the caller's ID.
         2 => fn work(millis: u32) -> NodeId;
         3 => fn delegate(to: NodeId, millis: u32) -> ();
-        /// How often work was begun.
+        /// Returns the number of calls to `work` that have started.
         255 => fn begun() -> u64;
     }
 }

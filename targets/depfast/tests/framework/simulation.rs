@@ -1,4 +1,4 @@
-//! The simulated world: what it loses, and that it is the same again for the same seed.
+//! Tests of the simulation's losses of messages and data, and of its determinism.
 
 use std::cell::RefCell;
 use std::io::ErrorKind;
@@ -95,7 +95,8 @@ fn a_crash_keeps_what_was_flushed_and_tears_the_rest() {
     assert!((0..40).any(|seed| !after_crash(seed, DiskFault::IgnoresFlush).starts_with(b"kept")));
 }
 
-/// Writes a large record without flushing and renames its file, loses power at some moment, and says what there is then.
+/// Writes a large record without flushing and renames its file, loses power at some moment, and returns the file names
+/// and the data that remain.
 fn torn(seed: u64) -> (Vec<String>, Bytes) {
     let sim = Sim::new(seed);
     sim.start(ONE, |env| async move {
@@ -194,7 +195,7 @@ fn an_answer_owed_to_an_earlier_life_is_not_taken() {
     let answers = Rc::new(RefCell::new(Vec::new()));
     for question in ["of the first life", "of the second life"] {
         let noted = Rc::clone(&answers);
-        // Starting a node ends its life before.
+        // Starting a running node ends its previous run.
         sim.start(ONE, move |env| async move {
             let rpc = join(&env, ONE, &[TWO]).await;
             let call = rpc.call(TWO, 1, vec![Bytes::from(question)]);

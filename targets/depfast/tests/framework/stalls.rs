@@ -23,8 +23,8 @@ impl Service for Silence {
     fn handle(&self, _from: NodeId, _method: u8, _body: Bytes, _respond: Responder) {}
 }
 
-/// Has node 1 wait for a slow disk or for node 2, which never answers. Returns how the wait ended within ten seconds, and the
-/// alerts of node 1.
+/// Makes node 1 wait for a slow disk or for node 2, which never answers. Returns how the wait ended within ten seconds,
+/// and the alerts of node 1.
 fn ended<T: 'static, F: Future<Output = T>>(
     limit: Option<Duration>,
     wait: impl FnOnce(Env, Rpc) -> F + 'static,

@@ -1,4 +1,4 @@
-//! What the tests share: coroutines that are run to their end, members of small groups, files.
+//! Shared test utilities for running coroutines, starting small groups and accessing files.
 
 use std::cell::RefCell;
 use std::future::Future;
@@ -54,7 +54,7 @@ pub(crate) fn run<T: 'static, F: Future<Output = T> + 'static>(
     })
 }
 
-/// Has members 1, 2, 3, … vote after their delays.
+/// Makes members 1, 2, 3, … vote after their delays.
 pub(crate) fn vote_later(env: &Env, quorum: &QuorumEvent, plan: &[(Duration, Verdict)]) {
     for (member, (delay, verdict)) in (1..).zip(plan.iter().copied()) {
         let (env, quorum) = (env.clone(), quorum.clone());
@@ -74,7 +74,7 @@ impl Service for Echo {
     }
 }
 
-/// Where a node listens for its peers, and where these listen.
+/// Creates an endpoint from a node's address and those of its peers.
 pub(crate) fn endpoint(me: NodeId, listen: &str, peers: &[(NodeId, &str)]) -> Endpoint {
     let peer = |(id, address): &(NodeId, &str)| (*id, (*address).to_owned());
     Endpoint {
@@ -117,7 +117,7 @@ pub(crate) fn free_addresses<const COUNT: usize>() -> [String; COUNT] {
     // Each process has its own loopback address, so that no other test can take a port after it is released.
     let [_, high, middle, low] = std::process::id().to_be_bytes();
     let host = std::net::Ipv4Addr::new(127, 128 | high, middle, low);
-    // Held together, so that no two are the same.
+    // The listeners are open at the same time, so their ports differ.
     let held = [(); COUNT].map(|()| TcpListener::bind((host, 0)).unwrap());
     held.map(|listener| listener.local_addr().unwrap().to_string())
 }
@@ -130,7 +130,7 @@ pub(crate) fn start_echo(sim: &Sim, me: NodeId, peer: NodeId) {
     });
 }
 
-/// Starts a simulated server that sends its first client back what it gets, at `server:1`.
+/// Starts a simulated echo server for one client at `server:1`.
 pub(crate) fn start_server(sim: &Sim, node: NodeId) {
     sim.start(node, |env| async move {
         let listener = env.listen("server:1").await.unwrap();
@@ -142,7 +142,7 @@ pub(crate) fn start_server(sim: &Sim, node: NodeId) {
     sim.run_for(SECOND);
 }
 
-/// The next bytes of a connection; `None` if the other side is done.
+/// Reads the next bytes of a connection. Returns `None` at the end of the stream.
 pub(crate) async fn read_some(stream: &Stream) -> Option<BytesMut> {
     let mut input = BytesMut::new();
     let count = stream.read(&mut input).await.unwrap();
@@ -163,7 +163,7 @@ pub(crate) async fn write(
     written.wait("write").await
 }
 
-/// Up to so many bytes of a file, from its beginning.
+/// Reads up to `length` bytes from the start of a file.
 pub(crate) async fn read(file: &File, length: usize) -> Bytes {
     file.read(0, length).wait("read").await.unwrap()
 }

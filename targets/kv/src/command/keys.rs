@@ -9,12 +9,12 @@ use super::wire::{put_string, take_string};
 pub enum KeyList<'a> {
     /// The keys are borrowed from the arguments of a request.
     Listed(&'a [&'a [u8]]),
-    /// As they stand in a log entry.
+    /// The keys are encoded as in a log entry.
     Encoded(&'a [u8]),
 }
 
 impl<'a> KeyList<'a> {
-    /// One string after the other.
+    /// Iterates over the strings.
     pub fn iter(&self) -> impl Iterator<Item = &'a [u8]> + use<'a> {
         let mut rest = *self;
         iter::from_fn(move || match &mut rest {
@@ -29,7 +29,7 @@ impl<'a> KeyList<'a> {
         }
     }
 
-    /// Accepts what is a list of whole strings to its end.
+    /// Returns the list if `bytes` consists entirely of complete strings.
     pub(super) fn checked(bytes: &'a [u8]) -> Option<Self> {
         let mut rest = bytes;
         while !rest.is_empty() {

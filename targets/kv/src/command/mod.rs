@@ -25,17 +25,17 @@ pub use stamp::{SessionId, Stamp};
 const STAMPED: u8 = 0x80;
 const HAS_GENERATION: u8 = 0x40;
 
-/// An operation, lent from the bytes of a request or of a log entry, and whose it is.
+/// An operation and its optional session stamp. It borrows from the bytes of a request or a log entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Command<'a> {
-    /// If it is there, the operation takes effect at most once, however often it is ordered.
+    /// With a stamp, the operation takes effect at most once, however often it appears in the log.
     pub stamp: Option<Stamp>,
     /// The operation to apply to the store.
     pub op: Op<'a>,
 }
 
 impl<'a> Command<'a> {
-    /// An operation that takes effect whenever it is ordered.
+    /// Creates a command without a stamp, which takes effect each time it appears in the log.
     pub const fn plain(op: Op<'a>) -> Self {
         Self { stamp: None, op }
     }

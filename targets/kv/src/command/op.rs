@@ -14,17 +14,17 @@ const CLEAR: u8 = 8;
 const OPEN: u8 = 9;
 const ASK: u8 = 16;
 
-/// What is to be done with the store.
+/// An operation on the store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Op<'a> {
-    /// Gives `key` the value `value`.
+    /// Sets `key` to `value`.
     Set {
         /// The key to create or overwrite.
         key: &'a [u8],
         /// The bytes to store under the key.
         value: &'a [u8],
     },
-    /// Gives `key` the value `value` if a condition holds.
+    /// Sets `key` to `value` if a condition holds.
     SetIf {
         /// The key to create or overwrite.
         key: &'a [u8],
@@ -35,25 +35,25 @@ pub enum Op<'a> {
         /// Selects the reply that the client receives for setting a value.
         answer: SetReply,
     },
-    /// Gives many keys their values: key, value, key, value, …
+    /// Sets several keys at once.
     SetMany {
-        /// The pairs, if the condition holds for every key.
+        /// The keys and their values, alternating.
         pairs: KeyList<'a>,
         /// The values are stored only if this condition holds for every key.
         condition: SetCondition,
     },
-    /// Removes keys; answers how many there were.
+    /// Removes keys, and replies with the number that existed.
     Del(KeyList<'a>),
-    /// Removes a key and answers its value.
+    /// Removes a key, and replies with its value.
     Take(&'a [u8]),
-    /// Adds to the number that `key` holds, 0 if there is none; answers the sum.
+    /// Adds to the integer at `key`, and replies with the sum. A missing key counts as 0.
     Add {
         /// The key whose value is treated as a decimal integer.
         key: &'a [u8],
         /// The increment, which is negative for a decrement.
         by: i64,
     },
-    /// Appends to a value; answers its length.
+    /// Appends to a value, and replies with the new length.
     Append {
         /// The key whose value is extended.
         key: &'a [u8],
@@ -62,12 +62,12 @@ pub enum Op<'a> {
     },
     /// Removes all keys.
     Clear,
-    /// Opens the session that the stamp names, or finds it open; answers its generation.
+    /// Opens the stamp's session unless it is already open, and replies with its generation.
     Open {
-        /// Only finds it, and only if it is of this generation.
+        /// If this is set, no session is opened, and the existing one must have this generation.
         generation: Option<u64>,
     },
-    /// Answers a question at its place among the changes.
+    /// Executes a query at its position in the order of the writes.
     Ask(Query),
 }
 
@@ -77,9 +77,9 @@ pub enum SetCondition {
     /// The value is stored whether or not the key exists.
     #[default]
     Always,
-    /// If there is none.
+    /// The value is stored only if the key does not exist.
     Absent,
-    /// If there is one already.
+    /// The value is stored only if the key exists.
     Present,
 }
 
@@ -91,11 +91,11 @@ pub enum SetReply {
     Done,
     /// 1, or 0 if the condition did not hold.
     Count,
-    /// The value before, or nil if there was none.
+    /// The previous value, or nil if there was none.
     Old,
 }
 
-/// A question about the store.
+/// A read-only operation on the store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Query {
     /// The value of a key.
@@ -209,7 +209,7 @@ impl SetCondition {
         known.get(usize::from(*bytes.split_off_first()?)).copied()
     }
 
-    /// Whether it holds, given whether there is a value.
+    /// Whether the condition holds, given whether the key exists.
     pub(crate) const fn holds(self, there: bool) -> bool {
         match self {
             Self::Always => true,

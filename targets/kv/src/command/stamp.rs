@@ -4,7 +4,7 @@ use bytes::BytesMut;
 
 use super::wire::{put_varint, take_u64, take_varint};
 
-/// Names a session: a number that its client has drawn at random.
+/// The ID of a session, which its client chooses at random.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SessionId(pub u64);
 
@@ -14,7 +14,7 @@ impl fmt::Display for SessionId {
     }
 }
 
-/// Tells one command of a client from all its others, so that copies of it are known as such.
+/// Identifies one command of a client, so that duplicates can be recognized.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Stamp {
     /// The session that issued the command.
@@ -23,13 +23,14 @@ pub struct Stamp {
     pub generation: Option<u64>,
     /// The command's sequence number within its session. A repeated command keeps it.
     pub seq: u64,
-    /// The client has the answers to all commands before this one and will not ask for them again; at most `seq`.
+    /// The client has the replies to all commands below this sequence number, and will not retry them. It is at most
+    /// `seq`.
     pub below: u64,
 }
 
 impl Stamp {
-    /// The stamp of a command that opens a session. It never counts as executed, so each copy is ordered and answered: no
-    /// client comes to that number.
+    /// Returns the stamp of a command that opens a session. No client reaches its sequence number, so it never counts
+    /// as executed, and each duplicate is ordered and answered.
     pub const fn opening(session: SessionId) -> Self {
         Self {
             session,

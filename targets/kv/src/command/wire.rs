@@ -12,7 +12,7 @@ pub(crate) fn put_string(out: &mut BytesMut, string: &[u8]) {
     out.extend_from_slice(string);
 }
 
-/// Takes a string off the front, as the functions below take numbers; `None` if it is not all there.
+/// Consumes a length-prefixed string. Returns `None` if it is truncated.
 #[inline]
 pub(crate) fn take_string<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
     let length = take_u32(bytes)?;
@@ -36,7 +36,7 @@ fn take_array<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
     Some(*array)
 }
 
-/// Seven bits a byte, the lowest first; the top bit says that more follow.
+/// Appends a varint: seven bits per byte, lowest first, with the top bit set if more bytes follow.
 pub(crate) fn put_varint(out: &mut BytesMut, mut number: u64) {
     while number >= 0x80 {
         out.extend_from_slice(&[number as u8 | 0x80]);

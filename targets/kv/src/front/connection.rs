@@ -1,4 +1,4 @@
-//! One client: requests are read as they come, answers go out in the same order.
+//! A client connection. Requests are read as they arrive, and replies are sent in the same order.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -27,9 +27,9 @@ pub(super) struct Connection {
     pub(super) name: RefCell<Bytes>,
     issued: Cell<u64>,
     answers: RefCell<ReplyQueue>,
-    /// Whether it is in the flusher's list, or waits for the client to read.
+    /// Whether the connection is in the flusher's list, or waits for the client to read.
     flushing: Cell<bool>,
-    /// The coroutine that reads waits here for room.
+    /// The reading coroutine waits on this event while the connection is at its limits.
     room: ValueEvent<()>,
     full: Cell<bool>,
 }
@@ -39,14 +39,14 @@ struct ReplyQueue {
     out: BytesMut,
     /// The number of the request whose reply must be sent next.
     next: u64,
-    /// Answers that came before their turn.
+    /// Replies that were ready before those of earlier requests.
     early: BTreeMap<u64, Bytes>,
     early_bytes: usize,
-    /// The client reads too little: it was let go, and answers are dropped.
+    /// Whether the client was disconnected for leaving too much unread. Its replies are then discarded.
     dropped: bool,
 }
 
-/// What became of the answers that wait to be sent.
+/// The result of an attempt to send the pending replies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum FlushOutcome {
     AllThereIs,
@@ -93,7 +93,7 @@ impl Connection {
         &self.shared.front
     }
 
-    /// Makes it as it was in the beginning.
+    /// Restores the connection's initial state.
     pub(super) fn reset(&self) {
         self.protocol.take();
         self.session.take();
@@ -135,7 +135,7 @@ impl Connection {
         }
     }
 
-    /// The claim of the next request, whose first key this is, to its answer.
+    /// Issues the ticket for the next request, whose first key is `key`.
     pub(super) fn ticket(self: &Rc<Self>, key: &[u8]) -> Ticket {
         let turn = self.issued.get();
         self.issued.set(turn + 1);
@@ -147,12 +147,12 @@ impl Connection {
         }
     }
 
-    /// Whose turn it is to be answered.
+    /// Returns the number of the request that must be answered next.
     pub(super) fn turn(&self) -> u64 {
         self.answers.borrow().next
     }
 
-    /// Appends an answer, or keeps it until those before it are there.
+    /// Appends a reply, or holds it back until all earlier replies are ready.
     pub(super) fn answer(this: &Rc<Self>, turn: u64, write: impl FnOnce(&mut BytesMut)) {
         let write = |out: &mut BytesMut| {
             let start = out.len();
@@ -201,7 +201,7 @@ impl Connection {
         }
     }
 
-    /// Sends what has been answered. If the client does not read it, a coroutine goes on when it does.
+    /// Sends the pending replies. If the socket is full, a coroutine sends the rest when the client reads.
     pub(super) fn flush(self: &Rc<Self>) {
         if self.send_some() == FlushOutcome::Partly {
             let this = Rc::clone(self);
@@ -217,7 +217,7 @@ impl Connection {
         }
     }
 
-    /// Sends until all is sent or nothing more fits; what a broken connection would have got is dropped.
+    /// Sends as much as the socket accepts. The replies for a broken connection are discarded.
     fn send_some(&self) -> FlushOutcome {
         let mut answers = self.answers.borrow_mut();
         while !answers.out.is_empty() {
@@ -240,7 +240,7 @@ impl Connection {
         }
     }
 
-    /// Whether the client has to take answers before it is asked for more requests.
+    /// Whether the client must receive replies before more of its requests are read.
     fn is_full(&self) -> bool {
         let limits = &self.shared.front.limits;
         let answers = self.answers.borrow();

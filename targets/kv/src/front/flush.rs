@@ -8,7 +8,8 @@ use depfast::{Env, ValueEvent};
 use super::Connection;
 
 pub(super) struct Flusher {
-    /// A connection's own coroutine keeps it until everything is sent; it holds this.
+    /// The references are weak because a connection holds the flusher. Its own coroutine keeps it alive until
+    /// everything is sent.
     waiting: RefCell<Vec<Weak<Connection>>>,
     any: ValueEvent<bool>,
 }

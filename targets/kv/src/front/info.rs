@@ -7,8 +7,8 @@ use depfast::NodeId;
 use super::FrontEnd;
 use super::commands::REDIS_VERSION;
 
-/// The sections of INFO. `role`, `leader`, `term`, `commit` and `disk_full` are what depbench polls; its load
-/// looks for `pilot_address` and `copilot_address` where two members order changes side by side.
+/// Returns the sections of `INFO`. depbench polls `role`, `leader`, `term`, `commit` and `disk_full`. For Copilot, its
+/// load generator also reads `pilot_address` and `copilot_address`.
 pub(super) fn text(front: &FrontEnd) -> String {
     let status = front.replica.status();
     let leader = status

@@ -4,25 +4,27 @@ use resp::Malformed;
 
 use crate::store::VALUE_BYTES;
 
-/// Files that a replica has open besides its clients' connections, and then some: logs, snapshots, its peers' connections.
+/// The file descriptors that are reserved for logs, snapshots and peer connections, with a margin.
 const OWN_FILES: usize = 64;
 
-/// Bounds on what a client makes a replica hold; beyond them it gets an error, or has to wait.
+/// The limits on the resources that clients can use. Beyond them, a client gets an error or has to wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClientLimits {
-    /// Bytes of a key.
+    /// The maximum length of a key in bytes.
     pub key_bytes: usize,
-    /// Bytes of a value.
+    /// The maximum length of a value in bytes.
     pub value_bytes: usize,
-    /// Arguments of one request.
+    /// The maximum number of arguments in a request.
     pub args: usize,
-    /// Requests of one connection that may be unanswered; further ones are read only when answers have gone out.
+    /// The maximum number of unanswered requests on a connection. Further requests are read only after replies have
+    /// been sent.
     pub pipeline: u64,
-    /// Bytes of answers that a client may leave unread before its further requests wait.
+    /// The bytes of unread replies beyond which a client's further requests wait.
     pub unread_bytes: usize,
-    /// Bytes of unread answers beyond which a client is let go: large answers to a long pipeline can come all at once.
+    /// The bytes of unread replies beyond which a client is disconnected. Large replies to a long pipeline can become
+    /// ready all at once.
     pub answer_bytes: usize,
-    /// Connections; further ones are refused with an error.
+    /// The maximum number of connections. Further ones are refused with an error.
     pub connections: usize,
 }
 
@@ -41,8 +43,8 @@ impl Default for ClientLimits {
 }
 
 impl ClientLimits {
-    /// With no more connections than a process can have that may have `open_files` files open. A client that can be
-    /// accepted and refused knows why; one that cannot be accepted waits for ever.
+    /// Lowers the connection limit to fit a process that may have `open_files` files open. An excess client then gets
+    /// an error, instead of waiting forever to be accepted.
     #[must_use]
     pub fn within(self, open_files: usize) -> Self {
         let room = open_files.saturating_sub(OWN_FILES).max(1);
@@ -53,7 +55,8 @@ impl ClientLimits {
     }
 
     pub(super) const fn wire(&self) -> resp::Limits {
-        // Twice the value, so that a value a little too long gets a clear error instead of a closed connection.
+        // The parser allows twice the maximum length, so that a value a little too long gets a clear error instead of a
+        // closed connection.
         let bulk_bytes = 2 * self.value_bytes;
         resp::Limits {
             args: self.args,
@@ -63,7 +66,7 @@ impl ClientLimits {
         }
     }
 
-    /// What to tell a client whose connection ends because of that.
+    /// Returns the error message for a client that is disconnected for a malformed request.
     pub(super) fn explain(&self, malformed: Malformed) -> String {
         let wire = self.wire();
         match malformed {

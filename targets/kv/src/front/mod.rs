@@ -31,23 +31,23 @@ pub struct FrontEnd {
     pub env: Env,
     /// The replica that serves the requests.
     pub replica: Rc<dyn Replica>,
-    /// Where clients reach each member, for redirections; what the replica itself knows of its members goes before.
+    /// The client address of each member, for redirections. The replica's own list of members takes precedence.
     pub addresses: Addresses,
     /// The limits on requests, unread replies and connections.
     pub limits: ClientLimits,
 }
 
-/// What the connections of one front end share.
+/// The state that the connections of one front end share.
 struct FrontShared {
     front: FrontEnd,
     flusher: Flusher,
     connections: Cell<usize>,
-    /// Numbers the connections.
+    /// The number of connections accepted so far, from which their IDs are taken.
     accepted: Cell<i64>,
 }
 
 impl FrontEnd {
-    /// Where clients reach a member.
+    /// Returns a member's client address.
     fn address(&self, member: NodeId) -> Option<String> {
         let members = self.replica.members();
         let known = members.into_iter().find(|known| known.id == member);
@@ -57,7 +57,7 @@ impl FrontEnd {
         )
     }
 
-    /// The members and where clients reach them.
+    /// Returns the members and their client addresses.
     fn members(&self) -> Addresses {
         match self.replica.members() {
             known if known.is_empty() => self.addresses.clone(),

@@ -11,7 +11,8 @@ use crate::replica::Refusal;
 /// The handle with which a replica answers one request, exactly once. Answers are sent in the order of the requests.
 #[must_use = "a request that is never answered blocks its connection"]
 pub struct Ticket {
-    /// Its own coroutine keeps it until every ticket is answered. The replica, which the connection holds, holds tickets.
+    /// The reference is weak because the connection holds the replica, which holds tickets. The connection's own
+    /// coroutine keeps it alive until every ticket is answered.
     pub(super) connection: Weak<Connection>,
     pub(super) turn: u64,
     /// The hash slot of the request's first key, for a `MOVED` reply.
@@ -39,7 +40,7 @@ impl Ticket {
         }
     }
 
-    /// Whether everything that was asked before on its connection is answered.
+    /// Whether all earlier requests on the same connection have been answered.
     pub fn is_next(&self) -> bool {
         (self.connection.upgrade()).is_none_or(|connection| connection.turn() == self.turn)
     }
@@ -49,7 +50,7 @@ impl Ticket {
         self.connection.upgrade().map(|connection| connection.id)
     }
 
-    /// Answers that it was done.
+    /// Replies with `OK`.
     pub fn ok(self) {
         self.answer(|out| encode::simple(out, "OK"));
     }

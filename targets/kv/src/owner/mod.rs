@@ -28,7 +28,7 @@ use crate::server::MemberEndpoints;
 const HEADING: &str = "depbench data directory, format 1";
 const JOINING: &str = "joining";
 const MEMBERS_CHANGED: &str = "members changed";
-/// Far more than the file of any group takes.
+/// The size limit for an owner file, which is far more than any group needs.
 const LONGEST_FILE: usize = 1 << 20;
 /// The pause before the next attempt at writing the file.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -89,7 +89,7 @@ pub enum NotTheOwner {
         "the data directory belongs to a replica of {0}. Give this replica a directory of its own. Nothing was changed"
     )]
     Protocol(Protocol),
-    /// It is the directory of another member.
+    /// The directory belongs to another member.
     #[error(
         "the data directory belongs to replica {0}. Start that replica on it, or give this one a directory of its own. Nothing was changed"
     )]
@@ -104,7 +104,7 @@ pub enum NotTheOwner {
         /// The file that names them.
         file: &'static str,
     },
-    /// The replica would found a group with what another group has sent it.
+    /// The replica would start a new group with data that it received from another group.
     #[error(
         "the data directory belongs to a replica that was joining a group. Start it with `--join` again, or empty the directory to begin a new group. Nothing was changed"
     )]
@@ -127,10 +127,10 @@ impl From<NotTheOwner> for io::Error {
     }
 }
 
-/// How the list of members with which a replica began stands to its group.
+/// The relation between a replica's initial members and its current group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Membership {
-    /// They are the group, as far as the replica knows.
+    /// The initial members are still the group, as far as the replica knows.
     Founded,
     /// The replica waits to be added to a group, whose members it does not know yet.
     Joining,
@@ -138,25 +138,26 @@ enum Membership {
     Changed,
 }
 
-/// A replica, as its data directory knows it.
+/// The identity of a replica, as recorded in its data directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Owner {
     protocol: Protocol,
     id: NodeId,
-    /// The members with which it began, at their latest addresses.
+    /// The initial members, with their latest addresses.
     members: BTreeMap<NodeId, MemberEndpoints>,
     membership: Membership,
 }
 
 impl Owner {
-    /// The replica with this number among these members. If it `joins`, it waits to be added to a group.
+    /// Describes replica `id` of a group with these members. If `joins` is true, the replica waits to be added to a
+    /// group.
     pub fn new(
         protocol: Protocol,
         id: NodeId,
         members: &BTreeMap<NodeId, MemberEndpoints>,
         joins: bool,
     ) -> Self {
-        // No address that works has such characters.
+        // No valid address contains such characters.
         let word = |text: &str| text.replace(|c: char| c.is_whitespace() || c.is_control(), "?");
         let plain = |member: &MemberEndpoints| MemberEndpoints {
             peer: word(&member.peer),
@@ -178,11 +179,12 @@ impl Owner {
     ///
     /// # Errors
     ///
-    /// The disk fails, or the directory is somebody else's or has lost its log: then the error holds a [`NotTheOwner`].
+    /// Fails on a disk error. If the directory belongs to another replica or has lost its log, the error holds a
+    /// [`NotTheOwner`].
     pub async fn check(self, env: &Env) -> io::Result<Self> {
         let files = env.disk().list().wait("list directory").await?;
         let uses_it = |protocol: Protocol| files.iter().any(|file| protocol.has_written(file));
-        // Earlier versions let both protocols use one directory, and each still finds its own log in such a one.
+        // Earlier versions let both protocols use one directory, and each still finds its own log there.
         if uses_it(self.protocol.other()) && !uses_it(self.protocol) {
             return Err(NotTheOwner::Protocol(self.protocol.other()).into());
         }
@@ -211,7 +213,7 @@ impl Owner {
         !group.is_empty() && (is_other || self.membership == Membership::Joining)
     }
 
-    /// The same replica after its log has changed the members, so that it may be started with another list of them.
+    /// Marks that the log has changed the members, so that the replica may be restarted with a different list.
     #[must_use]
     pub fn with_changed_members(self) -> Self {
         Self {
@@ -220,15 +222,15 @@ impl Owner {
         }
     }
 
-    /// Names this replica in its directory, durably. If the disk refuses, as a full one does, the replica can run all the
-    /// same, so this tries again until it succeeds. The log must exist by now.
+    /// Durably records this replica as the owner of its directory. A replica can run even if the write fails, for
+    /// example on a full disk, so this retries until it succeeds. The log must already exist.
     pub async fn record(&self, env: &Env) {
         while self.write(env).await.is_err() {
             env.timeout("disk that refuses", PAUSE).await;
         }
     }
 
-    /// This owner at the addresses that a claimant has given, unless the claimant is another replica.
+    /// Returns this owner with the claimant's addresses. Fails if the claimant is a different replica.
     fn admit(mut self, claimant: &Self) -> Result<Self, NotTheOwner> {
         if claimant.id != self.id {
             return Err(NotTheOwner::Member(self.id.0));

@@ -6,7 +6,7 @@ use resp::encode;
 use super::map::Map;
 use crate::command::{KeyList, Op, Query, SetCondition, SetReply};
 
-/// Bytes of the longest value.
+/// The maximum length of a value in bytes.
 pub const VALUE_BYTES: usize = 1 << 20;
 
 impl Map {
@@ -142,7 +142,7 @@ impl Map {
     }
 }
 
-/// The number a value is, written as Redis writes it.
+/// Parses a value as an integer, accepting only the canonical form that Redis writes.
 fn integer(value: &[u8]) -> Option<i64> {
     let number: i64 = std::str::from_utf8(value).ok()?.parse().ok()?;
     (number.to_string().as_bytes() == value).then_some(number)

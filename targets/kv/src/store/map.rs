@@ -11,10 +11,11 @@ use std::rc::Rc;
 use foldhash::fast::{FixedState, RandomState};
 use hashbrown::HashTable;
 
-/// A change copies the shard it falls into if a snapshot still holds that: with a million keys, about a thousand of them.
+/// The number of shards. A write copies its shard if a snapshot still shares it, which means about a thousand keys in a
+/// store of a million.
 const SHARDS: usize = 1024;
 
-/// Chooses the shard.
+/// The fixed hasher that selects a key's shard.
 const PLACES: FixedState = FixedState::with_seed(0);
 
 #[derive(Clone, Debug)]
@@ -55,7 +56,7 @@ impl Map {
         self.shards[place(key)].get(key)
     }
 
-    /// Brings what these keys will need into the CPU's cache.
+    /// Prefetches the entries of these keys into the CPU cache.
     ///
     /// A look-up waits for memory several times in a row. Here each of its steps is taken for many keys before the next one, so
     /// that their waits overlap.
@@ -75,7 +76,7 @@ impl Map {
         black_box(pairs.into_iter().filter_map(ends).fold(0, u8::wrapping_add));
     }
 
-    /// Gives a key a value; a value of the same length is overwritten where it is.
+    /// Sets a key's value. A value of the same length is overwritten in place.
     pub(super) fn set(&mut self, key: &[u8], value: &[u8]) {
         let Shard { pairs, hasher } = Rc::make_mut(&mut self.shards[place(key)]);
         let hash = hasher.hash_one(key);
@@ -92,7 +93,7 @@ impl Map {
     /// Removes a key; returns whether it was there.
     pub(super) fn remove(&mut self, key: &[u8]) -> bool {
         let shard = &mut self.shards[place(key)];
-        // Looks first, so that a key that is not there copies no shard.
+        // The key is looked up first, so that removing a missing key does not copy the shard.
         let found = shard.get(key).is_some();
         if found {
             let Shard { pairs, hasher } = Rc::make_mut(shard);

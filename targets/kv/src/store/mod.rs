@@ -28,30 +28,31 @@ pub struct Store {
     sessions: Sessions,
 }
 
-/// What a command was to the store.
+/// The effect of applying a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Applied {
-    /// It was executed.
+    /// The command was executed.
     New,
-    /// It [had taken effect](Store::has_executed) before, and changed nothing.
+    /// The command [had taken effect](Store::has_executed) before, and changed nothing.
     Copy,
-    /// Its session is not open, and it changed nothing.
+    /// The command's session is not open, so nothing changed.
     Refused,
 }
 
 impl Store {
-    /// Applies one log entry and appends the reply. A stamped command takes effect once; its copies get the same reply.
+    /// Applies one log entry and appends the reply. A stamped command takes effect once; its duplicates get the same
+    /// reply.
     ///
     /// # Panics
     ///
-    /// If the entry is not a command: the log is checked, so that would be a bug.
+    /// Panics if the entry is not a command. The log is verified, so that would be a bug.
     #[inline]
     pub fn apply(&mut self, entry: &[u8], reply: &mut BytesMut) -> Applied {
         let command = Command::decode(entry).expect("only encoded commands enter the log");
         self.perform(&command, reply)
     }
 
-    /// Makes it faster to apply these entries next. Changes nothing.
+    /// Prefetches the data that these entries will access, without changing the store.
     pub fn prefetch<'a>(&self, entries: impl Iterator<Item = &'a [u8]>) {
         self.map.prefetch(
             entries.filter_map(|entry| match Command::decode(entry)?.op {
@@ -119,8 +120,8 @@ impl Store {
             .fold(self.sessions.clock, u64::wrapping_add)
     }
 
-    /// Appends the reply to a further copy of a command that [has taken effect](Self::has_executed): that of the first one, or
-    /// an error if that is not kept any more.
+    /// Appends the reply to a duplicate of a command that [has taken effect](Self::has_executed). This is the original
+    /// reply, or an error if that is no longer kept.
     pub fn reply_to_copy(&self, stamp: Stamp, reply: &mut BytesMut) {
         self.sessions.look_up(stamp).reply(reply);
     }
@@ -130,12 +131,12 @@ impl Store {
         self.map.query(query, reply);
     }
 
-    /// How many keys there are.
+    /// Returns the number of keys.
     pub const fn len(&self) -> usize {
         self.map.len()
     }
 
-    /// Whether there are none.
+    /// Whether the store has no keys.
     pub const fn is_empty(&self) -> bool {
         self.map.len() == 0
     }
@@ -145,7 +146,8 @@ impl Store {
         self.sessions.len()
     }
 
-    /// The store as it is now, in pieces; it may change while they are written. Equal stores give equal bytes.
+    /// Returns a chunked snapshot of the current state. The store may change while the chunks are written. Equal stores
+    /// produce equal bytes.
     pub fn snapshot(&self) -> Snapshot {
         self.snapshot_in_chunks(snapshot::CHUNK)
     }

@@ -23,15 +23,15 @@ use resp::encode;
 use super::Applied;
 use crate::command::{SessionId, Stamp};
 
-/// Commands that a session remembers; older ones are forgotten as if they had been acknowledged.
+/// The number of commands that a session remembers. Older ones are evicted as if they had been acknowledged.
 pub const WINDOW: u64 = 1024;
-/// Bytes of answers that a session keeps besides the last one; older ones are forgotten.
+/// The maximum bytes of replies that a session keeps besides the last one. Older replies are evicted.
 const SESSION_BYTES: usize = 2 << 20;
-/// A longer answer is not kept; a copy of its command is refused.
+/// The maximum length of a cached reply. If a reply is longer, duplicates of its command are refused.
 const ANSWER_BYTES: usize = 2 << 20;
-/// Sessions that may be open; the one that was not used for the most commands is closed for a further one.
+/// The maximum number of open sessions. Opening another one closes the least recently used.
 pub const MAX_SESSIONS: usize = 10_000;
-/// Bytes of answers that all sessions keep together; beyond, sessions are closed, those unused for longest first.
+/// The maximum bytes of replies in all sessions together. Beyond it, the least recently used sessions are closed.
 const TOTAL_BYTES: usize = 64 << 20;
 
 const GONE: &str =
@@ -42,28 +42,28 @@ const STALE: &str =
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Sessions {
     pub(super) max_open: usize,
-    /// Their order differs from replica to replica, so nothing may depend on it.
+    /// The iteration order differs from replica to replica, so nothing may depend on it.
     pub(super) open: HashMap<SessionId, Rc<Session>, RandomState>,
-    /// Counts the commands of all sessions: the time by which sessions age.
+    /// A logical clock that counts the commands of all sessions, and determines their age.
     pub(super) clock: u64,
-    /// Bytes of answers kept.
+    /// The total size of the cached replies in bytes.
     pub(super) bytes: usize,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Session {
-    /// The clock when it was opened: tells two sessions of the same number apart.
+    /// The logical time at which the session was opened, which distinguishes sessions with the same ID.
     pub(super) generation: u64,
-    /// The clock when it was last used.
+    /// The logical time at which the session was last used.
     pub(super) used: u64,
-    /// Where the window begins.
+    /// The first sequence number of the window.
     pub(super) below: u64,
     pub(super) window: VecDeque<CommandSlot>,
-    /// Bytes of answers kept.
+    /// The total size of the cached replies in bytes.
     pub(super) bytes: usize,
 }
 
-/// What is known of one command.
+/// The state of one command in a session's window.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) enum CommandSlot {
     /// The command has not been executed.
@@ -73,7 +73,7 @@ pub(super) enum CommandSlot {
     Ok,
     /// The command was executed, and this was its reply.
     Answered(Box<[u8]>),
-    /// It has; the answer was too long to keep.
+    /// The command was executed, but its reply was too long to keep.
     Long,
 }
 
@@ -83,9 +83,9 @@ pub(super) enum SessionCheck<'a> {
     New,
     /// The command was executed, and this was its reply.
     Copy(&'a [u8]),
-    /// Its session is not open.
+    /// The command's session is not open.
     Gone,
-    /// Its client has the answer, or was taken to have it.
+    /// The client has acknowledged the reply, or the command was evicted as if it had.
     Stale,
 }
 
@@ -117,7 +117,7 @@ impl Sessions {
         self.open.len()
     }
 
-    /// Opens a session or finds it open; gives its generation.
+    /// Opens a session unless it is already open, and returns its generation.
     pub(super) fn open(
         &mut self,
         id: SessionId,
@@ -186,7 +186,7 @@ impl Sessions {
         Applied::New
     }
 
-    /// Closes the session that was not used for the longest time.
+    /// Closes the least recently used session.
     fn close_oldest(&mut self) {
         let oldest = self
             .open

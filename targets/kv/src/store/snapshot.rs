@@ -23,7 +23,7 @@ use crate::command::SessionId;
 use crate::command::wire::{put_string, take_string, take_u32, take_u64};
 
 const VERSION: u32 = 1;
-/// A chunk ends with the record that takes it beyond this.
+/// The target size of a chunk. A chunk ends with the record that exceeds it.
 pub(super) const CHUNK: usize = 64 << 10;
 
 const HEAD: u8 = b'H';
@@ -31,7 +31,8 @@ const OPEN: u8 = b'S';
 const KEYS: u8 = b'K';
 const END: u8 = b'E';
 
-/// A store at one moment, chunk by chunk. Each step takes little time; what was given out already is no longer held.
+/// An iterator over the chunks of a point-in-time copy of a store. Each step is short, and data is released once it has
+/// been yielded.
 pub struct Snapshot(Box<dyn Iterator<Item = Bytes>>);
 
 impl Snapshot {
@@ -67,7 +68,7 @@ impl Iterator for Snapshot {
     }
 }
 
-/// Chunks of one kind that hold all items.
+/// Encodes all items into chunks of the given kind.
 fn chunks<T>(
     kind: u8,
     limit: usize,
@@ -92,16 +93,16 @@ fn sorted_keys(shard: Rc<Shard>) -> impl Iterator<Item = (Rc<Shard>, Box<[u8]>)>
     keys.into_iter().map(move |key| (Rc::clone(&shard), key))
 }
 
-/// Why chunks do not make a store.
+/// An error in restoring a store from chunks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadSnapshot {
-    /// The first chunk is missing or out of its place.
+    /// The first chunk is missing or out of order.
     #[error("the snapshot does not begin with a header")]
     NoHead,
-    /// It was written by a later version.
+    /// The snapshot was written by a later version.
     #[error("the snapshot has format {0}, and this program reads format {VERSION}")]
     Version(u32),
-    /// A chunk is not what one looks like.
+    /// A chunk is malformed.
     #[error("chunk {0} of the snapshot is damaged")]
     Damaged(u64),
     /// The last chunk is missing, or others before it are.
@@ -118,11 +119,11 @@ pub struct Restoring {
 }
 
 impl Restoring {
-    /// Takes in the next chunk.
+    /// Adds the next chunk.
     ///
     /// # Errors
     ///
-    /// It is not the one that must come next, or damaged; no further one can be taken.
+    /// Fails if the chunk is damaged or out of order. No further chunks can be added after that.
     pub fn take(&mut self, chunk: &[u8]) -> Result<(), BadSnapshot> {
         let damaged = BadSnapshot::Damaged(self.chunks);
         let (kind, body) = chunk.split_first().ok_or(damaged)?;
@@ -143,7 +144,7 @@ impl Restoring {
         Ok(())
     }
 
-    /// The store, when all chunks were taken.
+    /// Returns the store after all chunks have been added.
     ///
     /// # Errors
     ///

@@ -138,7 +138,7 @@ fn a_stamped_command_takes_effect_once_in_whatever_order_copies_come() {
     assert_eq!(reply(&store, 2).as_deref(), Some(&b":3\r\n"[..]));
     assert_eq!(reply(&store, 4), None);
     assert!(!store.has_executed(Stamp::opening(SessionId(7))));
-    // Copies change nothing at all.
+    // Duplicates change nothing at all.
     let before: Vec<_> = store.snapshot().collect();
     add(&mut store, stamp(7, 3, 3));
     assert!(store.snapshot().eq(before));
@@ -155,7 +155,7 @@ fn sessions_are_bounded_and_one_that_is_gone_is_never_mistaken() {
     let mut store = Store::default();
     assert!(add(&mut store, stamp(1, 1, 0)).starts_with("-NOSESSION "));
     open(&mut store, 1, None);
-    // A client that acknowledges nothing loses old answers, not the protection.
+    // A client that acknowledges nothing loses old answers, but its duplicates are still not executed.
     for seq in 1..=2 * WINDOW {
         add(&mut store, stamp(1, seq, 0));
     }

@@ -2,15 +2,16 @@
 
 use std::io;
 
-/// The log is not what the replica wrote: it must not go on, because what it promised may be missing.
+/// The log differs from what the replica wrote. The replica must not run, because data that it acknowledged may be
+/// missing.
 ///
-/// A write that a crash has torn is not damage: nothing was promised about it.
+/// A write that a crash has torn is not damage, because it was never acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "the log is damaged: {what}; this replica must not start, because it may have lost votes or writes that it acknowledged: {remedy}"
 )]
 pub struct Damage {
-    /// What is wrong, and where.
+    /// The kind and the location of the damage.
     pub what: DamageKind,
     /// Advice to the operator, which is printed with the error.
     pub remedy: &'static str,
@@ -29,7 +30,7 @@ pub enum DamageKind {
         /// Where the first broken frame begins.
         offset: u64,
     },
-    /// A file does not begin as it should.
+    /// A file has an invalid header.
     #[error("file `{file}` does not begin with a log header that this version can read")]
     Header {
         /// The file's name within the data directory.
@@ -51,7 +52,7 @@ pub enum DamageKind {
         /// The file's name within the data directory.
         file: String,
     },
-    /// A frame is whole, but not to be understood.
+    /// A frame is intact, but one of its records cannot be decoded.
     #[error(
         "the frame at byte {offset} of file `{file}` is intact, but holds a record that this version cannot read"
     )]
@@ -78,7 +79,7 @@ impl From<DamageKind> for io::Error {
 }
 
 impl Damage {
-    /// Adds what can be done about it to an error that reports damage; others stay as they are.
+    /// Adds `remedy` to an error that reports damage. Other errors are returned unchanged.
     pub fn explain(error: io::Error, remedy: &'static str) -> io::Error {
         match error.downcast() {
             Ok(what) => io::Error::new(io::ErrorKind::InvalidData, Self { what, remedy }),

@@ -11,7 +11,7 @@ pub struct FrameBuilder {
     previous: u64,
     end: u64,
     digest: crc32fast::Hasher,
-    /// What is written; the head, which comes first, is still empty.
+    /// The buffers to write. The first is an empty placeholder for the header.
     parts: Vec<Bytes>,
 }
 
@@ -27,7 +27,7 @@ impl FrameBuilder {
         }
     }
 
-    /// Adds a record, and says where it ends. The digest covers its first `covered` bytes.
+    /// Adds a record, and returns its end position. The digest covers its first `covered` bytes.
     pub fn push(&mut self, record: Bytes, covered: usize) -> u64 {
         self.digest.update(&record[..covered]);
         self.end += record.len() as u64;
@@ -50,7 +50,7 @@ impl FrameBuilder {
         self.end - self.place - HEAD as u64
     }
 
-    /// What is to be written at its place, into a file with that salt.
+    /// Returns the buffers to write at the frame's position, in a file with the given salt.
     ///
     /// # Errors
     ///

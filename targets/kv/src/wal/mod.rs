@@ -48,13 +48,13 @@ pub use progress::WalProgress;
 pub use reader::FrameReader;
 pub use sidecar::Sidecar;
 
-/// Where the frames of a file begin. What is before never changes, so no write that a crash tears can damage it.
+/// The offset of a file's first frame. The bytes before it never change, so a torn write cannot damage them.
 pub const FIRST: u64 = 4096;
 
 /// How many bytes may wait for a replica's own disk by default, before the replica stops taking new entries.
 pub const DISK_BACKLOG: u64 = 128 << 20;
 
-/// How a file begins: a magic number, what the file says about itself, and a checksum of both.
+/// Encodes a file header, which consists of a magic number, the file's metadata and a checksum of both.
 pub fn write_header(parts: &[&[u8]]) -> Bytes {
     let mut header = parts.concat();
     let checksum = crc32fast::hash(&header);
@@ -62,16 +62,16 @@ pub fn write_header(parts: &[&[u8]]) -> Bytes {
     header.into()
 }
 
-/// What follows the magic number in a header of `length` bytes; `None` if it is damaged, or begins something else.
+/// Returns the metadata of a header of `length` bytes, or `None` if the checksum or the magic number is wrong.
 pub fn read_header<'a>(bytes: &'a [u8], length: usize, magic: &[u8; 8]) -> Option<&'a [u8]> {
     let (covered, checksum) = bytes.get(..length)?.split_last_chunk()?;
     let is_whole = crc32fast::hash(covered) == u32::from_le_bytes(*checksum);
     covered.strip_prefix(magic).filter(|_| is_whole)
 }
 
-/// The zeros to write after a frame of `length` bytes that reaches into a part of its file that was never written, of which `room` bytes follow.
-/// The next flushes then change no metadata of the file, which makes them half as long. With long frames that
-/// would only write everything twice.
+/// Returns the zeros to write after a frame of `length` bytes that extends into unwritten space, with `room` bytes left
+/// in the file. The next flushes then change no file metadata, which halves their duration. Long frames get no zeros,
+/// because everything would just be written twice.
 pub fn zeros_ahead(length: u64, room: u64) -> Bytes {
     static ZEROS: [u8; 128 << 10] = [0; 128 << 10];
     if length > ZEROS.len() as u64 / 4 {

@@ -7,18 +7,18 @@ use std::rc::Rc;
 use depfast::disk::frame::QUIET;
 use depfast::{Env, ValueEvent};
 
-/// How far a log has come. `L` is a place in it: a later one is greater.
+/// The appended and the durable position of a log. `L` is the type of a position, which increases along the log.
 pub struct WalProgress<L> {
     env: Env,
     end: Cell<L>,
     durable: ValueEvent<L>,
-    /// Is set when there may be something to flush.
+    /// Signals that there may be something to flush.
     work: ValueEvent<()>,
     failure: ValueEvent<Option<Rc<io::Error>>>,
 }
 
 impl<L: Copy + Ord> WalProgress<L> {
-    /// That of a log which is durable up to its end.
+    /// Creates the state of a log that is durable up to its end.
     pub fn new(env: &Env, end: L) -> Self {
         Self {
             env: env.clone(),
@@ -29,17 +29,17 @@ impl<L: Copy + Ord> WalProgress<L> {
         }
     }
 
-    /// The place after everything appended so far.
+    /// Returns the position after everything appended so far.
     pub fn end(&self) -> L {
         self.end.get()
     }
 
-    /// Notes that more was appended.
+    /// Records the new end after an append.
     pub fn set_end(&self, end: L) {
         self.end.set(end);
     }
 
-    /// Up to where the log is on stable storage.
+    /// Returns the position up to which the log is on stable storage.
     pub const fn durable(&self) -> &ValueEvent<L> {
         &self.durable
     }
@@ -55,13 +55,13 @@ impl<L: Copy + Ord> WalProgress<L> {
         self.durable.wait(label, |durable| *durable >= end).await;
     }
 
-    /// What went wrong. After that nothing becomes durable any more and the replica must stop: which of the unflushed
-    /// bytes are on disk is unknown, and a later flush that succeeds would not tell.
+    /// Returns the log's fatal error, if any. After one, nothing more becomes durable and the replica must stop: it is
+    /// unknown which unflushed bytes are on disk, and a later successful flush would not reveal that.
     pub const fn failure(&self) -> &ValueEvent<Option<Rc<io::Error>>> {
         &self.failure
     }
 
-    /// Makes the replica stop because of an error, also of one that was met elsewhere than in a flush.
+    /// Stops the replica with an error, which need not come from a flush.
     pub fn fail(&self, error: io::Error) {
         self.failure.set(Some(Rc::new(error)));
     }

@@ -9,18 +9,18 @@ use depfast::disk::frame::{Content, HEAD, Head, find};
 /// How much of the file is read at a time.
 const CHUNK: usize = 1 << 20;
 
-/// A walk through a file.
+/// A sequential reader of the frames in a file.
 pub struct FrameReader {
     file: File,
-    /// The place of the file's first byte.
+    /// The log position of the file's first byte.
     start: u64,
-    /// What was read and not yet passed, and the place where that begins.
+    /// The buffered bytes that have not been skipped yet, and their log position.
     bytes: BytesMut,
     at: u64,
 }
 
 impl FrameReader {
-    /// Begins at the beginning of the file, whose place in the log is `start`.
+    /// Creates a reader at the start of a file whose log position is `start`.
     pub fn new(file: File, start: u64) -> Self {
         Self {
             file,
@@ -35,12 +35,12 @@ impl FrameReader {
         self.file.length_when_opened()
     }
 
-    /// The file, to be written to.
+    /// Returns the file, so that it can be written to.
     pub fn into_file(self) -> File {
         self.file
     }
 
-    /// What comes next: so many bytes, or fewer at the end of the file.
+    /// Returns the next `count` bytes without consuming them, or fewer at the end of the file.
     ///
     /// # Errors
     ///
@@ -57,7 +57,7 @@ impl FrameReader {
         Ok(&self.bytes[..count.min(self.bytes.len())])
     }
 
-    /// Goes on to a later place.
+    /// Advances to a later position.
     async fn skip_to(&mut self, place: u64) -> io::Result<()> {
         while self.at < place && !self.ahead(1).await?.is_empty() {
             let step = usize::try_from(place - self.at).unwrap_or(usize::MAX);
@@ -68,7 +68,8 @@ impl FrameReader {
         Ok(())
     }
 
-    /// The head of the frame at `place` and its records, as far as they are in the file; `None` if no frame begins there.
+    /// Returns the header of the frame at `place` and as much of its records as the file holds, or `None` if no frame
+    /// begins there.
     ///
     /// # Errors
     ///
@@ -86,7 +87,8 @@ impl FrameReader {
         Ok(Some((head, Bytes::copy_from_slice(&frame[HEAD..]))))
     }
 
-    /// Whether any frame follows the broken one at `place`: then that was once whole, because a torn one is the last.
+    /// Whether any frame follows the invalid one at `place`. If so, the invalid frame was once intact, because only the
+    /// last frame can be torn.
     ///
     /// # Errors
     ///
@@ -99,7 +101,7 @@ impl FrameReader {
             if find(rest, salt, at).is_some() {
                 return Ok(true);
             }
-            // A head may lie across what was read.
+            // A header may straddle the end of the buffer.
             let Some(step) = rest.len().checked_sub(HEAD).filter(|step| *step > 0) else {
                 return Ok(false);
             };

@@ -23,7 +23,7 @@ impl<T: Wire + Clone + Default + PartialEq + 'static> Sidecar<T> {
     ///
     /// # Errors
     ///
-    /// Fails if the disk does.
+    /// Fails on a disk error.
     pub async fn open(env: &Env, name: &'static str) -> io::Result<Self> {
         let bytes = match env.disk().open_existing(name).wait("read sidecar").await {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Bytes::new(),
@@ -49,7 +49,7 @@ impl<T: Wire + Clone + Default + PartialEq + 'static> Sidecar<T> {
         Ok(Self(value))
     }
 
-    /// A value without a file, for a replica that keeps nothing.
+    /// Creates a value without a file, for an in-memory replica.
     pub fn in_memory(env: &Env) -> Self {
         Self(ValueEvent::new(env, T::default()))
     }

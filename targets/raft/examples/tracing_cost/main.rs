@@ -1,11 +1,12 @@
-//! What tracing costs a leader of DepFast-Raft: its CPU time per request with recording and without, in paired windows.
+//! Measures the cost of tracing for a leader of DepFast-Raft: its CPU time per request with recording and without, in
+//! paired windows.
 //!
 //! ```text
 //! cargo run --release -p depfast-raft --example tracing_cost -- 40
 //! ```
 //!
-//! measures 40 pairs of windows of half a second each. Three replicas keep their logs in memory, so that nothing of the
-//! time is the disk's; clients keep 64 writes in flight.
+//! This measures 40 pairs of windows of half a second each. Three replicas keep their logs in memory, so that the disk
+//! plays no part, and clients keep 64 writes in flight.
 
 #![expect(
     clippy::disallowed_types,
@@ -45,7 +46,7 @@ fn config(
     let timing = Timing::new(Duration::from_millis(300), Duration::from_millis(50));
     let longest = match id {
         LEADER => timing.election_timeout.end,
-        // It votes soon, but hardly ever stands itself.
+        // This replica is soon ready to vote, but hardly ever campaigns.
         _ => Duration::from_secs(3600),
     };
     Config {
@@ -58,7 +59,7 @@ fn config(
     }
 }
 
-/// Writes as fast as it is answered.
+/// Sends writes in a closed loop.
 fn client(address: &str, number: u32) -> std::io::Result<()> {
     let mut stream = loop {
         match TcpStream::connect(address) {
@@ -82,7 +83,7 @@ fn client(address: &str, number: u32) -> std::io::Result<()> {
         if answers.starts_with(b"+OK\r\n") {
             ANSWERED.fetch_add(u64::from(PIPELINE), Ordering::Relaxed);
         } else {
-            // There is no leader yet; what else was said is of no interest.
+            // There is no leader yet, so the remaining replies are irrelevant.
             std::thread::sleep(Duration::from_millis(100));
             return client(address, number);
         }
@@ -93,7 +94,7 @@ fn client(address: &str, number: u32) -> std::io::Result<()> {
 fn main() -> Result<(), Box<dyn Error>> {
     let pairs = paired::asked()?;
     let directory = std::env::temp_dir();
-    // Held together, so that no two are the same.
+    // The listeners are open at the same time, so their ports differ.
     let held: Vec<_> = (0..6)
         .map(|_| TcpListener::bind("127.0.0.1:0"))
         .collect::<Result<_, _>>()?;

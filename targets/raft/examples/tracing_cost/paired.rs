@@ -14,11 +14,12 @@ pub(crate) fn asked() -> Result<usize, Box<dyn Error>> {
     Ok(pairs.map_or(Ok(20), |pairs| pairs.parse())?)
 }
 
-/// The CPU time of one request in microseconds, without tracing and with, of each pair; `requests` says how many there were.
+/// Returns each pair's CPU time per request in microseconds, without and with tracing. `requests` returns the number of
+/// requests so far.
 pub(crate) async fn measure(env: &Env, pairs: usize, requests: impl Fn() -> u64) -> Vec<[f64; 2]> {
     let mut measured = Vec::new();
     for pair in 0..pairs.max(1) {
-        // Which comes first changes, so that a trend favours neither.
+        // The order alternates, so that a trend favours neither side.
         let order = match pair % 2 {
             0 => [Recording::Off, Recording::On],
             _ => [Recording::On, Recording::Off],
@@ -37,7 +38,7 @@ pub(crate) async fn measure(env: &Env, pairs: usize, requests: impl Fn() -> u64)
     measured
 }
 
-/// Prints the ratio, and what it was measured with.
+/// Prints the ratio and the conditions of the measurement.
 pub(crate) fn print(measured: &[[f64; 2]], conditions: &str) {
     let sorted = |values: &mut dyn Iterator<Item = f64>| {
         let mut values: Vec<f64> = values.collect();

@@ -13,7 +13,7 @@ use crate::replica::Raft;
 use crate::state::{RaftState, RoleState};
 use crate::types::{LogIndex, ReplicaId, Term};
 
-/// A learner that does not answer for this long is given up.
+/// The time without a reply after which a learner is abandoned.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 impl Raft {
@@ -160,7 +160,7 @@ impl Raft {
         self.step_down_if_removed(state);
     }
 
-    /// Is called when the group in force has been committed.
+    /// Steps down if this replica was removed. It is called when the current membership has been committed.
     pub(super) fn step_down_if_removed(&self, state: &RaftState) {
         if !state.membership.is_voter(self.me)
             && let Some(this) = self.this.upgrade()
@@ -171,7 +171,7 @@ impl Raft {
 }
 
 impl BatchedRequest {
-    /// Whether it has an entry.
+    /// Whether the request has a log entry.
     pub(super) const fn has_entry(&self) -> bool {
         matches!(self, Self::Write(_) | Self::Members(_))
     }

@@ -24,7 +24,7 @@ impl Raft {
                 leading.begin_heartbeat();
             }
             if self.reads == Reads::Lease {
-                // A round renews the lease though nobody asks for anything.
+                // A round renews the lease even if there are no requests.
                 self.confirm_leadership(&mut state, term);
             }
             let idle: Vec<_> = state
@@ -74,7 +74,7 @@ impl LeaderState {
         }
     }
 
-    /// Peers that were sent nothing since the heartbeat before.
+    /// Returns the peers that were sent nothing since the previous heartbeat.
     fn idle_peers(&self) -> impl Iterator<Item = ReplicaId> {
         let idle = self
             .peers

@@ -14,7 +14,7 @@ use crate::state::RaftState;
 use crate::storage::SnapshotReader;
 use crate::types::{LogIndex, ReplicaId, Term};
 
-/// After so many unanswered chunks in a row, the transfer ends until the follower answers a heartbeat.
+/// After this many unanswered chunks in a row, the transfer ends until the follower answers a heartbeat.
 const ATTEMPTS: usize = 5;
 
 impl Raft {
@@ -58,7 +58,7 @@ impl Raft {
         }
     }
 
-    /// Returns whether the peer has all of it.
+    /// Returns whether the peer has received the whole snapshot.
     async fn send_chunks(
         self: &Rc<Self>,
         term: Term,

@@ -37,7 +37,7 @@ use crate::types::{LogIndex, ReplicaId};
 use progress::Progress;
 use stages::Replies;
 
-/// The bound of the next batch. Requests beyond it are refused, because the quorum is far slower than the clients.
+/// The size limit of the next batch. Requests beyond it are refused, because the quorum is far slower than the clients.
 const MAX_BATCH_BYTES: usize = 32 << 20;
 
 /// The state that only a leader has.
@@ -58,7 +58,7 @@ pub(crate) struct LeaderState {
     successor: Option<ReplicaId>,
     /// Whether so many disks are full that no majority can store more entries.
     is_majority_full: bool,
-    /// The shortest time to commit a batch since that was last asked for.
+    /// The shortest commit latency of a batch since this field was last read.
     fastest_quorum: Option<Duration>,
     /// The membership change in progress.
     member_change: Option<PendingMembership>,
@@ -68,7 +68,7 @@ pub(crate) struct LeaderState {
 enum PendingMembership {
     /// The new member catches up as a learner.
     Learning(ReplicaId),
-    /// Its entry is in the log or in the next batch.
+    /// The change's entry is in the log or in the next batch.
     Proposed,
 }
 
@@ -82,9 +82,9 @@ pub(crate) enum BatchedRequest {
     Read(Query, Ticket),
 }
 
-/// A batch on its way to a majority.
+/// A batch that has been proposed but not yet committed.
 struct InFlightBatch {
-    /// Absent if it has only reads.
+    /// This is `None` if the batch has only reads.
     batch: Option<Batch>,
     requests: Vec<BatchedRequest>,
     /// A member counts when it holds the log up to here and has answered this round.
@@ -140,7 +140,7 @@ impl LeaderState {
         self.next_requests.len() == self.least_batch()
     }
 
-    /// Adds a write, and says the same.
+    /// Adds a write. Returns whether that has made the batch large enough.
     pub(crate) fn add_write(&mut self, command: &Command<'_>, ticket: Ticket) -> bool {
         self.next_batch.push(|entry| command.encode(entry));
         self.add_request(BatchedRequest::Write(ticket))

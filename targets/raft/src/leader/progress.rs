@@ -15,23 +15,23 @@ pub(super) struct Progress {
     pub(super) matched: LogIndex,
     /// The index of the next entry to send.
     pub(super) next: LogIndex,
-    /// The latest round it has answered.
+    /// The latest round that the peer has answered.
     pub(super) acked_round: u64,
-    /// The latest round that was sent to it.
+    /// The latest round that was sent to the peer.
     pub(super) sent_round: u64,
-    /// The number of messages with entries that it has not acknowledged.
+    /// The number of messages with entries that the peer has not acknowledged.
     pub(super) unacked: usize,
     /// Grows whenever sending resumes from an earlier position. Replies to messages of an earlier epoch do not open the
     /// window.
     pub(super) epoch: u64,
-    /// Whether its log position is unknown. Then it is sent one message at a time.
+    /// Whether the peer's log position is unknown. Then it is sent one message at a time.
     probing: bool,
-    /// Whether its next entries are being read from the log file, or a snapshot is being sent to it.
+    /// Whether the peer's next entries are being read from the log file, or a snapshot is being sent to it.
     pub(super) fetching: bool,
     pub(super) last_reply: Instant,
-    /// Whether its disk is full.
+    /// Whether the peer's disk is full.
     pub(super) full: bool,
-    /// Whether it was sent anything since the latest heartbeat began.
+    /// Whether the peer was sent anything since the latest heartbeat began.
     pub(super) sent_since_heartbeat: bool,
 }
 

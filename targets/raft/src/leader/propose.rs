@@ -11,8 +11,8 @@ use crate::state::RaftState;
 use crate::storage::Lsn;
 use crate::types::Term;
 
-/// Batches in flight at the same time. Beyond that, requests join one larger batch, which costs less per request. Two keep
-/// disk and network busy while the next requests arrive.
+/// The maximum number of batches in flight. Beyond that, requests join one larger batch, which costs less per request.
+/// Two keep disk and network busy while the next requests arrive.
 const WINDOW: usize = 2;
 
 impl Raft {
@@ -101,8 +101,8 @@ impl Raft {
 }
 
 impl LeaderState {
-    /// How many requests the next batch needs. A smaller one than that in flight waits for it: it would cost every replica a
-    /// flush, and take the place of a larger one.
+    /// Returns the minimum number of requests for the next batch. A batch that is smaller than the one in flight waits,
+    /// because it would cost every replica a flush and take the place of a larger batch.
     pub(super) fn least_batch(&self) -> usize {
         self.in_flight
             .back()

@@ -7,9 +7,9 @@ use depfast::{Env, Instant};
 /// The replies of followers to a batch, up to the one that completes its majority.
 #[derive(Default)]
 pub(super) struct Replies {
-    /// When the first one was handed to the protocol.
+    /// When the first reply was handed to the protocol.
     first: Option<Instant>,
-    /// When the last one was counted.
+    /// When the last reply was counted.
     last: Option<Instant>,
     processing: Duration,
 }

@@ -120,9 +120,10 @@ impl LeaderState {
     }
 }
 
-/// The most up-to-date voter that has answered lately, if possible with room on its disk.
+/// Returns the most up-to-date voter that has answered recently, preferring one with free disk space.
 ///
-/// Lately is measured from the latest answer of any of them, not from now: a slow leader is late itself in reading answers.
+/// Recency is measured from the latest answer of any voter instead of from now, because a slow leader reads its answers
+/// late.
 fn best_successor(
     voters: &[(ReplicaId, &Progress)],
     timing: &Timing,

@@ -17,12 +17,13 @@ use crate::types::{ReplicaId, Term};
 
 /// A shorter round trip is not worth a change of leader, and may be a pause by a CPU budget.
 const SLOW: Duration = Duration::from_millis(10);
-/// How many times as fast a follower must be, in every measurement for so long, and at least so often.
+/// The factor by which a follower must be faster in every measurement. The next two constants set the minimum duration
+/// and number of the measurements.
 const FACTOR: u32 = 4;
 const PATIENCE: Duration = Duration::from_millis(500);
 const MEASUREMENTS: u32 = 3;
-/// A leader that is awake for more of its time, or whose pings queue behind entries that leave at more bytes a second, is busy:
-/// its successor would be, too.
+/// A leader is busy if it is awake for more than this share of the time, or if its pings queue behind entries that are
+/// sent faster than `HEALTHY_RATE` bytes per second. Its successor would be just as busy.
 const BUSY: f64 = 0.5;
 const HEALTHY_RATE: f64 = 10e6;
 
@@ -44,7 +45,7 @@ impl Raft {
                 .bytes_in_flight();
             let fastest = self.ask_followers();
             let own = self.quorum_round_trip().await?;
-            // Their answers take the same way as the pings, and a round trip of their own more.
+            // The followers' answers take the same path as the pings, plus the round trip that they measure.
             self.env.timeout("round trips", own / 2).await;
             let (theirs, follower) = fastest.get()?;
             let threshold =

@@ -7,9 +7,9 @@ use bytes::{BufMut, Bytes, BytesMut};
 use super::record::{KIND_ENTRIES, PREFIX, seal};
 use crate::types::{LogIndex, Term};
 
-/// Record prefix, kind, term, first index, count.
+/// The length of a batch's header: record prefix, kind, term, first index and count.
 const HEAD: usize = PREFIX + 1 + 8 + 8 + 4;
-/// After an unusually large batch a builder gives its room back.
+/// The maximum capacity that a builder retains after an unusually large batch.
 const KEPT_ROOM: usize = 1 << 20;
 
 /// A run of consecutive entries of one term, in the form in which it is sent and stored.
@@ -22,7 +22,7 @@ pub struct Batch {
 }
 
 impl Batch {
-    /// Accepts the bytes of a record whose entries are all there.
+    /// Returns the batch if the record contains all its entries.
     pub(super) fn checked(term: Term, first: LogIndex, count: u32, bytes: Bytes) -> Option<Self> {
         let batch = Self {
             term,
@@ -35,17 +35,17 @@ impl Batch {
         (whole && count > 0 && first > LogIndex::ZERO).then_some(batch)
     }
 
-    /// The term of all its entries.
+    /// Returns the term of the entries.
     pub const fn term(&self) -> Term {
         self.term
     }
 
-    /// The position of its first entry.
+    /// Returns the index of the first entry.
     pub const fn first(&self) -> LogIndex {
         self.first
     }
 
-    /// The position of its last entry.
+    /// Returns the index of the last entry.
     pub const fn last(&self) -> LogIndex {
         LogIndex(self.first.0 + self.count as u64 - 1)
     }
@@ -59,12 +59,12 @@ impl Batch {
         &self.bytes[HEAD..]
     }
 
-    /// Its entries, in order.
+    /// Iterates over the entries in order.
     pub fn entries(&self) -> Entries<'_> {
         Entries { rest: self.body() }
     }
 
-    /// The part that begins at `index`, which must be one of its positions.
+    /// Returns the entries from `index` on. `index` must be in the batch.
     #[must_use]
     pub fn starting_at(&self, index: LogIndex) -> Self {
         if index == self.first {
@@ -74,7 +74,7 @@ impl Batch {
         self.rebuild(self.entries().skip(skipped), index)
     }
 
-    /// The part before `index`, which must be one of its positions but the first, or the one after the last.
+    /// Returns the entries before `index`, which must be after the first entry and at most one past the last.
     #[must_use]
     pub fn ending_before(&self, index: LogIndex) -> Self {
         if index == self.last().next() {
@@ -122,7 +122,7 @@ impl<'a> Iterator for Entries<'a> {
     }
 }
 
-/// Entries that are being gathered. Each is encoded right where it will be sent and stored from.
+/// Builds a batch. Each entry is encoded directly in the format in which it is sent and stored.
 #[derive(Debug)]
 pub struct BatchBuilder {
     bytes: BytesMut,
@@ -138,7 +138,7 @@ impl Default for BatchBuilder {
 }
 
 impl BatchBuilder {
-    /// Appends the entry that `write` appends.
+    /// Appends an entry, whose bytes `write` produces.
     pub fn push(&mut self, write: impl FnOnce(&mut BytesMut)) {
         let start = self.bytes.len();
         self.bytes.put_u32_le(0);
@@ -159,7 +159,8 @@ impl BatchBuilder {
         self.bytes.len()
     }
 
-    /// The batch, given its place in the log. The builder must not be empty; it is afterwards.
+    /// Returns the batch with the given term and first index, and empties the builder. The builder must have at least
+    /// one entry.
     pub fn finish(&mut self, term: Term, first: LogIndex) -> Batch {
         debug_assert!(!self.is_empty(), "a batch has at least one entry");
         let mut head = &mut self.bytes[PREFIX..HEAD];
@@ -168,7 +169,7 @@ impl BatchBuilder {
         head.put_u64_le(first.0);
         head.put_u32_le(self.count);
         seal(&mut self.bytes);
-        // A copy of exactly its size: the log keeps it, and here there is room for the next batch already.
+        // The log gets a copy of the exact size, and the builder keeps its capacity for the next batch.
         let batch = Batch {
             term,
             first,

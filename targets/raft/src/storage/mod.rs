@@ -25,14 +25,14 @@ pub use recovered::Recovered;
 pub use snapshot::{Chunk, SnapshotMeta, SnapshotReader, SnapshotWriter, Snapshots};
 pub use wal::{DiskSpace, Extent, Lsn, Piece, SEGMENT_BYTES, Wal, WalOptions};
 
-/// Says what can be done if an error reports a damaged log.
+/// Adds advice for the operator to an error that reports a damaged log.
 fn explain(error: io::Error) -> io::Error {
     let remedy = "remove it from its group, empty its directory and add it again as a new member, or restore the files \
                   from a copy made after it stopped";
     Damage::explain(error, remedy)
 }
 
-/// Whether an error says that the disk is full, and nothing else: what was there is intact, and the replica can go on.
+/// Whether an error means only that the disk is full. The existing data is then intact, and the replica can continue.
 pub fn is_full(error: &io::Error) -> bool {
     matches!(
         error.kind(),

@@ -15,37 +15,37 @@ pub(super) const KIND_ENTRIES: u8 = 1;
 const KIND_HARD_STATE: u8 = 2;
 const KIND_START: u8 = 3;
 
-/// What a replica must not forget besides its log.
+/// The state that a replica must persist besides its log entries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct HardState {
-    /// The latest term it has seen.
+    /// The latest term that the replica has seen.
     pub term: Term,
-    /// Whom it voted for in that term.
+    /// The candidate that the replica voted for in that term.
     pub voted_for: Option<ReplicaId>,
 }
 
 /// One record of the log file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Record {
-    /// Entries. They replace what earlier records say about their positions and all later ones.
+    /// A batch of entries, which replaces all previously logged entries from its first index on.
     Entries(Batch),
     /// The term and vote from here on.
     HardState(HardState),
-    /// The log begins anew: nothing that was appended before is part of it any more.
+    /// A reset of the log, which discards all previously appended entries.
     Start(LogStart),
 }
 
 /// The index and the term of the entry just before the first one in the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LogStart {
-    /// The position before the first entry; a snapshot says what came before.
+    /// The index before the first entry. A snapshot covers everything up to it.
     pub after: LogIndex,
-    /// The term of the entry there.
+    /// The term of the entry at `after`.
     pub term: Term,
 }
 
 impl HardState {
-    /// The state as a record.
+    /// Encodes the state as a record.
     pub fn encode(&self) -> Bytes {
         let voted_for = self.voted_for.map_or(u32::MAX, |id| id.0);
         record(KIND_HARD_STATE, self.term.0, &voted_for.to_le_bytes())
@@ -53,7 +53,7 @@ impl HardState {
 }
 
 impl LogStart {
-    /// The start as a record.
+    /// Encodes the start as a record.
     pub(super) fn encode(&self) -> Bytes {
         record(KIND_START, self.after.0, &self.term.0.to_le_bytes())
     }
@@ -69,7 +69,7 @@ fn record(kind: u8, first: u64, second: &[u8]) -> Bytes {
     record.freeze()
 }
 
-/// Writes length and checksum into the room that was left for them.
+/// Fills in the length and the checksum at the start of a record.
 pub(super) fn seal(record: &mut BytesMut) {
     let length = u32::try_from(record.len() - PREFIX).expect("batches are bounded far below 4 GiB");
     let checksum = crc32fast::hash(&record[PREFIX..]);
@@ -77,12 +77,13 @@ pub(super) fn seal(record: &mut BytesMut) {
     record[4..PREFIX].copy_from_slice(&checksum.to_le_bytes());
 }
 
-/// The length of the record that `bytes` start with, its prefix included; `None` if they cannot say.
+/// Returns the length of the first record in `bytes`, including its prefix, or `None` if its length field is
+/// incomplete.
 pub(super) fn length(bytes: &[u8]) -> Option<usize> {
     Some(PREFIX + u32::from_le_bytes(*bytes.first_chunk()?) as usize)
 }
 
-/// What a whole record says after its checksum; `None` if it is damaged.
+/// Verifies a complete record and returns its payload, or `None` if it is damaged.
 pub(super) fn unseal(record: &Bytes) -> Option<Bytes> {
     if length(record)? != record.len() {
         return None;
@@ -92,7 +93,7 @@ pub(super) fn unseal(record: &Bytes) -> Option<Bytes> {
 }
 
 impl Record {
-    /// Takes the first record off `bytes`; `None` if they do not start with a whole and undamaged one.
+    /// Removes and returns the first record of `bytes`, or returns `None` if it is incomplete or damaged.
     pub fn take(bytes: &mut Bytes) -> Option<Self> {
         let length = length(bytes).filter(|length| *length <= bytes.len())?;
         let whole = bytes.slice(..length);

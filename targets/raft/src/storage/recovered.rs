@@ -7,19 +7,19 @@ use super::record::{HardState, LogStart, Record};
 use super::wal::Lsn;
 use crate::types::Term;
 
-/// What a replica knew when it stopped.
+/// The state that a replica recovers from its log.
 #[derive(Debug, Default)]
 pub struct Recovered {
     /// The last term and vote that were logged.
     pub hard_state: HardState,
     /// The entries that remain after all logged truncations were replayed.
     pub log: Log,
-    /// Whether it is unknown which term precedes the log: the files of what came before were removed.
+    /// Whether the term before the first entry is unknown, because the earlier segments were removed.
     is_start_term_unknown: bool,
 }
 
 impl Recovered {
-    /// Takes the next record, which ends at `end`, and keeps at most `budget` bytes of entries in memory.
+    /// Replays the next record, which ends at `end`, and keeps at most `budget` bytes of entries in memory.
     pub(super) fn take(&mut self, record: Record, end: Lsn, budget: usize) {
         match record {
             Record::HardState(state) => self.hard_state = state,
@@ -29,8 +29,8 @@ impl Recovered {
                 if follows.contains(&batch.first()) {
                     self.log.truncate_from(batch.first());
                 } else {
-                    // Either this is the oldest entry that was kept, or what was kept before it was uncertain then
-                    // and has been replaced.
+                    // Either this is the oldest retained entry, or the entries retained before it were uncommitted and
+                    // have been replaced.
                     let after = batch.first().previous();
                     let term = Term::default();
                     self.begin_anew(LogStart { after, term }, true);
@@ -52,7 +52,7 @@ impl Recovered {
     ///
     /// # Errors
     ///
-    /// There is a gap between the snapshot and the log.
+    /// Fails if there is a gap between the snapshot and the log.
     pub(super) fn continue_from(
         &mut self,
         snapshot: LogStart,
@@ -81,9 +81,9 @@ impl Recovered {
 /// How a log continues a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LogContinuation {
-    /// What it says is part of it.
+    /// The recovered entries are kept.
     AsItIs,
-    /// Nothing of what it says is.
+    /// The recovered entries are discarded, and the log restarts after the snapshot.
     Anew,
 }
 
@@ -93,7 +93,7 @@ mod tests {
     use super::*;
     use crate::types::LogIndex;
 
-    /// Replays batches of term, first and last position, and continues a snapshot.
+    /// Replays batches, given as term, first index and last index, and aligns the log with a snapshot.
     fn replay(
         batches: &[(u64, u64, u64)],
         snapshot: (u64, u64),
@@ -126,7 +126,7 @@ mod tests {
         let batches = [(1, 1, 3), (2, 4, 5)];
         assert_eq!(replay(&batches, (2, 1)), Ok((2, vec![1, 2, 2])));
         assert_eq!(replay(&batches, (5, 2)), Ok((5, vec![])));
-        // Received, and not noted in the log yet: what contradicts it goes.
+        // The snapshot was received but not yet recorded in the log, so conflicting entries are discarded.
         assert_eq!(replay(&batches, (9, 3)), Ok((9, vec![])));
         assert_eq!(replay(&batches, (4, 3)), Ok((4, vec![])));
     }

@@ -27,7 +27,7 @@ fn chaos_breaks_no_promise() {
         let start = Instant::now();
         while start.elapsed() < length {
             thread::sleep(rng.duration(&(Duration::from_millis(100)..Duration::from_millis(900))));
-            // Half the time it is the leader; now and then all.
+            // The victim is the leader half of the time, and occasionally all replicas are killed.
             let victims = match rng.below(0..8) {
                 0 => group.ids(),
                 1..=4 => vec![group.leader()],

@@ -1,4 +1,4 @@
-//! Disks that are full: a real file system on a disk of its own, real processes.
+//! Tests of full disks, with real processes and a real file system on a separate disk.
 
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write};
@@ -13,17 +13,18 @@ use testkit::process::{Group, pause};
 use crate::{QUICK, ask_leader, expect_all, write};
 
 const DISK_BYTES: u64 = 24 << 20;
-/// Nothing here takes nearly as long.
+/// The limit on retries, which is far more than any step needs.
 const ATTEMPTS: usize = 1200;
 
-/// A file system on a small disk, for this thread and the processes it starts only: both are gone with them.
+/// A file system on a small disk. Only this thread and its child processes see it, and both the disk and the file
+/// system disappear with them.
 struct Small {
     place: PathBuf,
 }
 
 impl Drop for Small {
     fn drop(&mut self) {
-        // So that the directory can be removed.
+        // The directory cannot be removed while it is mounted.
         let _gone = umount2(&self.place, MntFlags::MNT_DETACH);
     }
 }
@@ -61,7 +62,7 @@ fn mount_small(directory: &Path) -> Result<Small, String> {
     Ok(Small { place })
 }
 
-/// Takes all the room there is; says how much that was.
+/// Fills the file system, and returns how much was written.
 fn take_all(path: &Path) -> usize {
     let mut file = File::create(path).unwrap();
     let mut taken = 0;
@@ -80,7 +81,7 @@ fn take_all(path: &Path) -> usize {
     taken
 }
 
-/// Writes from `key` on until that is refused; returns the first key that was.
+/// Writes consecutive keys from `key` on, and returns the first one that is refused.
 fn write_until_refused(group: &Group, mut key: u32) -> u32 {
     let mut client = None;
     loop {
@@ -95,7 +96,7 @@ fn write_until_refused(group: &Group, mut key: u32) -> u32 {
     }
 }
 
-/// What each replica tells of its own disk.
+/// Returns whether each replica reports a full disk.
 fn says_full(group: &Group) -> Vec<bool> {
     let of = |id| {
         let info = group.info(id);
@@ -123,7 +124,7 @@ fn a_group_whose_disk_is_full_refuses_writes_and_forgets_none() {
     expect_all(&group, 0..full);
     assert!(says_full(&group).contains(&true), "whose disk it is");
 
-    // Nobody forgets anything or gives up because the disk is full when it starts.
+    // A replica that starts on a full disk neither loses data nor exits.
     for id in group.ids() {
         group.kill(id);
         group.start_replica(id);

@@ -6,7 +6,7 @@ use std::time::Duration;
 use depfast_raft::{Config, Durability, Timing, serve};
 use testkit::process::{DEFAULTS, Group};
 
-/// What differs from test to test.
+/// The replica settings that vary between tests.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Options {
     pub(crate) election_timeout: Duration,
@@ -15,7 +15,8 @@ pub(crate) struct Options {
     pub(crate) snapshot_bytes: u64,
 }
 
-/// A leader that stays, however busy the machine's CPUs and disk are. For tests that take a change of leader for an error.
+/// Options with which the leader stays, however busy the machine is. They suit tests in which a change of leader is an
+/// error.
 pub(crate) const STEADY: Options = Options {
     election_timeout: Duration::from_secs(3),
     durability: Durability::Memory,
@@ -23,7 +24,7 @@ pub(crate) const STEADY: Options = Options {
     snapshot_bytes: 16 << 10,
 };
 
-/// As a replica's process reads them.
+/// Formats the options for a replica's process to parse.
 impl fmt::Display for Options {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (timeout, mitigation) = (self.election_timeout.as_millis(), u8::from(self.mitigation));

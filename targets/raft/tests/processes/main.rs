@@ -1,4 +1,4 @@
-//! DepFast-Raft as it is run: three processes, real files, real sockets, kill -9.
+//! Tests of DepFast-Raft with three processes, real files, real sockets and `kill -9`.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 #![expect(
@@ -33,7 +33,7 @@ fn replica_process() {
     become_replica_if_asked();
 }
 
-/// Asks the leader, again if leadership changes meanwhile, as it may on a busy machine.
+/// Sends a command to the leader, and retries if the leadership changes, as it may on a busy machine.
 fn ask_leader(group: &Group, client: &mut Option<Client>, command: &[&str]) -> String {
     for _ in 0..2400 {
         let connected = client.get_or_insert_with(|| group.connect_to_leader());
@@ -137,7 +137,7 @@ fn clients_get_what_redis_would_give() {
     let mut elsewhere = group.connect(group.follower()).unwrap();
     assert_eq!(elsewhere.ask(&["SET", "a", "1"]).unwrap(), moved);
 
-    // What is no request ends its connection, and only that.
+    // A malformed request closes only its own connection.
     let mut broken = group.connect(leader).unwrap();
     broken.send(b"*1\r\n:3\r\n");
     assert!(broken.reply().unwrap().starts_with("-ERR Protocol error"));

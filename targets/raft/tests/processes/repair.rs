@@ -69,7 +69,7 @@ fn a_member_without_its_log_is_refused_and_replaced() {
     let (mut group, root) = established_group();
     let (lost, members) = (ReplicaId(2), recorded_members(&root.join("2")));
     group.kill(2);
-    // Only the peers' calls tell it where they are.
+    // The replica learns of its peers only through their calls.
     let said = refusal(joining(lost, members[&lost].clone(), root.join("empty")));
     assert!(said.contains("this member had one"), "{said}");
 
@@ -88,7 +88,7 @@ fn a_member_without_its_log_is_refused_and_replaced() {
         expect_all(&group, 0..10);
         group
     });
-    // It must not campaign, because `Group` looks for the leader only among its own processes.
+    // This replica must not campaign, because `Group` looks for the leader only among its own processes.
     config.timing.election_timeout = Duration::from_millis(300)..Duration::from_secs(1 << 24);
     let ended = real::run(real::Options::new(&config.data_dir), |env| async move {
         let replica = run(env.clone(), config);

@@ -13,7 +13,7 @@ use testkit::process::{Client, Group, pause};
 use crate::group::{Options, STEADY, start_with};
 use crate::{ask_leader, expect_all, write};
 
-/// Logs on disk, and only what the test does makes a leader be missed.
+/// Options with durable logs and a timeout so long that only the test's own faults make a follower miss its leader.
 pub(crate) const PATIENT: Options = Options {
     durability: Durability::Fsync,
     snapshot_bytes: 1 << 20,
@@ -26,7 +26,7 @@ fn a_starved_follower_does_not_stand_for_election() {
     let slow = group.follower();
     let stood = || told(&group.info(slow).unwrap(), "vote:");
     let before = stood();
-    // It runs for a twentieth of the time, for longer than it waits for a leader.
+    // The follower runs for a twentieth of the time, over a period longer than its election timeout.
     for round in 0..70 {
         group.signal(slow, "STOP");
         thread::sleep(Duration::from_millis(95));
@@ -54,7 +54,7 @@ fn a_leader_that_is_asked_to_stop_hands_over() {
     }
 }
 
-/// What a replica's process occupies, in MiB.
+/// Returns the resident memory of a replica's process in MiB.
 fn resident(group: &Group, id: usize) -> usize {
     let status = fs::read_to_string(format!("/proc/{}/status", group.process(id))).unwrap();
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
@@ -114,13 +114,13 @@ fn field(group: &Group, id: usize, name: &str) -> u64 {
     value.unwrap_or(0)
 }
 
-/// What a replica's `INFO` says after this name.
+/// Returns the value that follows `name` in an `INFO` reply.
 fn told(info: &str, name: &str) -> Option<String> {
     let value = info.lines().find_map(|line| line.strip_prefix(name));
     value.map(str::to_owned)
 }
 
-/// How often each replica found that it missed a leader.
+/// Returns the number of pre-votes that each replica has started.
 fn pre_votes(group: &Group) -> BTreeMap<usize, Option<String>> {
     let count = |id| (id, told(&group.info(id).unwrap(), "pre-vote:"));
     group.ids().into_iter().map(count).collect()

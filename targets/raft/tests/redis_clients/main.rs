@@ -1,6 +1,6 @@
-//! DepFast-Raft as users of Redis meet it: redis-cli, redis-benchmark, and two libraries that know Redis Cluster, unchanged.
+//! Tests of DepFast-Raft with unmodified Redis clients: redis-cli, redis-benchmark and two Redis Cluster libraries.
 //!
-//! What is not installed here is skipped, with the reason printed.
+//! A client that is not installed is skipped, and the reason is printed.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

@@ -9,7 +9,8 @@ use crate::group::start;
 const SCRIPT: &str = include_str!("cluster.py");
 const LIBRARY: &str = "redis==8.1.0";
 
-/// A Python with the library, made once per target directory; or why there is none.
+/// Returns a Python interpreter with the library, which is set up once per target directory, or the reason why none is
+/// available.
 fn interpreter() -> Result<PathBuf, String> {
     let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("python-redis");
     let python = directory.join("bin/python");

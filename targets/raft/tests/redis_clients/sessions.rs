@@ -30,7 +30,7 @@ fn what_is_sent_again_after_a_change_of_leader_is_done_once() {
         let (number, below) = (seq.to_string(), (seq - 1).to_string());
         let command = ["DF.DO", &number, &below, "INCR", "hits"];
         if seq == 30 {
-            // Sent, and nobody waits for the answer; then its leader is gone.
+            // The command is sent without waiting for its reply, and the leader is then killed.
             if let Some(client) = &mut client {
                 client.send(b"DF.DO 30 29 INCR hits\r\n");
             }
@@ -38,7 +38,7 @@ fn what_is_sent_again_after_a_change_of_leader_is_done_once() {
             group.kill(leader);
             client = None;
         }
-        // Every command comes twice; what went wrong is sent again.
+        // Every command is sent twice, and failed attempts are retried.
         for _ in 0..2 {
             let mut answer = String::new();
             for _ in 0..2400 {

@@ -6,7 +6,7 @@ use testkit::process::pause;
 
 use crate::group::start;
 
-/// What a program prints; nothing if it is not installed.
+/// Returns a program's output, or `None` if it is not installed.
 fn run(program: &str, args: &[&str]) -> Option<String> {
     match Command::new(program).args(args).output() {
         Ok(output) => {
@@ -59,7 +59,7 @@ fn without_a_leader_the_cluster_is_down_but_still_there() {
     let port = port(group.client_address(other)).to_owned();
     let ask = |words: &[&str]| run("redis-cli", &[&["-p", &port], words].concat());
     let is_down = || ask(&["SET", "k", "v"]).map(|answer| answer.contains("CLUSTERDOWN"));
-    // Until it notices, it names the leader it knew.
+    // The replica names the old leader until it notices the failure.
     while let Some(false) = is_down() {
         pause();
     }

@@ -19,7 +19,7 @@ pub(crate) type Cluster = testkit::sim::SimCluster<Setup>;
 
 pub(crate) const ELECTION_TIMEOUT: Duration = Duration::from_millis(150);
 
-/// What all clients do.
+/// The options of all clients.
 pub(crate) const CLIENTS: ClientOptions = ClientOptions {
     keys: 3,
     think: Duration::from_millis(8),
@@ -60,7 +60,7 @@ impl Setup {
             disk_backlog: DISK_BACKLOG,
             message_bytes: MESSAGE_BYTES,
             snapshot_bytes: SNAPSHOT_BYTES,
-            // Small, so that there are many.
+            // Segments are small, so that there are many.
             segment_bytes: 16 << 10,
             queue_bytes: QUEUE_BYTES,
             batch_requests: BATCH_REQUESTS,
@@ -74,10 +74,10 @@ impl Setup {
         }
     }
 
-    /// The groups of random lives: of every size, with every kind of read. Each limit is often tiny, so that the code
+    /// Returns the setup of a random run, with any group size and read mode. Each limit is often tiny, so that the code
     /// beyond it runs all the time. In some groups the members change.
     pub(crate) fn varied(seed: u64) -> Self {
-        // The system's own random choices begin with the seed itself.
+        // The seed is inverted, because the simulation's own generator starts from the seed itself.
         let rng = &mut Rng::new(!seed);
         Self {
             size: pick(rng, &[2, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5, 7]),
@@ -140,7 +140,7 @@ impl testkit::sim::Setup for Setup {
         };
         let raft = Raft::start(env, &config).await?;
         env.set_default_timeout(self.default_timeout);
-        // Only now, because the next heartbeat would hide it.
+        // This must be checked now, because the next heartbeat would hide a violation.
         let (term, last) = (Term(raft.status().term), raft.last_term());
         assert!(
             term >= last,
@@ -161,7 +161,7 @@ pub(crate) fn is_member(cluster: &Cluster, replica: ReplicaId, id: ReplicaId) ->
     known.is_some_and(|(_, raft)| raft.members().iter().any(|member| member.id == id))
 }
 
-/// Has the leader remove `id` from the group, or add it; returns whether that was done.
+/// Asks the leader to remove `id` from the group, or to add it. Returns whether that succeeded.
 pub(crate) async fn change_members(cluster: Cluster, leader: ReplicaId, id: ReplicaId) -> bool {
     let Ok(stream) = cluster.connect(leader) else {
         return false;
@@ -172,11 +172,11 @@ pub(crate) async fn change_members(cluster: Cluster, leader: ReplicaId, id: Repl
     } else {
         vec!["DF.MEMBER", "ADD", &number, &peer, &client]
     };
-    // It may be refused for good reasons: another change is under way, or somebody else leads.
+    // The request may rightly be refused, if another change is in progress or the leader has changed.
     ask(&stream, &words).await.as_deref() == Some("OK")
 }
 
-/// All members run, one leads, and the others follow it and have applied all that it has.
+/// Whether all members are running, one is the leader, and the others follow it and have applied its whole log.
 pub(crate) fn is_healed(cluster: &Cluster) -> bool {
     let statuses = cluster.statuses();
     let Some(leader) = statuses

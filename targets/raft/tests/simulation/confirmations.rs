@@ -34,7 +34,7 @@ impl Confirmations {
         latest.is_some_and(|(_, sent)| now.since(*sent) < ELECTION_TIMEOUT * 19 / 20)
     }
 
-    /// Whether any lease may rely on that.
+    /// Whether any lease may rely on this replica to refuse its vote.
     pub(crate) fn is_bound(&self, id: ReplicaId, now: Instant) -> bool {
         self.0
             .keys()

@@ -1,4 +1,4 @@
-//! What a replica would find in its log after a crash, read from its disk without asking the replica.
+//! The log that a replica would recover after a crash, read from its disk without asking the replica.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ pub(crate) struct DurableLog {
     pub(crate) terms: BTreeMap<LogIndex, Term>,
     /// A snapshot covers the entries up to here.
     covered: LogIndex,
-    /// The places of the last frame that was read, and of the one that would follow in its segment.
+    /// The positions of the last frame that was read, and of the one that would follow in its segment.
     last: u64,
     next: u64,
 }
@@ -70,7 +70,8 @@ impl DurableLog {
     }
 }
 
-/// The records of the frame at `place`, between the places of its neighbours. Returns `None` unless it is whole.
+/// Returns the previous frame's position, the records of the frame at `place`, and the next frame's position. Returns
+/// `None` unless the frame is intact.
 fn frame(file: &[u8], place: u64) -> Option<(u64, Vec<Record>, u64)> {
     let salt = u64::from_le_bytes(*file.get(16..)?.first_chunk()?);
     let bytes = file.get(place as u32 as usize..)?;

@@ -1,4 +1,4 @@
-//! What goes wrong at random, besides the faults that every protocol gets.
+//! The random faults that are specific to Raft.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use testkit::sim::{FaultOptions, Moments, OwnFault, RandomFaults, any_magnitude,
 
 use crate::cluster::{Cluster, ELECTION_TIMEOUT, Setup, change_members};
 
-/// What faults are aimed at.
+/// The moments of the protocol at which faults are aimed.
 pub(crate) const MOMENTS: &[Moments] = &[
     Moments {
         name: "faults in elections",
@@ -48,7 +48,7 @@ pub(crate) const MOMENTS: &[Moments] = &[
     },
 ];
 
-/// The faults of a group. Disks that lie forget what they were told to flush, which no protocol survives.
+/// Returns the fault options of a group. With `disks_lie`, disks ignore flushes, which no protocol survives.
 pub(crate) fn options(
     cluster: &Cluster,
     disks_lie: bool,
@@ -237,7 +237,7 @@ fn start_transfer(cluster: &Cluster, to: Option<ReplicaId>) {
 /// The victim restarts as if its volume were not mounted, and gets it back later. It must take part in nothing meanwhile.
 fn start_on_empty_disk(faults: &RandomFaults<Setup>, id: ReplicaId) {
     let (cluster, env) = (faults.cluster.clone(), faults.cluster.sim.env());
-    // Two empty replicas could found a new group, so this happens once in a life.
+    // Two empty replicas could found a new group, so this happens once in a run.
     if faults.counts().borrow().contains_key("empty disks") {
         return;
     }

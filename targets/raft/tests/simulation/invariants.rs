@@ -1,7 +1,7 @@
-//! What must hold at every moment, whatever goes wrong (Raft paper, figure 3).
+//! The invariants that must hold at every moment, whatever goes wrong (Raft paper, figure 3).
 //!
-//! Logs are compared entry by entry with everything that was ever seen, by anyone, at any time. An entry is looked at
-//! once per replica; at the end of a life everything is looked at again.
+//! Each log entry is compared with all entries ever observed on any replica. An entry is checked once per replica, and
+//! everything is checked again at the end of a run.
 
 use std::collections::btree_map::Entry as Place;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,45 +13,45 @@ use testkit::sim::value_of;
 use crate::cluster::Cluster;
 use crate::groups::{Group, Groups};
 
-/// What an entry says, if anyone had it in memory; by its checksum, so that a life takes little memory.
+/// The checksum of an entry, if any replica had it in memory. Keeping only checksums saves memory.
 type Content = Option<u32>;
 
-/// What has been seen so far.
+/// The observations so far, against which new state is checked.
 #[derive(Default)]
 pub(crate) struct Invariants {
     leaders: BTreeMap<Term, ReplicaId>,
-    /// Every entry of any log by place and term, with the term of the entry before it.
+    /// Every entry of any log by index and term, with the term of the entry before it.
     entries: BTreeMap<(LogIndex, Term), (Term, Content)>,
     /// Every committed entry, with the term in which it was seen to be committed.
     committed: BTreeMap<LogIndex, (Term, Term)>,
-    /// What the state machine was after each entry.
+    /// The digest of the state machine after each entry.
     states: BTreeMap<LogIndex, u64>,
-    /// Values that are in some entry, by entry.
+    /// The value that each entry writes.
     values: BTreeMap<(LogIndex, Term), u64>,
     pub(crate) groups: Groups,
     seen: BTreeMap<ReplicaId, Seen>,
     installed: u64,
 }
 
-/// How far a replica was looked at.
+/// How far a replica has been checked.
 #[derive(Default)]
 struct Seen {
     end: (LogIndex, Term),
     commit: LogIndex,
     applied: Option<u64>,
     installed: u64,
-    /// As leader of this term, up to this committed entry.
+    /// The term and the committed index up to which leader completeness has been checked.
     complete: (Term, LogIndex),
 }
 
 impl Invariants {
-    /// Looks at what is new in all running replicas.
+    /// Checks the new state of all running replicas.
     pub(crate) fn check(&mut self, cluster: &Cluster) -> Result<(), String> {
         cluster.check_each(|id, raft| self.check_leader(id, raft))?;
         cluster.check_each(|id, raft| self.check_replica(id, raft))
     }
 
-    /// Looks at what is new in one replica.
+    /// Checks the new state of one replica.
     pub(crate) fn check_replica(&mut self, id: ReplicaId, raft: &Raft) -> Result<(), String> {
         self.check_leader(id, raft)?;
         self.check_log(id, raft)?;
@@ -67,7 +67,7 @@ impl Invariants {
         self.check_complete(id, raft)
     }
 
-    /// Has all of a replica looked at again, because it has restarted.
+    /// Makes the next check of a restarted replica start from the beginning.
     pub(crate) fn forget(&mut self, id: ReplicaId) {
         self.seen.remove(&id);
     }
@@ -82,7 +82,7 @@ impl Invariants {
         self.leaders.keys().next_back().copied()
     }
 
-    /// Looks at everything in all running replicas.
+    /// Checks the whole state of all running replicas.
     pub(crate) fn check_all(&mut self, cluster: &Cluster) -> Result<(), String> {
         for seen in self.seen.values_mut() {
             *seen = Seen {
@@ -112,7 +112,8 @@ impl Invariants {
         Ok(())
     }
 
-    /// Log matching: an entry of a place and term is the same everywhere, and so is everything before it.
+    /// Log matching: entries with the same index and term are identical on all replicas, and so are all entries before
+    /// them.
     fn check_log(&mut self, id: ReplicaId, raft: &Raft) -> Result<(), String> {
         let seen = self.seen.entry(id).or_default();
         let mut after = seen.end.0;
@@ -121,7 +122,7 @@ impl Invariants {
             still_there |= (index, term) == seen.end;
         });
         if !still_there {
-            // A leader has replaced the end, or a snapshot everything.
+            // A leader has replaced the end of the log, or a snapshot has replaced all of it.
             after = LogIndex::ZERO;
         }
         let (mut previous, mut violation) = (None, None);
@@ -175,7 +176,7 @@ impl Invariants {
         Ok(())
     }
 
-    /// State machine safety: nobody ever commits something else at the same place.
+    /// State machine safety: no two replicas commit different entries at the same index.
     fn check_committed(&mut self, id: ReplicaId, raft: &Raft) -> Result<(), String> {
         let status = raft.status();
         if status.commit > status.last {
@@ -206,7 +207,7 @@ impl Invariants {
         })
     }
 
-    /// State machine safety, as the store shows it: after the same entries everybody's is the same.
+    /// State machine safety: replicas that have applied the same entries have the same store.
     fn check_state(&mut self, id: ReplicaId, raft: &Raft) -> Result<(), String> {
         let applied = LogIndex(raft.status().applied);
         let digest = raft.inspect_store(kv::Store::digest);
@@ -240,7 +241,7 @@ impl Invariants {
             held.insert(index, term);
         });
         for (index, (entry_term, committed_in)) in self.committed.range(after.next()..) {
-            // What a snapshot covers is judged by the store.
+            // Entries that a snapshot covers are checked through the store.
             let covered = *index < first && *index <= LogIndex(status.commit);
             if *committed_in < term && !covered && held.get(index) != Some(entry_term) {
                 return Err(format!(
@@ -252,12 +253,13 @@ impl Invariants {
         Ok(())
     }
 
-    /// Every acknowledged value must be in the committed log; entries that were never seen in memory may be any.
+    /// Every acknowledged value must be in the committed log; entries that were never seen in memory may hold any
+    /// value.
     pub(crate) fn check_kept(&self, acknowledged: &BTreeSet<u64>) -> Result<(), String> {
         let (mut kept, mut unseen) = (BTreeSet::new(), 0);
         let mut end = LogIndex::ZERO;
         for (index, (term, _)) in &self.committed {
-            // Some came and went between two looks.
+            // Some entries were appended and compacted between two checks.
             unseen += usize::try_from(index.0 - end.0 - 1).unwrap();
             end = *index;
             match self.entries.get(&(*index, *term)) {
@@ -292,7 +294,7 @@ impl Invariants {
         self.committed.len()
     }
 
-    /// How many snapshots were taken over, as far as that was seen.
+    /// Returns the number of snapshot installations that were observed.
     pub(crate) fn installed(&self) -> u64 {
         self.installed
     }

@@ -1,4 +1,4 @@
-//! One life of a group under faults, and its healing.
+//! One simulated run of a group: random faults, followed by recovery.
 
 use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
@@ -33,7 +33,8 @@ pub(crate) fn live(seed: u64, setup: &Setup, disks_lie: bool) -> Result<Life, St
     }
 }
 
-/// The replicas that are still there after their system is gone. Long rows of lives need the memory of one.
+/// Returns the replicas that are still allocated after their simulation was dropped. Such leaks would add up over many
+/// runs.
 pub(crate) fn outlived(started: &[(ReplicaId, Weak<Raft>)]) -> Vec<ReplicaId> {
     let alive = started.iter().filter(|(_, raft)| raft.strong_count() > 0);
     alive.map(|(id, _)| *id).collect()
@@ -59,7 +60,7 @@ fn read_at_deposed_leaders(cluster: &Cluster, env: &Env, history: &History) {
 
 fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String> {
     let history = History::default();
-    // Before anything runs, because a clock that jumps would break a lease.
+    // The clocks are set before anything runs, because a clock that jumps would break a lease.
     faults::skew_clocks(cluster);
     let mut observer = Observer::new(cluster);
     observer.run_for(Duration::from_millis(500))?;
@@ -67,10 +68,10 @@ fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String
         .ids
         .iter()
         .all(|id| cluster.replica(*id).roster() == cluster.ids);
-    // Those that are complete become durable.
+    // This lets the complete rosters become durable.
     observer.run_for(Duration::from_millis(5))?;
 
-    // The node that these run on goes away when it is time to heal.
+    // The clients and the faults run on this node, which is crashed when it is time to heal.
     let world = depfast::NodeId(1000);
     let rng = &mut sim.rng();
     // Some bugs show only in a quiet group, where a slow replica is not behind.
@@ -144,7 +145,7 @@ fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String
 
 fn heal(cluster: &Cluster, observer: &mut Observer<'_>) -> Result<(), String> {
     cluster.heal();
-    // Those that run go on without the others for a while, and those whose disk has failed come to their end.
+    // The running replicas continue without the others for a while, and those whose disks have failed exit.
     observer.run_for(Duration::from_secs(1))?;
     cluster.start_missing();
     let end = cluster.sim.now() + HEALING;

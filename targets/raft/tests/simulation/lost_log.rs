@@ -39,7 +39,7 @@ fn a_lagging_peer_refuses_it_and_it_can_be_replaced() -> Result<(), String> {
         scene.read()?;
         scene.change(wiped)?;
         scene.change(ReplicaId(4))?;
-        // Its old number is free again, too.
+        // The wiped replica's number can be reused too.
         scene.cluster.start_replica(wiped);
         scene.change(wiped)?;
         scene.cluster.crash(leader);

@@ -1,13 +1,13 @@
-//! DepFast-Raft in a simulated world where everything goes wrong.
+//! Simulation tests of DepFast-Raft under random and scripted faults.
 //!
-//! A few hundred random lives by default. Any number, on all cores, 2,000 before a release:
+//! A few hundred seeds run by default, and 2,000 before a release. This command runs any number of them on all cores:
 //!
 //! ```text
 //! DEPFAST_SEEDS=2000 cargo test --profile simulation -p depfast-raft --test simulation random -- --nocapture
 //! ```
 //!
-//! ends with a line that says what happened, and fails, naming the seeds that broke a promise, if any did. `DEPFAST_SEED=17` instead runs
-//! that one again, step by step the same; `DEPFAST_FROM=100000` begins there.
+//! It prints a summary, and fails with a list of the seeds that violated an invariant, if any. `DEPFAST_SEED=17`
+//! replays one seed exactly, and `DEPFAST_FROM=100000` sets the first seed.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -37,7 +37,7 @@ use testkit::sim::{Life, check_seeds, marks_in, outcome};
 use cluster::Setup;
 use life::live;
 
-/// Lives are short and allocate all the time.
+/// Simulated runs are short and allocate heavily.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

@@ -35,7 +35,7 @@ pub(crate) struct MessageRules {
     /// The sender's term and the last entry for each part of a snapshot.
     snapshots: BTreeMap<Call, (Term, LogIndex)>,
     pub(crate) confirmations: Confirmations,
-    /// Whom a leader has asked to stand for which term.
+    /// The replicas that a leader has asked to campaign, with the term of each campaign.
     pub(crate) successors: BTreeSet<(ReplicaId, Term)>,
     leaders: BTreeMap<Term, ReplicaId>,
     /// How far each replica has acknowledged the log of each term's leader.

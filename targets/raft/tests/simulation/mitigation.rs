@@ -11,7 +11,7 @@ use crate::scene::Scene;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Has a node's thread get a twentieth of the CPU that it wants, from now on.
+/// Gives a node's thread a twentieth of the CPU that it wants, from now on.
 fn starve(sim: &Sim, node: ReplicaId) {
     let (sim, env) = (sim.clone(), sim.env());
     env.clone().spawn(async move {
@@ -85,12 +85,12 @@ fn where_everybody_is_slow_leadership_does_not_go_round() {
     }
     scene.run(SECOND * 60).unwrap();
     let handed_over = scene.invariants.leaders() - 1;
-    // The first waits 3 s, each further one twice as long: 3 + 6 + 12 + 24 + 48 s.
+    // The first leader waits 3 s, each further one twice as long: 3 + 6 + 12 + 24 + 48 s.
     assert!((1..=4).contains(&handed_over), "{handed_over} times");
     scene.write(1).unwrap();
 }
 
-/// How often the leader changes under writes, after something was done to it or to others.
+/// Injects `fault`, and counts the changes of leader under a write load.
 fn changes_of_leader(size: u32, fault: impl FnOnce(&Scene, ReplicaId)) -> usize {
     let mut scene = Scene::new(
         8,

@@ -11,7 +11,8 @@ use crate::cluster::{CLIENTS, Cluster, Setup, is_healed};
 use crate::life::{live, outlived};
 use crate::scene::{MOMENT, Scene};
 
-/// A leader is cut off from its peers, but clients reach it still: they write to its successor and ask it.
+/// A leader is cut off from its peers but not from clients, which write to its successor and then read from the old
+/// leader.
 fn a_deposed_leader_is_asked(seed: u64, setup: &Setup) -> Result<(), String> {
     let mut scene = Scene::new(seed, setup);
     let old = scene.wait_for_leader()?;
@@ -68,13 +69,13 @@ fn an_old_entry_reaches_a_majority(seed: u64, setup: &Setup) -> Result<(), Strin
     let mut many = scene.cluster.ids.clone();
     many.retain(|id| !few.contains(id));
 
-    // The old entry, with two replicas.
+    // The old entry reaches two replicas.
     scene.cluster.sim.partition(&few);
     scene.ask(first, Some(1));
     scene.run(Duration::from_millis(20))?;
     let old = scene.cluster.replica(first).status().last;
 
-    // The one in between: elected, but what it appends reaches nobody.
+    // The intermediate leader is elected, but its entries reach no other replica.
     let elected = || scene.cluster.leader().filter(|id| many.contains(id));
     scene
         .sim
@@ -88,7 +89,7 @@ fn an_old_entry_reaches_a_majority(seed: u64, setup: &Setup) -> Result<(), Strin
     scene.run(Duration::from_millis(20))?;
     scene.cluster.crash(between);
 
-    // The later leader replicates the old entry; it crashes as soon as it takes that for committed.
+    // The later leader replicates the old entry; it crashes as soon as it considers that entry committed.
     scene.sim.partition(&[]);
     for id in &rest {
         scene.cluster.start_replica(*id);
@@ -151,7 +152,7 @@ fn a_snapshot_overtakes_the_log(seed: u64, setup: &Setup) -> Result<(), String> 
         ..DiskSpeed::default()
     };
     scene.sim.set_file_speed(slow, ".log", Some(speed));
-    // The first of them begins a flush, at whose end a snapshot is due.
+    // The first write begins a flush, at whose end a snapshot is due.
     for value in 1..4 {
         let written = scene.ask(leader, Some(value));
         scene.until("a write", |_| written.get().is_some())?;
@@ -173,7 +174,7 @@ fn a_snapshot_overtakes_the_log(seed: u64, setup: &Setup) -> Result<(), String> 
     scene.run(Duration::from_millis(100))
 }
 
-/// The first seed in which `scenario` breaks a promise.
+/// Returns the violation that `scenario` finds with the first failing seed.
 fn caught(
     seeds: u64,
     setup: &Setup,
@@ -267,7 +268,7 @@ fn a_read_that_asks_nobody_is_caught() {
     }
 }
 
-/// Long rows of seeds need the memory of one.
+/// A leak would add up over a long series of seeds.
 #[test]
 fn nothing_outlives_its_system() {
     for seed in 0..8 {

@@ -1,4 +1,4 @@
-//! Random lives find each protocol violation by themselves, without a scenario that was written for it.
+//! Random runs find each protocol violation by themselves, without a scenario that was written for it.
 //!
 //! This is the test of the simulation: a violation that it cannot find stands for bugs that it would miss.
 

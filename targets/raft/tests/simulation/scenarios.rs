@@ -17,7 +17,7 @@ impl Scene {
         statuses.iter().map(|status| status.term).max().unwrap()
     }
 
-    /// Writes through the leader, again and again until it is done.
+    /// Writes through the leader, retrying until the write succeeds.
     pub(crate) fn write(&mut self, value: u64) -> Result<(), String> {
         for _ in 0..100 {
             let leader = self.wait_for_leader()?;
@@ -37,7 +37,7 @@ impl Scene {
         self.until("a read", |_| answer.get() == Some(true))
     }
 
-    /// Has the leader take `id` in, or let it go; waits until that is done.
+    /// Asks the leader to add or remove `id`, and waits until the change is complete.
     pub(crate) fn change(&mut self, id: ReplicaId) -> Result<(), String> {
         let leader = self.wait_for_leader()?;
         let was_member = is_member(&self.cluster, leader, id);
@@ -74,7 +74,7 @@ fn a_slow_follower_deposes_nobody() {
             scene.run(SECOND).unwrap();
             scene.write(value).unwrap();
         }
-        // It is off for a while, as a process that is stopped, and comes back.
+        // The follower is unreachable for a while, like a stopped process, and then returns.
         for value in 12..16 {
             scene.sim.partition(&[slow]);
             scene.run(SECOND).unwrap();
@@ -174,7 +174,7 @@ fn members_come_and_go_one_by_one() {
     scene.write(101).unwrap();
     scene.cluster.start_replica(first);
     scene.until("agreement", is_healed).unwrap();
-    // Those who lead leave, one after the other, and disturb nobody afterwards.
+    // The leaders are removed one after the other, and do not disturb the group afterwards.
     for value in 102..104 {
         let leader = scene.wait_for_leader().unwrap();
         scene.change(leader).unwrap();

@@ -74,7 +74,7 @@ impl Scene {
         ids.find(|id| Some(*id) != leader).unwrap()
     }
 
-    /// Has a new client write `value`, or read, at one replica; the flag says when it has an answer.
+    /// Starts a client that writes `value`, or reads, at one replica. The returned cell is set when the request ends.
     pub(crate) fn ask(&self, to: ReplicaId, value: Option<u64>) -> Rc<Cell<Option<bool>>> {
         self.clients.set(self.clients.get() + 1);
         let number = self.clients.get();
@@ -95,7 +95,7 @@ impl Scene {
         done
     }
 
-    /// Refuses what the clients saw if it is not linearizable.
+    /// Checks that the clients' history is linearizable.
     pub(crate) fn check_history(&self) -> Result<(), String> {
         let operations: Vec<_> = self.history.borrow().values().copied().collect();
         expect_linearizable(&operations)

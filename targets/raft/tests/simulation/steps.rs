@@ -14,7 +14,7 @@ use crate::groups::{EntryId, Group, is_majority, members_of};
 use crate::invariants::Invariants;
 use crate::messages::{MessageRules, raise};
 
-/// What the rules need to know of a replica.
+/// The part of a replica's state that the rules check.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct State {
     id: ReplicaId,
@@ -44,7 +44,7 @@ impl State {
     pub(crate) fn check_kept(self, messages: &mut MessageRules) {
         let Self { id, hard, end, .. } = self;
         let flushed = messages.log(id).hard;
-        // One that runs on an empty disk stays in term zero.
+        // A replica that runs on an empty disk stays in term zero.
         assert!(
             hard.term == Term(0)
                 || (hard.term, hard.voted_for) >= (flushed.term, flushed.voted_for),

@@ -1,6 +1,6 @@
-//! Damage on a real disk is refused, with its place; a torn end is not damage.
+//! Tests on a real disk that damage is rejected with its location, and that a torn last write is accepted.
 //!
-//! A log that nobody has written to for a moment ends in a frame that proves that the one before was durable.
+//! A log that has been idle for a moment ends in a frame that proves that the previous frame was durable.
 
 use std::fs;
 use std::io;
@@ -18,11 +18,11 @@ use crate::model::{StoredLog, batch};
 
 /// Where the frames of a segment begin.
 const FIRST: u64 = 4096;
-/// What precedes the records of a frame, and at multiples of what frames lie.
+/// The length of a frame header, and the alignment of frames.
 const HEAD: u64 = 32;
 const ALIGNMENT: u64 = 8;
 
-/// How large a log is.
+/// The dimensions of a test log.
 #[derive(Clone, Copy)]
 struct Shape {
     segment_bytes: u64,
@@ -36,7 +36,7 @@ const LARGE: Shape = Shape {
     batches: 12,
     batch_bytes: 1500,
 };
-/// So small that every byte can be tried.
+/// A log so small that damage to every byte can be tested.
 const SMALL: Shape = Shape {
     segment_bytes: FIRST + 400,
     batches: 4,
@@ -53,7 +53,7 @@ impl Shape {
     }
 }
 
-/// Writes batches, each in a frame of its own, over several segments; says where each ends.
+/// Writes batches, each in a frame of its own, over several segments. Returns the end position of each.
 fn write(directory: &Path, shape: Shape) -> Vec<u64> {
     let ends = real::run(real::Options::new(directory), move |env| async move {
         let (wal, recovered) = Wal::open(&env, &shape.options(), None).await.unwrap();
@@ -66,7 +66,7 @@ fn write(directory: &Path, shape: Shape) -> Vec<u64> {
             wal.durable().wait("durable", |now| *now >= end).await;
             ends.push(end.0);
         }
-        // Of itself the log goes on only to prove its last frame.
+        // An idle log grows only by the frame that proves its last one.
         let last = wal.end();
         let proof = wal.durable().wait("proof", |now| *now > last);
         env.within("a minute", Duration::from_secs(60), proof)
@@ -75,14 +75,14 @@ fn write(directory: &Path, shape: Shape) -> Vec<u64> {
         while Sidecar::<u64>::open(&env, "raft.end").await.unwrap().get() < last.0 {
             env.timeout("noted end", Duration::from_millis(20)).await;
         }
-        // The note that a segment is full, and the next one, are written when nobody waits for them.
+        // The seal of a full segment and the next segment are written in the background.
         env.timeout("upkeep", Duration::from_millis(300)).await;
         ends
     });
     ends.unwrap()
 }
 
-/// What is found: how many entries, or the damage.
+/// Opens the log, and returns the number of entries or the damage that was found.
 fn open(directory: &Path, shape: Shape) -> Result<usize, DamageKind> {
     let opened = real::run(real::Options::new(directory), move |env| async move {
         let (_, recovered) = Wal::open(&env, &shape.options(), None).await?;
@@ -132,7 +132,7 @@ fn file(segment: u64) -> String {
     format!("{segment:010}.log")
 }
 
-/// A log, and a place for copies of it that are spoilt.
+/// An intact log, and a directory for corrupted copies of it.
 struct Scene {
     shape: Shape,
     good: tempfile::TempDir,
@@ -238,7 +238,7 @@ fn every_flipped_bit_is_refused_or_harmless() {
                 "{place}, not {offset}"
             );
         }
-        // What proves the last frame, or says that the next segment follows, and what was never written.
+        // These bytes hold the proof of the last frame or the seal, followed by unwritten space.
         for offset in last..scene.shape.segment_bytes {
             assert_eq!(
                 scene.flip(segment, offset),
@@ -280,7 +280,7 @@ fn a_missing_or_shortened_segment_is_refused() {
             assert_eq!(scene.cut(segment, length), Err(expected));
         }
     }
-    // All from some segment on.
+    // All segments from a certain one on are missing.
     let scene = Scene::new(LARGE);
     let missing = scene.spoilt(|directory| {
         for name in segments(directory) {

@@ -1,10 +1,10 @@
-//! Lives of a replica's storage on a simulated disk: random appends, truncations, votes, snapshots and compactions,
-//! ended by power failures that lose, tear and reorder what was not flushed. Whatever was durable is found again, and
-//! nothing else than what was written: the state after some number of records, as they were appended. Between some lives
-//! a bit of the log rots: then it is refused, or nothing but the very last frame is missing.
+//! Randomized tests of a replica's storage on a simulated disk. Each life consists of random appends, truncations,
+//! votes, snapshots and compactions, and ends with a power failure that loses, tears and reorders unflushed writes.
+//! Recovery must return the state after a prefix of the appended records that includes all durable ones. Between some
+//! lives a bit of the log is flipped. The log must then be rejected, or lack only its very last frame.
 //!
-//! A failing seed names itself; `DEPFAST_SEED=17 cargo test -p depfast-raft --test storage lives` runs it again.
-//! `DEPFAST_SEEDS=10000` runs as many.
+//! A failing seed is printed, and `DEPFAST_SEED=17 cargo test -p depfast-raft --test storage lives` replays it.
+//! `DEPFAST_SEEDS=10000` sets the number of seeds.
 
 use std::cell::RefCell;
 use std::io::ErrorKind;
@@ -24,18 +24,18 @@ use crate::model::{Entry, StoredLog, batch};
 
 const NODE: NodeId = NodeId(1);
 const LIVES: usize = 6;
-/// About how long nothing must be written until the last frame is proven to be durable.
+/// The approximate idle time after which the last frame is proven to be durable.
 const QUIET: Duration = Duration::from_millis(50);
-/// Small, so that there are many segments.
+/// The segment size, which is small so that there are many segments.
 const SEGMENT: u64 = 10 << 10;
 
-/// What is known of the disk.
+/// The expected contents of the disk.
 #[derive(Default)]
 struct Known {
-    /// The states after each record that may be the last one found, and where each ends.
+    /// The end position and the resulting state of each record that may be the last one recovered.
     states: Vec<(Lsn, StoredLog)>,
     durable: Lsn,
-    /// How far it was durable one flush before, in this life: a rotten bit costs no more.
+    /// The durable position before the latest flush of this life. A flipped bit must not lose anything before it.
     durable_before: Option<Lsn>,
     rotten: bool,
     refused: usize,
@@ -43,14 +43,14 @@ struct Known {
     snapshot: Option<SnapshotMeta>,
     coming: Option<SnapshotMeta>,
     written: u64,
-    /// To see that something happened.
+    /// Counters that show which cases the test has covered.
     truncated: usize,
     compacted: usize,
     received: usize,
     read_back: usize,
 }
 
-/// One life; its wal and log, and what should be there.
+/// The storage between a start and a crash, with its expected state.
 struct Life {
     env: Env,
     rng: Rng,
@@ -62,7 +62,8 @@ struct Life {
 }
 
 impl Life {
-    /// Opens what is there, and compares it with what should be; `None` if it is refused, as it may be when it is rotten.
+    /// Opens the storage and compares it with the expected state. Returns `None` if it is rejected, which is allowed
+    /// after a bit flip.
     async fn open(env: Env, rng: Rng, known: Rc<RefCell<Known>>) -> Option<Self> {
         let snapshots = Snapshots::open(&env, Durability::Fsync).await.unwrap();
         let latest = snapshots.latest();
@@ -137,7 +138,7 @@ impl Life {
         });
         loop {
             match self.rng.below(0..20) {
-                // Long enough that the last frame is proven.
+                // This pause is long enough that the last frame is proven.
                 16 if self.rng.chance(0.1) => self.env.timeout("quiet", 3 * QUIET).await,
                 0..10 => self.append(),
                 10 | 11 => self.vote(),
@@ -219,7 +220,7 @@ impl Life {
         meta
     }
 
-    /// Takes a snapshot of what is durable, and forgets some of the log.
+    /// Takes a snapshot of durable entries, and compacts a part of the log.
     async fn compact(&mut self) {
         let end = self.wal.end();
         self.wal.durable().wait("durable", |now| *now >= end).await;
@@ -235,7 +236,7 @@ impl Life {
         self.known.borrow_mut().compacted += 1;
     }
 
-    /// Receives a snapshot from a leader: of what is there, or far ahead.
+    /// Receives a leader's snapshot, which ends either within the log or far beyond it.
     async fn receive(&mut self) {
         let index = self.state.last() + self.rng.below(0..40);
         let index = index.saturating_sub(20).max(self.state.start.after.0 + 1);
@@ -252,7 +253,7 @@ impl Life {
         self.vote();
     }
 
-    /// Forgets what is in memory, and reads it again from the disk.
+    /// Evicts the entries from memory, and reads them back from the disk.
     async fn read_back(&mut self) {
         self.log.shrink(self.wal.durable().get(), 0);
         let mut index = self.log.first_index();
@@ -311,7 +312,7 @@ fn run(seed: u64) -> Rc<RefCell<Known>> {
                 life.live().await;
             }
         });
-        // Some lives end before they have begun.
+        // Some lives crash before their recovery has finished.
         let length = match rng.below(0..4) {
             0 => Duration::from_millis(4),
             1 => Duration::from_millis(400),

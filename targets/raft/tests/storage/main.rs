@@ -1,4 +1,5 @@
-//! What is on disk, through crashes and damage: simulated disks for what chance may do, real ones for what kernels do.
+//! Tests of the storage under crashes and damage. Simulated disks cover random failures, and real disks cover the
+//! kernel's behaviour.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 #![expect(

@@ -1,11 +1,11 @@
-//! What a log should be, to compare with what is found on disk.
+//! A model of the log, to compare with the log that is recovered from disk.
 
 use std::fmt;
 
 use depfast_raft::storage::{Batch, BatchBuilder, HardState, LogStart, Recovered};
 use depfast_raft::{LogIndex, Term};
 
-/// An entry: its term, and what it says.
+/// The term and the contents of an entry.
 pub(crate) type Entry = (u64, Vec<u8>);
 
 /// Term, vote and log after some number of records.
@@ -47,13 +47,13 @@ impl StoredLog {
         }
     }
 
-    /// Removes what is at `index` and after it.
+    /// Removes the entries from `index` on.
     pub(crate) fn truncate_from(&mut self, index: u64) {
         let kept = index - self.start.after.0 - 1;
         self.entries.truncate(usize::try_from(kept).unwrap());
     }
 
-    /// Continues a snapshot, received or not.
+    /// Aligns the log with a local or a received snapshot.
     pub(crate) fn continue_from(&mut self, snapshot: LogStart) {
         let agrees = self.term_at(snapshot.after.0) == Some(snapshot.term.0);
         let covered = snapshot.after.0.saturating_sub(self.start.after.0);
@@ -78,7 +78,7 @@ impl StoredLog {
     }
 }
 
-/// A batch of entries that no other one is equal to.
+/// Builds a batch of the given entries.
 pub(crate) fn batch(term: u64, first: u64, entries: &[Entry]) -> Batch {
     let mut builder = BatchBuilder::default();
     for (_, entry) in entries {

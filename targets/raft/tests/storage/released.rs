@@ -106,10 +106,10 @@ fn a_log_is_continued_in_the_released_format() {
             let end = wal.append(&batch);
             wal.durable().wait("durable", |now| *now >= end).await;
         }
-        // The seal is written when nobody waits for it.
+        // The seal is written in the background.
         env.timeout("seal", Duration::from_millis(20)).await;
         assert!(read(&env, first).await == sealed, "not a byte differs");
-        // Its salt, from byte 16 on, was chosen at random, and goes into the checksums of heads.
+        // The segment's salt, from byte 16 on, is random and enters the checksums of the frame headers.
         let found = read(&env, second).await;
         for same in [
             0..16,

@@ -1,4 +1,4 @@
-//! A snapshot is there whole or not at all.
+//! Tests that a snapshot is stored either completely or not at all.
 
 use std::cell::RefCell;
 use std::io;
@@ -56,10 +56,10 @@ async fn write_and_read(env: Env, durability: Durability) {
     let content: usize = chunks(20).iter().map(Bytes::len).sum();
     assert!(snapshots.length() > content as u64);
     assert_eq!(read(&snapshots.reader().unwrap()).await, chunks(20));
-    // Whoever sends the old one can go on.
+    // A reader of the old snapshot can continue.
     assert_eq!(first.meta(), &meta(10));
     assert_eq!(read(&first).await, chunks(10));
-    // One that was overtaken while it was written changes nothing.
+    // A snapshot that is older than the current one when it finishes changes nothing.
     write(&snapshots, 15).await.unwrap();
     drop(snapshots.begin(meta(30)).await.unwrap());
     assert_eq!(snapshots.latest(), Some(meta(20)));
@@ -103,7 +103,8 @@ fn a_receiver_needs_the_chunks_at_the_same_offsets() {
     .unwrap();
 }
 
-/// Writes snapshots until it loses power; says which one is there then, and whether it had been finished.
+/// Writes snapshots until a power failure. Returns the index of the recovered snapshot, and that of the last one that
+/// had finished.
 fn after_crash(seed: u64) -> (u64, u64) {
     let sim = Sim::new(seed);
     let finished = Rc::new(RefCell::new(0));

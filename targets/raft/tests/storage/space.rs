@@ -111,7 +111,7 @@ fn a_full_disk_refuses_new_entries_and_loses_none() {
             storage.append_durably().await;
             env.timeout("pause", Duration::from_millis(10)).await;
         }
-        // There is room for what was under way, and for votes, but not forever.
+        // There is limited room for the writes in flight and for votes.
         for _ in 0..20 {
             storage.append_durably().await;
         }
@@ -128,7 +128,7 @@ fn a_full_disk_refuses_new_entries_and_loses_none() {
         assert!(durable.get() < end, "there is no space");
         assert_eq!(space.get(), DiskSpace::Full);
         assert!(storage.wal.failure().with(Option::is_none));
-        // What is there can be read.
+        // The existing entries can still be read.
         storage.log.shrink(durable.get(), 0);
         assert!(storage.log.last().0 == held + 100);
         world.set_disk_fault(NODE, DiskFault::None);
@@ -165,7 +165,7 @@ fn an_error_of_the_disk_is_final() {
         storage.append();
         let failure = storage.wal.failure();
         failure.wait("failure", Option::is_some).await;
-        // The disk is well again, but what it holds is unknown.
+        // The disk works again, but its contents are unknown.
         world.set_disk_fault(NODE, DiskFault::None);
         storage.append();
         env.timeout("much later", Duration::from_secs(5)).await;
@@ -176,7 +176,8 @@ fn an_error_of_the_disk_is_final() {
     assert!(sim.is_up(NODE));
 }
 
-/// Mounts a file system of `size` bytes at `directory`, for this thread and those it starts only: it is gone with them.
+/// Mounts a file system of `size` bytes at `directory`. Only this thread and those that it starts see it, and it
+/// disappears with them.
 fn mount_small(directory: &Path, size: u64) -> nix::Result<()> {
     use nix::mount::{MsFlags, mount};
     use nix::sched::{CloneFlags, unshare};
@@ -196,7 +197,7 @@ fn a_real_file_system_that_is_full_loses_nothing() {
         return;
     }
     let path = directory.path().to_owned();
-    // Somebody else takes space, and gives it back later.
+    // Another file takes up space, which is freed later.
     let other = path.join("somebody else's");
     std::fs::write(&other, vec![1; 4 * SEGMENT as usize]).unwrap();
     let held = bounded(&path, |env| async move {
@@ -210,7 +211,7 @@ fn a_real_file_system_that_is_full_loses_nothing() {
             }
             held = storage.log.last().0 - u64::from(durable.get() < end);
         }
-        // A snapshot finds no space either, which costs nothing else.
+        // A snapshot also fails for lack of space, with no other effect.
         let meta = SnapshotMeta {
             index: storage.log.last(),
             term: Term(1),
@@ -230,7 +231,7 @@ fn a_real_file_system_that_is_full_loses_nothing() {
     assert!(held > 32, "{held} entries of 1 KiB fit");
     let again = bounded(&path, move |env| async move {
         let mut storage = Storage::open(&env).await;
-        // The last one was perhaps being written when the disk was found to be full.
+        // The last entry may have been in flight when the disk was found to be full.
         let found = storage.state.last();
         assert!(found == held || found == held + 1, "{found}, not {held}");
         for (entry, index) in storage.state.entries.iter().zip(1u64..) {

@@ -12,7 +12,7 @@ use crate::reply::command;
 
 const MISSED_VALUE_BYTES: usize = 16 << 10;
 const KEYS_PER_MIB: u64 = (1 << 20) / MISSED_VALUE_BYTES as u64;
-/// The load is a pipeline of so many writes in each period, which makes 2,000 a second.
+/// The number of pipelined writes in each period, which amounts to 2,000 a second.
 const LOAD_PIPELINE: u64 = 20;
 const LOAD_PERIOD: Duration = Duration::from_millis(10);
 const LOAD_VALUE_BYTES: usize = 1 << 10;
@@ -25,7 +25,7 @@ const TIMEOUT: Duration = Duration::from_mins(10);
 ///
 /// # Panics
 ///
-/// If it does not catch up.
+/// Panics if the follower does not catch up.
 pub fn measure_catch_up(mut group: Group, role: &str) -> String {
     let mebibytes = number("DEPFAST_BEHIND_MIB").unwrap_or(1024);
     let keys = mebibytes * KEYS_PER_MIB;

@@ -33,11 +33,11 @@ impl Client {
         self.stream.write_all(bytes).unwrap();
     }
 
-    /// The next reply; `None` if the connection has ended.
+    /// Returns the next reply, or `None` if the connection has ended.
     ///
     /// # Panics
     ///
-    /// If there is neither in three minutes. A busy machine may need minutes for what takes a moment.
+    /// Panics after three minutes without a reply. The limit is long because a busy machine can be very slow.
     pub fn reply(&mut self) -> Option<String> {
         let mut timeouts = 18;
         loop {
@@ -70,7 +70,7 @@ impl Client {
         }
     }
 
-    /// The reply to a command; `None` if the connection has ended.
+    /// Sends a command and returns its reply, or `None` if the connection has ended.
     ///
     /// # Panics
     ///
@@ -80,7 +80,7 @@ impl Client {
         self.reply()
     }
 
-    /// The reply to a command, if it comes within ten seconds.
+    /// Sends a command and returns its reply, if that arrives within ten seconds.
     pub fn try_ask(&mut self, words: &[&str]) -> Option<String> {
         self.stream.write_all(&command(words)).ok()?;
         self.next_reply().ok()

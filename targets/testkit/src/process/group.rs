@@ -15,11 +15,12 @@ use tempfile::TempDir;
 
 use super::Client;
 
-/// Set in a process that is to be a replica: its number, its data directory, its options, and all addresses.
+/// The environment variable that makes a process a replica. It holds the replica's number, data directory and options,
+/// and all addresses.
 const SPEC: &str = "DEPFAST_TEST_REPLICA";
 /// The options of replicas that run with the settings of the product.
 pub const DEFAULTS: &str = "defaults";
-/// Half a minute; nothing takes nearly as long.
+/// These attempts add up to half a minute, which is far longer than any step takes.
 const ATTEMPTS: usize = 1200;
 /// The share of a core that an idle group may use, as `docs/verification.md` states it.
 const MAX_IDLE_CPU: f64 = if cfg!(debug_assertions) { 0.04 } else { 0.02 };
@@ -136,9 +137,9 @@ impl Group {
     ///
     /// # Panics
     ///
-    /// If they use more.
+    /// Panics if the replicas use more.
     pub fn expect_idle(&self) {
-        // What there was to do before is over by then.
+        // This lets earlier work finish.
         thread::sleep(Duration::from_secs(1));
         let (start, before) = (Instant::now(), self.cpu_time());
         thread::sleep(Duration::from_secs(5));
@@ -166,7 +167,7 @@ impl Group {
         self.processes.keys().copied().collect()
     }
 
-    /// Where clients reach a replica.
+    /// Returns a replica's client address.
     pub fn client_address(&self, id: usize) -> &str {
         &self.members[id].client
     }
@@ -176,16 +177,16 @@ impl Group {
         Client::connect(self.client_address(id))
     }
 
-    /// What a replica says of itself, if it answers.
+    /// Returns a replica's `INFO` reply, if it answers.
     pub fn info(&self, id: usize) -> Option<String> {
         self.connect(id)?.try_ask(&["INFO"])
     }
 
-    /// The first of some replicas whose `INFO` fits, as soon as there is one.
+    /// Waits until the `INFO` reply of a replica in `among` satisfies `fits`, and returns the first such replica.
     ///
     /// # Panics
     ///
-    /// If there is none in half a minute.
+    /// Panics if no replica matches within half a minute.
     pub fn find(&self, among: &[usize], fits: impl Fn(&str) -> bool) -> usize {
         for _ in 0..ATTEMPTS {
             let mut ids = among.iter().copied();
@@ -197,7 +198,7 @@ impl Group {
         panic!("none of {among:?} reached the expected state");
     }
 
-    /// The first of some replicas that has a role, as `INFO` names it.
+    /// Waits until a replica in `among` reports `role` in `INFO`, and returns the first such replica.
     ///
     /// # Panics
     ///
@@ -207,12 +208,12 @@ impl Group {
         self.find(among, |info| info.contains(&line))
     }
 
-    /// The leader, as soon as there is one.
+    /// Waits for a leader, and returns it.
     pub fn leader(&self) -> usize {
         self.with_role("leader", &self.ids())
     }
 
-    /// A follower that knows its leader, as soon as there is one.
+    /// Waits for a follower that knows its leader, and returns it.
     pub fn follower(&self) -> usize {
         self.find(&self.ids(), |info| {
             info.contains("role:follower\r\n") && !info.contains("leader:\r\n")
@@ -228,11 +229,11 @@ impl Group {
         }
     }
 
-    /// Asks some replicas in turn, until one answers with no error.
+    /// Sends a command to the replicas in `among` in turn, until one replies without an error.
     ///
     /// # Panics
     ///
-    /// If none does in half a minute.
+    /// Panics if none succeeds within half a minute.
     pub fn retry_until_served(&self, among: &[usize], words: &[&str]) -> String {
         for _ in 0..ATTEMPTS {
             for id in among {

@@ -15,16 +15,16 @@ use crate::expect_linearizable;
 const KEYS: u64 = 4;
 const CLIENTS: u32 = 6;
 
-/// What clients do, and what they expect.
+/// The settings of the test clients.
 #[derive(Clone, Copy, Debug)]
 pub struct TestLoad {
     /// The pause between two requests of a client.
     pub pause: Duration,
-    /// What errors begin with that are allowed and say that a request had no effect.
+    /// The prefixes of the expected errors, which mean that a request had no effect.
     pub refusals: &'static [&'static str],
 }
 
-/// What the clients of a run share.
+/// The state that the clients of a run share.
 struct LoadShared {
     load: TestLoad,
     start: Instant,
@@ -33,7 +33,7 @@ struct LoadShared {
     history: Mutex<Vec<Operation>>,
 }
 
-/// One client. Every second one repeats its writes in a session until they are done, exactly once.
+/// A test client. Every second client uses a session, and retries each write until it has taken effect exactly once.
 struct LoadClient<'a> {
     shared: &'a LoadShared,
     number: u32,
@@ -52,7 +52,7 @@ enum ProcessOutcome {
 ///
 /// # Panics
 ///
-/// If it is not, or if a client gets an answer that it does not expect.
+/// Panics if the history is not linearizable, or if a client gets an unexpected reply.
 pub fn under_load(group: &mut Group, load: TestLoad, meanwhile: impl FnOnce(&mut Group)) {
     let ids = group.ids();
     let shared = LoadShared {

@@ -1,4 +1,4 @@
-//! Simulated clients: each has one request at a time, and records what came of it.
+//! Simulated clients: each has one request at a time, and records its outcome.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -15,13 +15,14 @@ use super::cluster::{Setup, SimCluster, client_address};
 use super::draw::pick;
 use super::request::exchange;
 
-/// Operations in the order of their calls. A write is in it from its call on, at first with an unknown outcome.
+/// The operations in the order of their invocation. A write is added when it is invoked, initially with an unknown
+/// outcome.
 pub type History = Rc<RefCell<BTreeMap<u64, Operation>>>;
 
-/// What clients do, and what they expect.
+/// The settings of the simulated clients.
 #[derive(Clone, Copy, Debug)]
 pub struct ClientOptions {
-    /// They use this many keys.
+    /// The number of distinct keys.
     pub keys: u64,
     /// The longest pause before a request.
     pub think: Duration,
@@ -31,13 +32,14 @@ pub struct ClientOptions {
     pub timeout: Duration,
     /// Whether half of the clients write in sessions.
     pub sessions: bool,
-    /// What errors begin with that are allowed and say that a request had no effect, besides those of a group without
-    /// a leader.
+    /// The prefixes of the expected errors, which mean that a request had no effect. The errors of a group without a
+    /// leader are always expected.
     pub refusals: &'static [&'static str],
 }
 
 impl ClientOptions {
-    /// A client like this with habits of its own. Some bugs show only to a client that never writes, or soon gives up.
+    /// Returns a random variation of these options. Some bugs are visible only to a client that never writes, or that
+    /// times out early.
     #[must_use]
     pub fn varied(self, rng: &mut Rng) -> Self {
         Self {
@@ -67,9 +69,9 @@ pub enum SimOutcome {
     Value(Option<u64>),
     /// The session is open, in this generation.
     Opened(u64),
-    /// It had no effect. Another member may be able to serve it.
+    /// The request had no effect. Another member may be able to serve it.
     Refused(Option<String>),
-    /// It may have had an effect, or have one later.
+    /// The request may have taken effect, or may do so later.
     Unknown,
 }
 
@@ -78,7 +80,7 @@ pub enum SimOutcome {
 struct SimSession {
     generation: Option<u64>,
     seq: u64,
-    /// A write without an answer, which is sent until there is one.
+    /// An unanswered write, which is retried until it is answered.
     pending: Option<PendingOperation>,
 }
 
@@ -224,8 +226,8 @@ impl Client {
         TrialTime::from_nanos(self.env.now().as_nanos().cast_signed())
     }
 
-    /// Sends the pending write of a session. It stays pending after any other answer than that it was done: it may have
-    /// been done before.
+    /// Sends the pending write of a session. It stays pending until it is acknowledged, because an earlier attempt may
+    /// have taken effect.
     async fn send_pending(&self, stream: &Stream, session: &mut SimSession) -> SimOutcome {
         let pending = session.pending.expect("the caller has set it");
         let [seq, key, value] = [session.seq, pending.key, pending.value].map(|number| number.to_string());
@@ -239,7 +241,7 @@ impl Client {
         answer
     }
 
-    /// Writes `value`, or reads.
+    /// Writes `value`, or reads the key if `value` is `None`.
     pub async fn ask(&self, stream: &Stream, key: u64, value: Option<u64>) -> SimOutcome {
         let name = key.to_string();
         let Some(value) = value else {
@@ -255,7 +257,7 @@ impl Client {
             }
             return answer;
         };
-        // It is recorded now, because the client may be gone before the answer comes.
+        // The write is recorded now, because the client may be gone before the answer comes.
         let PendingOperation {
             position, invoked, ..
         } = self.begin(key, value);

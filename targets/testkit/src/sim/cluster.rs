@@ -51,7 +51,7 @@ type Started<R> = Rc<RefCell<Vec<(NodeId, Weak<R>)>>>;
 
 /// The replicas of a group, running or not.
 pub struct SimCluster<S: Setup> {
-    /// The world in which they run.
+    /// The simulation in which the replicas run.
     pub sim: Sim,
     /// All replicas, spares included.
     pub ids: Vec<NodeId>,
@@ -62,7 +62,7 @@ pub struct SimCluster<S: Setup> {
     errors: Rc<RefCell<BTreeMap<NodeId, String>>>,
 }
 
-// Derived, it would ask that replicas be `Clone`.
+// A derived implementation would require the replicas to be `Clone`.
 impl<S: Setup> Clone for SimCluster<S> {
     fn clone(&self) -> Self {
         Self {
@@ -76,12 +76,12 @@ impl<S: Setup> Clone for SimCluster<S> {
     }
 }
 
-/// Where clients reach a replica.
+/// Returns a replica's client address.
 pub fn client_address(id: NodeId) -> String {
     format!("{id}:6379")
 }
 
-/// Where a replica's peers reach it.
+/// Returns a replica's peer address.
 pub fn peer_address(id: NodeId) -> String {
     format!("{id}:7000")
 }
@@ -103,7 +103,7 @@ impl<S: Setup> SimCluster<S> {
         cluster
     }
 
-    /// Starts, or restarts, a replica. It ends itself when its log fails.
+    /// Starts, or restarts, a replica. It exits when its log fails.
     pub fn start_replica(&self, id: NodeId) {
         let (running, started) = (Rc::clone(&self.running), Rc::clone(&self.started));
         running.borrow_mut().remove(&id);
@@ -129,7 +129,7 @@ impl<S: Setup> SimCluster<S> {
         });
     }
 
-    /// The first members as a replica is told them, itself included.
+    /// Returns the initial members with which a replica is configured, including itself.
     fn members(&self, id: NodeId) -> BTreeMap<NodeId, MemberEndpoints> {
         let first = (1..=self.setup.size()).map(NodeId).chain([id]);
         let member = |id| MemberEndpoints {
@@ -139,14 +139,14 @@ impl<S: Setup> SimCluster<S> {
         first.map(|id| (id, member(id))).collect()
     }
 
-    /// Ends a replica at once.
+    /// Crashes a replica.
     pub fn crash(&self, id: NodeId) {
         self.running.borrow_mut().remove(&id);
         self.sim.crash(id);
     }
 
-    /// Runs until a condition holds, at most for `limit`; returns whether it does. It is looked at once a millisecond, not after
-    /// each step, because it may look at all that the replicas know.
+    /// Runs for up to `limit` until a condition holds, and returns whether it does. The condition may inspect all state
+    /// of the replicas, so it is checked once a millisecond instead of after each step.
     pub fn run_until(&self, limit: Duration, holds: impl Fn(&Self) -> bool) -> bool {
         let end = self.sim.now() + limit;
         while !holds(self) {
@@ -163,7 +163,7 @@ impl<S: Setup> SimCluster<S> {
         Rc::clone(&self.started)
     }
 
-    /// Why replicas have ended by themselves or failed to start.
+    /// Returns the errors with which replicas have exited or failed to start.
     pub fn errors(&self) -> BTreeMap<NodeId, String> {
         self.errors.borrow().clone()
     }
@@ -190,7 +190,8 @@ impl<S: Setup> SimCluster<S> {
             .try_for_each(|(id, replica)| check(*id, replica))
     }
 
-    /// A replica for a client to ask: often a leader or a pilot, as somebody knows it, and otherwise any.
+    /// Picks a replica for a client: often one that some replica reports as a leader or a pilot, and otherwise a random
+    /// one.
     pub(super) fn pick_server(&self, rng: &mut Rng) -> NodeId {
         let running = self.running();
         let named = (rng.chance(0.6) && !running.is_empty()).then(|| {
@@ -200,16 +201,16 @@ impl<S: Setup> SimCluster<S> {
         named.flatten().unwrap_or_else(|| pick(rng, &self.ids))
     }
 
-    /// A replica that runs.
+    /// Returns a running replica.
     ///
     /// # Panics
     ///
-    /// If it does not.
+    /// Panics if the replica is not running.
     pub fn replica(&self, id: NodeId) -> Rc<S::Replica> {
         Rc::clone(&self.running.borrow()[&id])
     }
 
-    /// What the running replicas say of themselves.
+    /// Returns the status of each running replica.
     pub fn statuses(&self) -> Vec<ReplicaStatus> {
         let running = self.running.borrow();
         running.values().map(|replica| replica.status()).collect()
@@ -228,7 +229,7 @@ impl<S: Setup> SimCluster<S> {
     ///
     /// # Errors
     ///
-    /// The replica does not listen now.
+    /// Fails if the replica is not listening.
     pub fn connect(&self, id: NodeId) -> io::Result<Stream> {
         self.sim.connect(&client_address(id))
     }

@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use depfast::Rng;
 
-/// One of some things, each as likely as the others.
+/// Picks an element uniformly at random.
 ///
 /// # Panics
 ///
-/// If there is none.
+/// Panics if the slice is empty.
 pub fn pick<T: Clone>(rng: &mut Rng, of: &[T]) -> T {
     of[usize::try_from(rng.below(0..of.len() as u64)).unwrap()].clone()
 }
 
 /// A time in a range, with each order of magnitude as likely as the others.
 pub fn any_magnitude(rng: &mut Rng, range: Range<Duration>) -> Duration {
-    // Without floating point, so that a seed gives the same run on every machine.
+    // Floating point is avoided, so that a seed gives the same run on every machine.
     let doublings = (range.end.as_nanos() / range.start.as_nanos())
         .max(1)
         .ilog2();
@@ -24,11 +24,12 @@ pub fn any_magnitude(rng: &mut Rng, range: Range<Duration>) -> Duration {
     rng.duration(&(from..range.end.min(from * 2)))
 }
 
-/// Things of which each seed likes others: half of them never come, and the rest with weights from 1 to 8.
+/// A weighted choice whose weights depend on the seed. Half of the items are never drawn, and the rest have weights
+/// from 1 to 8.
 pub(super) struct Weighted<T>(Vec<T>);
 
 impl<T: Clone> Weighted<T> {
-    /// Draws the weights. At least one of the things has some.
+    /// Draws the weights, of which at least one is positive.
     pub(super) fn new(rng: &mut Rng, things: &[T]) -> Self {
         let mut lots = vec![pick(rng, things)];
         for thing in things {
@@ -38,7 +39,7 @@ impl<T: Clone> Weighted<T> {
         Self(lots)
     }
 
-    /// One of the things.
+    /// Draws an item according to the weights.
     pub(super) fn draw(&self, rng: &mut Rng) -> T {
         pick(rng, &self.0)
     }

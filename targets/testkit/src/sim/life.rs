@@ -8,10 +8,10 @@ use history::{Input, Operation, Output};
 use super::client::History;
 use crate::expect_linearizable;
 
-/// How often something happened, by its name.
+/// Event counters by name.
 pub type Counts = BTreeMap<&'static str, u64>;
 
-/// A run, to compare runs and to see that something happened.
+/// The summary of a run, with which tests compare runs and check their coverage.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Life {
     /// The steps of the simulation.
@@ -23,11 +23,11 @@ pub struct Life {
 }
 
 impl Life {
-    /// A run in which client 0 has read each of `keys` keys after all faults were gone.
+    /// Checks and summarizes a run. Client 0 must have read each of `keys` keys after all faults were removed.
     ///
     /// # Errors
     ///
-    /// A key could not be read, or the history is not linearizable.
+    /// Fails if a key could not be read, or the history is not linearizable.
     pub fn of(sim: &Sim, history: &History, keys: u64) -> Result<Self, String> {
         let operations: Vec<_> = history.borrow().values().copied().collect();
         let last_reads = operations.iter().filter(|operation| operation.client == 0);
@@ -48,7 +48,7 @@ impl Life {
         Ok(life)
     }
 
-    /// Adds to what happened.
+    /// Adds `times` to the counter `name`.
     pub fn count(&mut self, name: &'static str, times: u64) {
         *self.counts.entry(name).or_default() += times;
     }

@@ -1,4 +1,4 @@
-//! Protocols in a simulated world.
+//! Test support for replicas that run in a simulation.
 
 mod client;
 mod cluster;

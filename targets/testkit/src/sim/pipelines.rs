@@ -11,10 +11,10 @@ use resp::parse_reply;
 use super::{Setup, SimCluster};
 use crate::reply::{command, text};
 
-/// The requests on one connection, which are `INCR` and `GET` of its own key in turn.
+/// The number of requests on one connection. They alternate between `INCR` and `GET` of the connection's own key.
 const REQUESTS: u64 = 12;
 
-/// Pipelines on one connection after the other, and counts the replies that were `checked`.
+/// Sends pipelines on one connection after another, and counts the verified replies in `checked`.
 pub async fn pipeline_forever<S: Setup>(
     cluster: SimCluster<S>,
     env: Env,

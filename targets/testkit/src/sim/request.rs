@@ -10,7 +10,7 @@ use crate::reply::{command, text};
 ///
 /// # Panics
 ///
-/// If what comes is no reply.
+/// Panics if the reply is malformed.
 pub async fn exchange(stream: &Stream, words: &[&str]) -> Option<BytesMut> {
     stream.write_all(&command(words)).await.ok()?;
     let mut input = BytesMut::new();

@@ -14,7 +14,7 @@ use crate::number;
 ///
 /// # Panics
 ///
-/// If `live` finds a violation with any seed, or panics itself. The seeds and what was found are printed.
+/// Panics if `live` finds a violation or panics with any seed. The seeds and their violations are printed.
 pub fn check_seeds(count: u64, live: impl Fn(u64) -> Result<Life, String> + Sync) -> Counts {
     let single = number("DEPFAST_SEED");
     let first = single.or(number("DEPFAST_FROM")).unwrap_or(0);
@@ -63,7 +63,7 @@ pub fn first_violation(
     let first = number("DEPFAST_FROM").unwrap_or(0);
     let end = first + number("DEPFAST_SEEDS").unwrap_or(count);
     let (next, found) = (AtomicU64::new(first), Mutex::new(Vec::new()));
-    // Seeds are begun in order and always finished, so the least one that is found is the first.
+    // Seeds are started in order and always run to the end, so the lowest failing seed that is found is the first one.
     on_all_cores(|| {
         while found.lock().unwrap().is_empty() {
             let seed = next.fetch_add(1, Ordering::Relaxed);
@@ -86,7 +86,7 @@ fn on_all_cores(work: impl Fn() + Sync) {
     });
 }
 
-/// What a life led to; a panic of the protocol is a violation like any other.
+/// Returns the result of one run, treating a panic as a violation.
 pub fn outcome<T>(live: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
     catch_unwind(AssertUnwindSafe(live)).unwrap_or_else(|panic| {
         let text = panic.downcast_ref::<String>().map(String::as_str);

@@ -1,4 +1,5 @@
-//! Clients with sessions in random lives: each command goes to two replicas, and again to others, and takes effect once.
+//! Session clients for random runs. Each command is sent to two replicas and retried at others, and must take effect
+//! once.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,14 +10,14 @@ use depfast::{Env, Instant, Rng, Stream};
 
 use super::{Setup, SimCluster, ask};
 
-/// What all sessions count up.
+/// The key that all sessions increment.
 const COUNTER: &str = "counter";
-/// Commands of a session without an answer.
+/// The maximum number of unanswered commands in a session.
 const UNDER_WAY: usize = 3;
-/// Requests on one connection.
+/// The number of requests that are sent on one connection.
 const AT_ONE: usize = 20;
 
-/// The sessions of a life.
+/// The sessions of a run.
 pub type Sessions = Vec<Rc<RefCell<Session>>>;
 
 /// The commands of a session.
@@ -27,12 +28,12 @@ pub struct Session {
     closures: u64,
     /// The client has acknowledged the answers to all commands before this one.
     below: u64,
-    /// By their numbers, which begin at 1.
+    /// The increments by sequence number, starting at 1.
     increments: BTreeMap<u64, Increment>,
     unexpected: Vec<String>,
 }
 
-/// What was asked once or several times, and every number that was answered.
+/// An increment that was sent once or several times, with all its replies.
 struct Increment {
     asked: Instant,
     answered: Option<Instant>,
@@ -40,7 +41,7 @@ struct Increment {
     answers: u64,
 }
 
-/// One of a session's connections at a time.
+/// A client of a session, which has one connection open at a time.
 pub struct Connection<S: Setup> {
     cluster: SimCluster<S>,
     env: Env,
@@ -49,18 +50,18 @@ pub struct Connection<S: Setup> {
     think: Duration,
 }
 
-/// What sessions saw in a life.
+/// The session statistics of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counted {
-    /// Increments with an answer.
+    /// The number of increments that were answered.
     pub increments: u64,
-    /// Further answers to them.
+    /// The number of additional replies to duplicates.
     pub copies: u64,
-    /// Sessions that were closed under their clients.
+    /// The number of sessions that were closed while in use.
     pub closures: u64,
 }
 
-/// Sessions that have asked nothing yet.
+/// Creates `count` unused sessions.
 pub fn sessions(count: u64) -> Sessions {
     let session = |number| Session {
         number,
@@ -98,15 +99,15 @@ pub fn connections<S: Setup>(
 }
 
 impl Session {
-    /// The next command for a connection that has got to `cursor`, and what is acknowledged with it; something new where there
-    /// is none.
+    /// Returns the sequence number of the next command for a connection at `cursor`, and the acknowledgement to send
+    /// with it. Creates a new command if none is left.
     fn next(&mut self, cursor: &mut u64, rng: &mut Rng, now: Instant) -> Option<(u64, u64)> {
         let is_open = |(_, increment): &(&u64, &Increment)| increment.told.is_empty();
         let next = self.increments.len() as u64 + 1;
         let open = self.increments.range(self.below..).filter(is_open);
         let first_open = open.clone().next().map_or(next, |(seq, _)| *seq);
         let is_full = open.count() >= UNDER_WAY;
-        // Answers are kept for a while, so that copies get them.
+        // Acknowledgements lag behind, so that duplicates get the cached replies.
         let lag = rng.below(0..6);
         self.below = self.below.max(first_open.saturating_sub(lag));
         *cursor = self.below.max(*cursor);
@@ -123,7 +124,7 @@ impl Session {
             self.increments.insert(next, increment);
         }
         let seq = *cursor;
-        // Now and then one is left to the other connection, or to the next one.
+        // Occasionally a command is left to the other connection, or to the next one.
         *cursor += if rng.chance(0.1) && seq + 1 < next {
             2
         } else {
@@ -183,7 +184,7 @@ impl Session {
 }
 
 impl<S: Setup> Connection<S> {
-    /// Asks without end, at one replica after the other.
+    /// Sends commands forever, to one replica after another.
     pub async fn run(mut self) {
         loop {
             self.think().await;
@@ -200,7 +201,7 @@ impl<S: Setup> Connection<S> {
         self.env.timeout("think", think).await;
     }
 
-    /// Asks on a connection until an answer stays away, or for a while.
+    /// Sends a limited number of commands on a connection, and stops early if a reply does not arrive.
     async fn talk(&mut self, stream: &Stream) -> Option<()> {
         let id = self.session.borrow().number;
         let generation = self
@@ -267,7 +268,7 @@ pub async fn open_sessions_forever<S: Setup>(cluster: SimCluster<S>, env: Env) {
     }
 }
 
-/// What the counter is in the end.
+/// Reads the final value of the counter.
 pub async fn read_counter<S: Setup>(cluster: SimCluster<S>, env: Env) -> i64 {
     for id in cluster.ids.iter().cycle() {
         if let Ok(stream) = cluster.connect(*id) {
@@ -286,8 +287,8 @@ pub async fn read_counter<S: Setup>(cluster: SimCluster<S>, env: Env) -> i64 {
     unreachable!("there are replicas")
 }
 
-/// Checks that each increment took effect once, or at most once if nobody answered it, and every answer to it is the same; what was
-/// answered before something else was asked comes before it.
+/// Checks that each increment took effect exactly once, or at most once if it was never answered, and that all its
+/// replies are equal. An increment that was answered before another was sent must also be ordered before it.
 ///
 /// # Errors
 ///

@@ -37,10 +37,10 @@ struct ClusterNode {
 
 struct ClusterLayout {
     status: ReplicaStatus,
-    /// Whether the member that orders changes is known.
+    /// Whether the leader is known.
     is_led: bool,
-    /// That member. Without it the member that is asked stands for it: libraries give a cluster up if nobody has its
-    /// slots, while all of them know `-CLUSTERDOWN`, and try again.
+    /// The leader, or this member if no leader is known. Client libraries abandon a cluster whose slots have no owner,
+    /// but they all retry after `-CLUSTERDOWN`.
     master: NodeId,
     /// The members of the shard, with the master first.
     places: Vec<ClusterNode>,
@@ -122,8 +122,8 @@ impl ClusterLayout {
         }
     }
 
-    /// One line a member, as `nodes.conf` of Redis has it. The master stands there twice, since
-    /// `redis-benchmark --cluster` refuses a cluster of one master.
+    /// Returns one line per member, in the format of Redis's `nodes.conf`. The master is listed twice, because
+    /// `redis-benchmark --cluster` rejects a cluster with one master.
     fn nodes(&self) -> String {
         let mut text = String::new();
         for ClusterNode { id, host, port } in &self.places {
@@ -167,7 +167,7 @@ impl ClusterLayout {
     }
 }
 
-/// A member's name as a Redis Cluster has it: 40 hexadecimal digits.
+/// Returns a member's Redis Cluster node ID, which has 40 hexadecimal digits.
 fn name(id: NodeId) -> String {
     format!("{:040x}", id.0)
 }

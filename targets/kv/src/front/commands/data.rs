@@ -7,7 +7,7 @@ use crate::command::{KeyList, Op, Query, SetCondition, SetReply};
 /// The arguments, the command's name first; there are as many as its arity demands.
 pub(super) type Args<'a> = &'a [&'a [u8]];
 
-/// An operation on the store, or what is wrong with the arguments.
+/// An operation on the store, or an error message about the arguments.
 pub(super) type ParsedOperation<'a> = Result<Op<'a>, String>;
 
 pub(super) fn set<'a>(args: Args<'a>) -> ParsedOperation<'a> {
@@ -60,7 +60,7 @@ pub(super) fn append<'a>(args: Args<'a>) -> ParsedOperation<'a> {
     Ok(Op::Append { key, value })
 }
 
-/// Adds a number, if it is one.
+/// Builds an increment. Fails if `by` is `None`, which stands for an invalid integer.
 pub(super) fn add<'a>(args: Args<'a>, by: Option<i64>) -> ParsedOperation<'a> {
     let (key, by) = (args[1], by.ok_or(NO_INTEGER)?);
     Ok(Op::Add { key, by })
@@ -76,12 +76,12 @@ pub(super) fn clear<'a>(args: Args<'a>) -> ParsedOperation<'a> {
     }
 }
 
-/// A question about the first key.
+/// Builds a query on the first key.
 pub(super) fn about_key<'a>(args: Args<'a>, query: impl Fn(Bytes) -> Query) -> ParsedOperation<'a> {
     Ok(Op::Ask(query(Bytes::copy_from_slice(args[1]))))
 }
 
-/// A question about all keys.
+/// Builds a query on all the given keys.
 pub(super) fn about_keys<'a>(
     args: Args<'a>,
     query: impl Fn(Vec<Bytes>) -> Query,
@@ -92,7 +92,7 @@ pub(super) fn about_keys<'a>(
 
 pub(super) const NO_INTEGER: &str = "ERR value is not an integer or out of range";
 
-/// A decimal number.
+/// Parses a decimal number.
 pub(super) fn number<N: std::str::FromStr>(text: &[u8]) -> Option<N> {
     std::str::from_utf8(text).ok()?.parse().ok()
 }

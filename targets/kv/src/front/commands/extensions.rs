@@ -55,7 +55,7 @@ pub(super) fn perform<'a>(connection: &Connection, args: Args<'a>) -> Result<Com
     Ok(Command { stamp, op })
 }
 
-/// As [`number`], but quicker for plain digits: every command of a session has two.
+/// Like [`number`], but faster for plain digits, because every command of a session has two such numbers.
 fn sequence_number(text: &[u8]) -> Option<u64> {
     if (1..20).contains(&text.len()) && text.iter().all(u8::is_ascii_digit) {
         return Some(
@@ -119,7 +119,7 @@ pub(super) fn trace(connection: &Connection, _: Args<'_>, ticket: Ticket) {
     ticket.text(&connection.front().env.trace().export());
 }
 
-/// `DF.ALERTS`: what the detectors of this node have found, as JSON, and its clock now, by which alerts are dated.
+/// `DF.ALERTS`: this node's alerts as JSON, with the current time of the clock that their timestamps refer to.
 pub(super) fn alerts(connection: &Connection, _: Args<'_>, ticket: Ticket) {
     let env = &connection.front().env;
     let alerts = env.alerts();

@@ -1,4 +1,4 @@
-//! The commands of the Redis protocol that are understood.
+//! The supported commands of the Redis protocol.
 
 mod cluster;
 mod connection;
@@ -18,14 +18,14 @@ use data::Args;
 pub(super) use server::REDIS_VERSION;
 use table::{CommandInfo, Handler};
 
-/// What becomes of the connection after a request.
+/// Whether the connection stays open after a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum AfterRequest {
     Continue,
     Close,
 }
 
-/// Arguments that are kept without asking for memory.
+/// The number of arguments that can be held without allocating.
 const FEW: usize = 8;
 
 /// Serves one request, which has at least its name.
@@ -85,7 +85,7 @@ pub(super) fn needs_session(request: &Request<'_>) -> bool {
         .is_some_and(|name| name.eq_ignore_ascii_case(b"DF.DO"))
 }
 
-/// Finds a command and looks whether its arguments are within the limits.
+/// Finds a command and checks that its arguments are within the limits.
 fn check(args: Args<'_>, front: &FrontEnd) -> Result<&'static CommandInfo, String> {
     let name = args[0];
     let spec = table::find(name).ok_or_else(|| {
@@ -112,7 +112,7 @@ fn check(args: Args<'_>, front: &FrontEnd) -> Result<&'static CommandInfo, Strin
     Ok(spec)
 }
 
-/// Reads a command of the store that stands within another one.
+/// Parses a data command that is nested in another command.
 fn data<'a>(args: Args<'a>, front: &FrontEnd) -> Result<Op<'a>, String> {
     let spec = check(args, front)?;
     match spec.run {

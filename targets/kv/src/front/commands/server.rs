@@ -8,7 +8,7 @@ use super::data::Args;
 use super::table::{self, COMMANDS, CommandInfo};
 use super::{Connection, Ticket, fields};
 
-/// The version of Redis whose commands these are; clients look at it to know what to expect.
+/// The Redis version that the server reports, from which clients infer the supported commands.
 pub(in crate::front) const REDIS_VERSION: &str = "7.0.0";
 
 /// The few settings that tools ask for before they start.
@@ -46,7 +46,7 @@ pub(super) fn config(_: &Connection, args: Args<'_>, ticket: Ticket) {
     }
 }
 
-/// Names with one `*` at the end or at the start, or without.
+/// Matches a name against a pattern, which may have one `*` at its start or its end.
 fn matches_pattern(pattern: &[u8], name: &[u8]) -> bool {
     let pattern = pattern.to_ascii_lowercase();
     match (pattern.strip_prefix(b"*"), pattern.strip_suffix(b"*")) {
@@ -120,7 +120,8 @@ fn get_keys(command: &[&[u8]], ticket: Ticket) {
 }
 
 fn describe(spec: &CommandInfo, out: &mut BytesMut) {
-    // Name, arity, flags, three key places, categories, tips, key specifications, subcommands.
+    // The fields are the name, arity, flags, first key, last key, key step, categories, tips, key specifications and
+    // subcommands.
     encode::array(out, 10);
     encode::bulk(out, spec.name.to_ascii_lowercase().as_bytes());
     encode::integer(out, spec.arity);

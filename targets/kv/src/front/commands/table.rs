@@ -4,13 +4,14 @@ use super::data::{self, Args, ParsedOperation, number};
 use super::{Connection, Ticket, cluster, connection, extensions, server};
 use crate::command::{Command, Op, Query, SetCondition, SetReply};
 
-/// What is known of a command, as COMMAND tells it.
+/// The description of a command, as `COMMAND` reports it.
 pub(super) struct CommandInfo {
     /// The name is in upper case.
     pub(super) name: &'static str,
-    /// How many arguments it has, its name included; at least that many if it is negative.
+    /// The number of arguments, including the name. A negative arity `-n` means at least `n`.
     pub(super) arity: i64,
-    /// The places of its first and its last key and the step between keys; the last counts from the end if negative.
+    /// The positions of the first and the last key, and the step between keys. A negative last position counts from the
+    /// end.
     pub(super) keys: (usize, i64, usize),
     pub(super) flags: &'static [&'static str],
     pub(super) group: &'static str,
@@ -22,16 +23,16 @@ pub(super) struct CommandInfo {
 pub(super) enum Handler {
     /// The command is parsed into an operation on the store.
     Data(for<'a> fn(Args<'a>) -> ParsedOperation<'a>),
-    /// By the store, in the session of its connection.
+    /// The store executes the command in the connection's session.
     InSession(for<'a> fn(&Connection, Args<'a>) -> Result<Command<'a>, String>),
     /// The front end handles the command itself.
     Local(fn(&Connection, Args<'_>, Ticket)),
-    /// By the end of the connection.
+    /// The command closes the connection.
     Quit,
 }
 
 impl CommandInfo {
-    /// Whether it can have that many arguments.
+    /// Whether the command accepts `count` arguments.
     pub(super) const fn takes(&self, count: usize) -> bool {
         let count = count as i64;
         if self.arity < 0 {
@@ -41,7 +42,7 @@ impl CommandInfo {
         }
     }
 
-    /// The places of its keys among `count` arguments.
+    /// Returns the positions of the keys among `count` arguments.
     pub(super) fn key_places(&self, count: usize) -> impl Iterator<Item = usize> + use<> {
         let (first, last, step) = self.keys;
         let end = if last < 0 {
@@ -54,7 +55,7 @@ impl CommandInfo {
     }
 }
 
-/// The command of that name, in whatever case.
+/// Looks a command up by name, ignoring case.
 pub(super) fn find(name: &[u8]) -> Option<&'static CommandInfo> {
     let letter = name.first()?.to_ascii_uppercase().checked_sub(b'A')?;
     let letter = usize::from(letter);
@@ -66,7 +67,7 @@ pub(super) fn find(name: &[u8]) -> Option<&'static CommandInfo> {
     COMMANDS[same_letter].iter().find(is)
 }
 
-/// Where the commands of each letter begin, and after the last letter where all end.
+/// The index of the first command for each initial letter, followed by the total number of commands.
 const STARTS: [usize; 27] = {
     let (mut starts, mut place) = ([0; 27], 0);
     while place < COMMANDS.len() {

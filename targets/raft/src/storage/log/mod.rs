@@ -35,7 +35,7 @@ use super::wal::Lsn;
 use crate::types::{LogIndex, Term};
 pub use slice::LogSlice;
 
-/// The log of one replica: for each batch its place and, for the latest ones, its bytes.
+/// The log of one replica. It holds the position of every batch, and the bytes of the latest ones.
 #[derive(Debug, Default)]
 pub struct Log {
     start: LogStart,
@@ -44,11 +44,11 @@ pub struct Log {
     on_disk: usize,
     /// Bytes of the batches in memory.
     in_memory: usize,
-    /// Where the log file says the last time that something before is not part of the log any more.
+    /// The end of the latest record that supersedes earlier entries.
     settled: Lsn,
 }
 
-/// Entries were removed, and the record that replaces them is still to come.
+/// The value of `settled` after entries were removed, until the record that replaces them is appended.
 const UNSETTLED: Lsn = Lsn(u64::MAX);
 
 impl Slot {
@@ -57,13 +57,13 @@ impl Slot {
     }
 }
 
-/// One batch, or what a later leader has left of it.
+/// One batch, or the part of it that a later leader has not truncated.
 #[derive(Debug)]
 struct Slot {
     term: Term,
     first: LogIndex,
     last: LogIndex,
-    /// The place after its record in the log file.
+    /// The position after the batch's record in the log file.
     end: Lsn,
     /// The length of that record.
     length: usize,
@@ -84,12 +84,12 @@ impl Log {
         self.start
     }
 
-    /// The position of the first entry; of an empty log, where it would be.
+    /// Returns the index of the first entry, or the index that it will have if the log is empty.
     pub const fn first_index(&self) -> LogIndex {
         self.start.after.next()
     }
 
-    /// The position of the last entry; of an empty log, that of its [start](Self::start).
+    /// Returns the index of the last entry, or that of the [start](Self::start) if the log is empty.
     pub fn last(&self) -> LogIndex {
         self.slots.back().map_or(self.start.after, |slot| slot.last)
     }
@@ -99,7 +99,7 @@ impl Log {
         self.slots.back().map_or(self.start.term, |slot| slot.term)
     }
 
-    /// The term of the entry at `index`, that of the start included; `None` before it and beyond the end.
+    /// Returns the term of the entry at `index`, which may be the log's start. Returns `None` outside the log.
     pub fn term_at(&self, index: LogIndex) -> Option<Term> {
         if index == self.start.after {
             return Some(self.start.term);
@@ -107,28 +107,28 @@ impl Log {
         Some(self.slots[self.holder(index)?].term)
     }
 
-    /// Says where the log file says that it begins anew.
+    /// Notes the end of the record that resets the log.
     pub(super) const fn settle(&mut self, end: Lsn) {
         self.settled = end;
     }
 
-    /// Up to where the log must be durable before files can go that it needs no more: until then they are what
-    /// recovery finds.
+    /// Returns the position up to which the log must be durable before obsolete files can be removed. Until then,
+    /// recovery needs them.
     pub(super) const fn settled(&self) -> Lsn {
         self.settled
     }
 
-    /// How many bytes its records take.
+    /// Returns the total size of the log's records in bytes.
     pub(super) fn bytes(&self) -> u64 {
         self.slots.iter().map(|slot| slot.length as u64).sum()
     }
 
-    /// Says what precedes the log, which was unknown.
+    /// Sets the term of the entry before the log, once it is known.
     pub(super) const fn set_start_term(&mut self, term: Term) {
         self.start.term = term;
     }
 
-    /// The place in the log file from which on it is needed; `None` if nothing of it is.
+    /// Returns the first position in the log file that is still needed, if any.
     pub(super) fn oldest(&self) -> Option<Lsn> {
         self.slots.front().map(Slot::start)
     }
@@ -164,12 +164,12 @@ impl Log {
         self.slots[first].first
     }
 
-    /// Which slot holds `index`.
+    /// Returns the position of the slot that holds `index`.
     fn holder(&self, index: LogIndex) -> Option<usize> {
         if index > self.last() || index <= self.start.after {
             return None;
         }
-        // Most questions are about the last batch.
+        // Most look-ups are for the last batch.
         let last = self.slots.len() - 1;
         if self.slots[last].first <= index {
             return Some(last);
@@ -181,7 +181,7 @@ impl Log {
     ///
     /// # Panics
     ///
-    /// If it does not begin there.
+    /// Panics if the batch does not directly follow the last entry.
     pub fn append(&mut self, batch: Batch, end: Lsn) {
         assert_eq!(batch.first(), self.last().next(), "a log has no holes");
         let (term, first, last, length) = (
@@ -229,7 +229,8 @@ impl Log {
         }
     }
 
-    /// Forgets the bytes of the oldest batches until at most `budget` are in memory, but none that are not `durable`.
+    /// Evicts the oldest batches from memory until at most `budget` bytes remain. Batches beyond `durable` are never
+    /// evicted.
     pub fn shrink(&mut self, durable: Lsn, budget: usize) {
         while self.in_memory > budget {
             let Some(slot) = self
@@ -246,10 +247,10 @@ impl Log {
         }
     }
 
-    /// The part of `batch` that the log lacks, if any, and where it begins. Entries that contradict it are to be
-    /// removed from there on.
+    /// Returns the index of the first entry of `batch` that the log lacks, if any. The caller must remove the
+    /// conflicting entries from that index on.
     pub fn missing(&self, batch: &Batch) -> Option<LogIndex> {
-        // What a snapshot covers is committed: nobody contradicts it.
+        // Entries that a snapshot covers are committed, so they cannot conflict.
         let mut index = batch.first().max(self.first_index());
         while index <= batch.last() {
             let Some(holder) = self.holder(index) else {

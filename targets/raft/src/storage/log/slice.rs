@@ -5,22 +5,22 @@ use crate::storage::batch::Batch;
 use crate::storage::wal::{Extent, Piece};
 use crate::types::LogIndex;
 
-/// Records are read at once even if as many other bytes lie between them.
+/// The largest gap in bytes between records that are still fetched with one read.
 const GAP: u64 = 4096;
 
 /// The result of looking up consecutive entries, which depends on where they are stored.
 #[derive(Debug, PartialEq, Eq)]
 pub enum LogSlice {
-    /// They are in memory; none if there are none.
+    /// The entries are in memory. The list is empty if there are none.
     InMemory(Vec<Batch>),
-    /// They are to be read from the log file.
+    /// The entries must be read from the log file.
     OnDisk(Extent),
-    /// The first of them is no longer in the log; a snapshot covers it.
+    /// The first entry is no longer in the log, because a snapshot covers it.
     Compacted,
 }
 
 impl Log {
-    /// What follows from `index` on: at least one batch if there is any, and then up to `bytes`.
+    /// Returns up to `bytes` of the entries from `index` on, but at least one batch if there is any.
     pub fn since(&self, index: LogIndex, bytes: usize) -> LogSlice {
         if index <= self.start.after {
             return LogSlice::Compacted;

@@ -13,7 +13,7 @@ const MAGIC: &[u8; 8] = b"DFSNAP\x00\x01";
 const KIND_META: u8 = 16;
 const KIND_CHUNK: u8 = 17;
 const KIND_END: u8 = 18;
-/// Record prefix, kind, place.
+/// The length of a record's header: prefix, kind and offset.
 pub(super) const HEAD: usize = PREFIX + 1 + 8;
 
 /// A record of a snapshot file.
@@ -25,7 +25,7 @@ pub(super) enum SnapshotRecord {
 }
 
 impl SnapshotRecord {
-    /// The head of the record at `place`, and what follows it.
+    /// Encodes the record, with its header, for the offset `place`.
     pub(super) fn encode(&self, place: u64) -> Bytes {
         let mut bytes = BytesMut::new();
         bytes.put_bytes(0, PREFIX);
@@ -49,7 +49,7 @@ impl SnapshotRecord {
         bytes.freeze()
     }
 
-    /// Reads a whole record; `None` if it is damaged, or not the one of this place.
+    /// Decodes a complete record. Returns `None` if it is damaged or belongs at another offset.
     pub(super) fn decode(bytes: &Bytes, place: u64) -> Option<Self> {
         let mut body = unseal(bytes)?;
         let kind = body.try_get_u8().ok()?;

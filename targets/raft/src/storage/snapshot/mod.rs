@@ -24,13 +24,13 @@ use crate::config::Durability;
 use crate::types::{LogIndex, Term};
 
 const NAME: &str = "snapshot";
-/// How the names of unfinished snapshots end.
+/// The file name suffix of unfinished snapshots.
 const UNFINISHED: &str = ".unfinished";
 
 /// The last entry that the snapshot covers, and the members at that point.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SnapshotMeta {
-    /// The last entry that is in it.
+    /// The index of the last entry that the snapshot covers.
     pub index: LogIndex,
     /// The term of that entry.
     pub term: Term,
@@ -39,7 +39,7 @@ pub struct SnapshotMeta {
 }
 
 impl SnapshotMeta {
-    /// Where a log begins that continues the snapshot.
+    /// Returns the start of a log that continues from this snapshot.
     pub const fn log_start(&self) -> LogStart {
         LogStart {
             after: self.index,
@@ -50,10 +50,10 @@ impl SnapshotMeta {
 
 /// The snapshots of one replica: the current one, and those that are being written.
 pub struct Snapshots {
-    /// Absent if nothing is to be kept.
+    /// This is `None` for an in-memory replica.
     disk: Option<Disk>,
     current: RefCell<Option<Current>>,
-    /// The most recent one that is finished, or about to take its place.
+    /// The index of the latest snapshot that is finished, or is about to replace the current one.
     finished: Cell<LogIndex>,
     begun: Cell<u64>,
 }
@@ -69,7 +69,7 @@ struct Current {
 #[derive(Clone)]
 enum SnapshotLocation {
     File(Rc<File>),
-    /// The records by their places in the file that they would be.
+    /// The records, keyed by the offsets that they would have in a file.
     Memory(Rc<RefCell<BTreeMap<u64, Bytes>>>),
 }
 
@@ -78,7 +78,7 @@ impl Snapshots {
     ///
     /// # Errors
     ///
-    /// The disk fails, or the snapshot is damaged; the message says where.
+    /// Fails on a disk error, or if the snapshot is damaged. The message gives the location.
     pub async fn open(env: &Env, durability: Durability) -> io::Result<Rc<Self>> {
         let disk = match durability {
             Durability::Fsync => Some(env.disk()),
@@ -112,7 +112,7 @@ impl Snapshots {
         }))
     }
 
-    /// What the current snapshot stands for, if there is one.
+    /// Returns the metadata of the current snapshot, if there is one.
     pub fn latest(&self) -> Option<SnapshotMeta> {
         Some(self.current.borrow().as_ref()?.meta.clone())
     }
@@ -123,17 +123,17 @@ impl Snapshots {
         current.as_ref().map_or(0, |current| current.length)
     }
 
-    /// The current snapshot, to be read. It stays readable when another one takes its place.
+    /// Returns a reader of the current snapshot. It remains usable after the snapshot is replaced.
     pub fn reader(&self) -> Option<SnapshotReader> {
         self.current.borrow().clone().map(SnapshotReader::new)
     }
 
-    /// Begins a snapshot. It does not count before it is [finished](SnapshotWriter::finish), and leaves nothing if it
-    /// is dropped before.
+    /// Begins a snapshot, which takes effect when it is [finished](SnapshotWriter::finish). Dropping the writer earlier
+    /// discards it.
     ///
     /// # Errors
     ///
-    /// The disk fails. If it is [full](super::is_full), nothing is lost but this snapshot.
+    /// Fails on a disk error. If the disk is [full](super::is_full), nothing is lost but this snapshot.
     pub async fn begin(self: &Rc<Self>, meta: SnapshotMeta) -> io::Result<SnapshotWriter> {
         let number = self.begun.get() + 1;
         self.begun.set(number);

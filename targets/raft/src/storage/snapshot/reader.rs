@@ -8,10 +8,10 @@ use super::format::{HEAD, SnapshotRecord};
 use super::{Current, NAME, SnapshotLocation, SnapshotMeta};
 use crate::storage::record;
 
-/// How much is read at first; most chunks are no larger.
+/// The size of the first read of a record, which is enough for most chunks.
 const GUESS: usize = 64 << 10;
 
-/// A snapshot that can be read from any of its places.
+/// A reader that can start at any chunk of a snapshot.
 pub struct SnapshotReader(Current);
 
 /// A part of a snapshot.
@@ -19,7 +19,7 @@ pub struct SnapshotReader(Current);
 pub struct Chunk {
     /// The chunk as it was passed to the writer.
     pub bytes: Bytes,
-    /// The place of the chunk that follows.
+    /// The offset of the next chunk.
     pub next: u64,
 }
 
@@ -33,7 +33,7 @@ impl SnapshotReader {
         &self.0.meta
     }
 
-    /// The place of the first chunk.
+    /// Returns the offset of the first chunk.
     pub const fn first(&self) -> u64 {
         self.0.first_chunk
     }
@@ -42,7 +42,7 @@ impl SnapshotReader {
     ///
     /// # Errors
     ///
-    /// The disk fails, there is damage, or no chunk begins there.
+    /// Fails on a disk error, if the snapshot is damaged, or if no chunk begins at `offset`.
     pub async fn chunk_at(&self, offset: u64) -> io::Result<Option<Chunk>> {
         let (record, length) = read(&self.0.content, offset).await?;
         match record {
@@ -56,7 +56,7 @@ impl SnapshotReader {
     }
 }
 
-/// What the file says about itself, and where that ends.
+/// Returns the snapshot's metadata, and the offset after it.
 pub(super) async fn read_meta(content: &SnapshotLocation) -> io::Result<(SnapshotMeta, u64)> {
     match read(content, 0).await? {
         (SnapshotRecord::Meta(meta), length) => Ok((meta, length)),

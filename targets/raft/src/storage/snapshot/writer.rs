@@ -9,13 +9,13 @@ use depfast::disk::Flush;
 use super::format::SnapshotRecord;
 use super::{Current, NAME, SnapshotLocation, SnapshotMeta, Snapshots};
 
-/// How much is written between flushes, so that the log's own flushes never wait for much.
+/// The number of bytes written between flushes, which limits how long they can delay the log's own flushes.
 const FLUSHED_AT_ONCE: u64 = 1 << 20;
 
 /// A snapshot that is being written, or received.
 pub struct SnapshotWriter {
     snapshots: Rc<Snapshots>,
-    /// The name of its file; taken when the file has got its final one.
+    /// The temporary name of the file, until it is renamed.
     unfinished: Option<String>,
     written: Current,
     flushed: u64,
@@ -49,7 +49,7 @@ impl SnapshotWriter {
         &self.written.meta
     }
 
-    /// The place of the next chunk.
+    /// Returns the offset of the next chunk.
     pub const fn offset(&self) -> u64 {
         self.written.length
     }
@@ -58,7 +58,7 @@ impl SnapshotWriter {
     ///
     /// # Errors
     ///
-    /// The disk fails; if it is [full](crate::storage::is_full), nothing is lost but this snapshot.
+    /// Fails on a disk error. If the disk is [full](crate::storage::is_full), nothing is lost but this snapshot.
     pub async fn write(&mut self, chunk: Bytes) -> io::Result<()> {
         let flush = if self.offset() - self.flushed >= FLUSHED_AT_ONCE {
             Flush::Data
@@ -68,12 +68,12 @@ impl SnapshotWriter {
         self.put(&SnapshotRecord::Chunk(chunk), flush).await
     }
 
-    /// Makes the snapshot durable, and the current one unless that is as recent.
+    /// Makes the snapshot durable. It replaces the current snapshot unless that is at least as recent.
     ///
     /// # Errors
     ///
-    /// The disk fails; the current snapshot is the one before, or if that is no longer certain, the error is not of the
-    /// kind that [`is_full`](crate::storage::is_full).
+    /// Fails on a disk error. If the error satisfies [`is_full`](crate::storage::is_full), the previous snapshot is
+    /// certain to still be the current one.
     pub async fn finish(mut self) -> io::Result<()> {
         self.put(&SnapshotRecord::End, Flush::Data).await?;
         let index = self.meta().index;
@@ -117,7 +117,7 @@ impl SnapshotWriter {
 impl Drop for SnapshotWriter {
     fn drop(&mut self) {
         if let (Some(disk), Some(name)) = (&self.snapshots.disk, self.unfinished.take()) {
-            // Nobody waits: what is left after a crash is removed at the next start.
+            // The removal is not awaited, because a file that a crash leaves behind is removed at the next start.
             let _removed = disk.remove(&name);
         }
     }

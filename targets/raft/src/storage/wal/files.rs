@@ -13,11 +13,11 @@ use super::recovery::UNFINISHED;
 use super::segment::{LastFrame, Lsn, Segment, SegmentHeader, name, write_header};
 use crate::storage::is_full;
 
-/// Segments that are kept to be used again: as many as one snapshot sets free. A flush into a file that was written
-/// before writes nothing but the records; into a new one it writes about twice as much, zeros or the file system's
-/// journal (`examples/preallocation.rs` measures it).
+/// The number of segments that are kept for reuse, which is as many as one snapshot frees. A flush into a reused file
+/// writes only the records. A new file takes about twice as much, in zeros or in the file system's journal (see
+/// `examples/preallocation.rs`).
 const SPARES: u64 = 4;
-/// Files open for reading.
+/// The maximum number of files that are kept open for reading.
 const READERS: usize = 4;
 
 pub(super) struct Files {
@@ -26,23 +26,24 @@ pub(super) struct Files {
     pub(super) segment_bytes: u64,
     /// The oldest segment on disk.
     oldest: Cell<u64>,
-    /// The oldest segment that will hold something needed when more is durable.
+    /// The value that `needed` will have once the log is durable far enough.
     released: Cell<u64>,
-    /// The oldest segment that holds something needed; those before are spare.
+    /// The oldest segment that is still needed. Earlier ones are spares.
     needed: Cell<u64>,
-    /// Which will be the oldest needed segment when the log is durable up to some place.
+    /// The pending releases: a log position, and the oldest segment that is needed once that position is durable.
     releases: RefCell<VecDeque<(Lsn, u64)>>,
     /// The segment that is written to.
     active: Cell<u64>,
-    /// The segment after it, if it is ready.
+    /// The segment after the active one, if it is ready.
     pub(super) next: ValueEvent<Option<Segment>>,
-    /// Is set when there may be something to do.
+    /// Wakes the maintenance coroutine.
     pub(super) maintenance: ValueEvent<()>,
     readers: RefCell<VecDeque<(u64, Rc<File>)>>,
 }
 
 impl Files {
-    /// Goes on with the segments found, the number of the oldest one and the active one, or makes the first one.
+    /// Resumes with `found`, which holds the number of the oldest segment and the active segment, or creates the first
+    /// segment.
     pub(super) async fn open(
         env: &Env,
         segment_bytes: u64,
@@ -70,7 +71,7 @@ impl Files {
         Ok((files, segment))
     }
 
-    /// The segment after the active one.
+    /// Creates the segment after the active one.
     pub(super) async fn make_next(&self) -> io::Result<Segment> {
         self.make(self.active.get() + 1).await
     }
@@ -81,7 +82,7 @@ impl Files {
         if let Err(error) = &made
             && is_full(error)
         {
-            // Others may need the space more.
+            // The space is freed, because other writers may need it more.
             self.disk.remove(UNFINISHED).wait("remove segment").await?;
         }
         let segment = made?;
@@ -144,12 +145,12 @@ impl Files {
         Some(oldest)
     }
 
-    /// Whether it is the segment that is written to.
+    /// Whether `number` is the segment that is being written.
     pub(super) fn is_active(&self, number: u64) -> bool {
         self.active.get() == number
     }
 
-    /// Waits for the segment after the active one, which it is from then on.
+    /// Waits until the next segment is ready, and makes it the active one.
     pub(super) async fn advance(&self) -> Segment {
         loop {
             self.next.wait("log segment", Option::is_some).await;
@@ -169,7 +170,7 @@ impl Files {
         self.maintenance.set(());
     }
 
-    /// Takes note that more is durable, or that a segment is full.
+    /// Wakes the maintenance coroutine if necessary, after a flush or when a segment is full.
     pub(super) fn progress(&self) {
         let releasing = self.released > self.needed || !self.releases.borrow().is_empty();
         if releasing || self.next.with(Option::is_none) {
@@ -177,13 +178,13 @@ impl Files {
         }
     }
 
-    /// Takes note of what is durable; returns whether there are more spares than are kept.
+    /// Applies the releases that have become durable. Returns whether there are too many spare segments.
     pub(super) fn has_surplus(&self, durable: Lsn) -> bool {
         let mut releases = self.releases.borrow_mut();
         while let Some((_, needed)) = releases.pop_front_if(|(when, _)| *when <= durable) {
             self.released.set(self.released.get().max(needed));
         }
-        // A segment says again what came before, but only when something in it is durable.
+        // A new segment repeats the term and the vote, but that counts only once a frame in it is durable.
         let needed = self.released.get().min(durable.segment());
         self.needed.set(self.needed.get().max(needed));
         self.needed.get() - self.oldest.get() > SPARES
@@ -202,7 +203,7 @@ impl Files {
         number >= self.oldest.get()
     }
 
-    /// A segment's file, to be read apart from what is written; `None` if it is gone.
+    /// Returns a separate handle for reading a segment, or `None` if the segment was removed.
     pub(super) async fn reader(&self, number: u64) -> io::Result<Option<Rc<File>>> {
         let open = |(open, _): &&(u64, Rc<File>)| *open == number;
         if let Some((_, file)) = self.readers.borrow().iter().find(open) {

@@ -17,7 +17,7 @@ use crate::storage::is_full;
 pub(super) const RETRY: Duration = Duration::from_millis(500);
 
 impl Wal {
-    /// Writes the oldest frame of the queue to its segment, which is `segment` from then on.
+    /// Writes the oldest queued frame, and updates `segment` to the one that holds it.
     pub(super) async fn flush(self: &Rc<Self>, segment: &mut Segment) -> io::Result<()> {
         let frame = self.queue.borrow_mut().pop_front();
         let (Some(files), Some(frame)) = (&self.files, frame) else {
@@ -47,7 +47,7 @@ impl Wal {
         Ok(())
     }
 
-    /// Writes a frame, however long the disk is full.
+    /// Writes a frame, retrying for as long as the disk is full.
     async fn write(
         &self,
         files: &Files,
@@ -71,7 +71,7 @@ impl Wal {
         }
     }
 
-    /// Notes in a segment that another one follows it, so that its loss is noticed. Nobody waits for that.
+    /// Marks in the background that a segment has a successor, so that the loss of the successor is detected.
     fn seal(self: &Rc<Self>, segment: Segment) {
         let place = segment.last.end.aligned();
         let head = Head {

@@ -7,8 +7,8 @@
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | `segment` | the files: names, headers, places |
-//! | `files` | which segments there are; those that are used again |
+//! | `segment` | the files: names, headers, positions |
+//! | `files` | the list of segments, and their reuse |
 //! | `flush` | from the queue to stable storage |
 //! | `maintenance` | the next segment, made ahead of time or recycled; a full disk |
 //! | `read` | reading back what is no longer in memory |
@@ -47,17 +47,17 @@ use files::Files;
 use recovery::recover;
 use segment::LastFrame;
 
-/// A reasonable [`WalOptions::segment_bytes`]: the next one is made rarely, and two of them fit on a small disk.
+/// A reasonable [`WalOptions::segment_bytes`]: new segments are rarely needed, and two of them fit on a small disk.
 pub const SEGMENT_BYTES: u64 = 16 << 20;
 
 /// The durability and the size limits of a write-ahead log.
 #[derive(Clone, Copy, Debug)]
 pub struct WalOptions {
-    /// Whether it is kept at all.
+    /// Whether the log is written to disk.
     pub durability: Durability,
     /// How many bytes of entries are to stay in memory.
     pub log_memory: usize,
-    /// The size of a file. A batch that is larger gets a larger one.
+    /// The size of a segment. A larger batch gets a larger segment.
     pub segment_bytes: u64,
 }
 
@@ -66,19 +66,19 @@ pub struct WalOptions {
 pub enum DiskSpace {
     /// The disk has room, so new entries are accepted.
     Enough,
-    /// The disk is full. What is left of the current segment is for term and vote, and for what is under way: nothing new
-    /// should be. There is [`Enough`](Self::Enough) again when there is space for another segment.
+    /// The disk is full. The rest of the current segment is reserved for the term, the vote and the writes in flight,
+    /// so no new writes should be accepted. The state returns to [`Enough`](Self::Enough) when another segment fits.
     Full,
 }
 
 /// The log of one replica, on disk.
 ///
-/// A full disk is no [failure](WalProgress::failure): the log goes on when there is space.
+/// A full disk is not a [failure](WalProgress::failure): the log goes on when there is space.
 pub struct Wal {
     env: Env,
-    /// Absent if nothing is to be kept.
+    /// This is `None` for an in-memory replica.
     files: Option<Files>,
-    /// Frames to be written; the last one takes what is appended.
+    /// The frames to be written. New records are added to the last one.
     queue: RefCell<VecDeque<FrameBuilder>>,
     /// The length of the frame that is being written.
     flushing: Cell<u64>,
@@ -102,11 +102,11 @@ impl Deref for Wal {
 }
 
 impl Wal {
-    /// Opens the log, reads what it says and has it continue the snapshot. A torn write at its end is ignored.
+    /// Opens and replays the log, and aligns it with the snapshot. A torn write at its end is ignored.
     ///
     /// # Errors
     ///
-    /// The disk fails, or the log is not what was written; the latter error holds a [`Damage`](super::Damage).
+    /// Fails on a disk error. If the log is damaged, the error holds a [`Damage`](super::Damage).
     pub async fn open(
         env: &Env,
         options: &WalOptions,
@@ -168,19 +168,20 @@ impl Wal {
         Ok((wal, recovered))
     }
 
-    /// Appends a batch; it is durable when [`durable`](WalProgress::durable) reaches the returned place.
+    /// Appends a batch; it is durable when [`durable`](WalProgress::durable) reaches the returned position.
     pub fn append(&self, batch: &Batch) -> Lsn {
         self.put(batch.bytes().clone())
     }
 
-    /// Notes term and vote; they are durable when [`durable`](WalProgress::durable) reaches the returned place.
+    /// Appends the term and the vote; they are durable when [`durable`](WalProgress::durable) reaches the returned
+    /// position.
     pub fn append_hard_state(&self, state: &HardState) -> Lsn {
         self.hard_state.set(*state);
         self.put(state.encode())
     }
 
     /// Forgets the entries up to `index`, which a [finished](super::SnapshotWriter::finish) snapshot covers; entries
-    /// after it stay. What is no longer needed on disk is removed, or used again, in the background.
+    /// after it stay. Obsolete segments are removed or reused in the background.
     pub fn compact(&self, log: &mut Log, index: LogIndex) {
         log.compact(index);
         self.release(log);
@@ -189,7 +190,7 @@ impl Wal {
     /// Aligns the log with a received snapshot, which must be [finished](super::SnapshotWriter::finish). If the log holds
     /// the snapshot's last entry, the entries after it are kept. Otherwise the log is emptied.
     ///
-    /// Returns the place that [`durable`](WalProgress::durable) must reach before anything is answered.
+    /// Returns the position that [`durable`](WalProgress::durable) must reach before anything is answered.
     pub fn install(&self, log: &mut Log, snapshot: &SnapshotMeta) -> Lsn {
         if log.term_at(snapshot.index) == Some(snapshot.term) {
             self.compact(log, snapshot.index);
@@ -228,10 +229,10 @@ impl Wal {
         self.durable().set(end);
     }
 
-    /// Adds a record to the frame that is open, or opens one, in the next segment if there is no room in this one.
+    /// Adds a record to the open frame, or starts a new frame, in the next segment if the current one is full.
     fn enqueue(&self, record: Bytes, segment_bytes: u64) -> Lsn {
         let mut queue = self.queue.borrow_mut();
-        // What proves this one and a seal have to fit as well.
+        // A proof frame and a seal must fit after this frame.
         let fits = |at: Lsn| at.offset() + (record.len() + 3 * HEAD) as u64 <= segment_bytes;
         if let Some(open) = queue.back_mut().filter(|open| fits(Lsn(open.end()))) {
             return Lsn(open.push(record, PREFIX));
@@ -243,7 +244,7 @@ impl Wal {
         }
         let mut frame = self.frame_at(place);
         if begins_segment {
-            // Earlier segments may be removed.
+            // The term and the vote are repeated, because earlier segments may be removed.
             frame.push(self.hard_state.get().encode(), PREFIX);
         }
         let end = frame.push(record, PREFIX);
@@ -270,7 +271,7 @@ impl Wal {
         end
     }
 
-    /// How many bytes of records have become durable: those of the log when it was opened, and since.
+    /// Returns the bytes of records that the log had when it was opened, plus those flushed since.
     pub const fn durable_bytes(&self) -> u64 {
         self.durable_bytes.get()
     }
@@ -281,13 +282,13 @@ impl Wal {
         queued + self.flushing.get()
     }
 
-    /// Whether there is room for more.
+    /// Returns whether the disk has room for more entries.
     pub const fn space(&self) -> &ValueEvent<DiskSpace> {
         &self.space
     }
 
-    /// Whether records of so many bytes can be kept. On a full disk that is what fits into the current segment and leaves
-    /// room for term and vote.
+    /// Whether `bytes` of records can be stored. On a full disk they must fit into the current segment, and leave room
+    /// for the term and the vote.
     pub fn has_room_for(&self, bytes: usize) -> bool {
         let Some(files) = &self.files else {
             return true;
@@ -298,7 +299,7 @@ impl Wal {
                 && end.offset() + bytes as u64 <= files.segment_bytes / 4 * 3)
     }
 
-    /// Whether what is durable can be read again.
+    /// Whether the log is stored on disk, so that durable entries can be read back.
     pub const fn keeps(&self) -> bool {
         self.files.is_some()
     }

@@ -9,7 +9,7 @@ use super::segment::{Lsn, name};
 use crate::storage::{Batch, Record, explain};
 use crate::types::LogIndex;
 
-/// What to take of records that lie close to each other in one segment, in order; at least one.
+/// A non-empty, ordered list of the parts to read from nearby records of one segment.
 pub type Extent = Vec<Piece>;
 
 /// The part of a record that is still valid.
@@ -19,9 +19,9 @@ pub struct Piece {
     pub start: Lsn,
     /// The length of the whole record.
     pub length: usize,
-    /// The first entry to take from it.
+    /// The first entry to read from the record.
     pub first: LogIndex,
-    /// The last entry to take from it.
+    /// The last entry to read from the record.
     pub last: LogIndex,
 }
 
@@ -33,11 +33,11 @@ impl Piece {
 }
 
 impl Wal {
-    /// Reads what was written before. Gives nothing if it was compacted meanwhile.
+    /// Reads entries back from their segment. Returns none if they were compacted in the meantime.
     ///
     /// # Errors
     ///
-    /// The disk fails, or gives back something else than was written.
+    /// Fails on a disk error, or if the data is corrupt.
     pub async fn read(&self, extent: &[Piece]) -> io::Result<Vec<Batch>> {
         let (Some(files), Some(first), Some(last)) = (&self.files, extent.first(), extent.last())
         else {

@@ -11,14 +11,14 @@ use super::segment::{HEADER, LastFrame, Lsn, Segment, SegmentHeader, name, numbe
 use crate::storage::record::PREFIX;
 use crate::storage::{LogStart, Record, Recovered};
 
-/// How the name of a segment ends while it is made.
+/// The temporary name of a segment that is being created.
 pub(super) const UNFINISHED: &str = "segment.unfinished";
 
 pub(super) struct ScannedSegments {
     pub(super) recovered: Recovered,
-    /// The number of the oldest segment and the one to go on with; `None` if there are none yet.
+    /// The number of the oldest segment and the segment to append to, or `None` if there are no segments yet.
     pub(super) segments: Option<(u64, Segment)>,
-    /// Whether the last frame says nothing that needs a proof.
+    /// Whether the last frame needs no proof.
     pub(super) is_proven: bool,
 }
 
@@ -52,7 +52,7 @@ pub(super) async fn recover(
         if *number != expected {
             return Err(missing(expected).into());
         }
-        // Opening makes durable what a process that was killed had written: whoever reads it builds on it.
+        // Opening flushes the data that a killed process left unflushed, because the recovered state relies on it.
         let file = disk.open(&name(*number)).wait("open log").await?;
         let segment = scan.segment(*number, file).await?;
         if active.is_none() || scan.is_last_frame_in(*number) {
@@ -64,8 +64,9 @@ pub(super) async fn recover(
         if scan.end < durable {
             return Err(scan.broken().into());
         }
-        // Nothing of these is in use, but a torn frame may be there. The newest goes first, and each removal is durable before
-        // the next begins. A crash in between thus leaves no gap in the numbers, which the next start would take for damage.
+        // These segments are unused, but may hold a torn frame. The newest goes first, and each removal is durable
+        // before the next begins. A crash in between thus leaves no gap in the numbers, which the next start would take
+        // for damage.
         for unused in numbers
             .iter()
             .rev()
@@ -91,17 +92,18 @@ fn changed(place: Lsn) -> DamageKind {
     DamageKind::Changed { file, offset }
 }
 
-/// A walk over the frames.
+/// The state of a scan over the frames.
 struct Scan {
     recovered: Recovered,
     log_memory: usize,
-    /// The last frame; zero before the very first one; `None` if it was in a segment that is gone.
+    /// The position of the last frame. It is zero before the log's first frame, and `None` if the frame was in a
+    /// removed segment.
     last: Option<Lsn>,
     /// Where the next frame should be.
     end: Lsn,
     /// Whether the last frame has no records.
     is_proven: bool,
-    /// The latest segment that says that another one follows it.
+    /// The latest segment that is marked as having a successor.
     sealed: Option<u64>,
 }
 
@@ -117,7 +119,7 @@ impl Scan {
         }
     }
 
-    /// Takes what a segment says; returns it as one to go on with.
+    /// Replays a segment, and returns it ready for appending.
     async fn segment(&mut self, number: u64, file: File) -> io::Result<Segment> {
         let mut reader = FrameReader::new(file, Lsn::new(number, 0).0);
         let (file, found) = (name(number), reader.length());
@@ -152,7 +154,8 @@ impl Scan {
         })
     }
 
-    /// Takes the frame at `place`, and says where the next one should be; `None` if there is none, or it is torn.
+    /// Replays the frame at `place`, and returns the position of the next one. Returns `None` if the frame is missing
+    /// or torn.
     async fn frame(
         &mut self,
         reader: &mut FrameReader,
@@ -187,7 +190,7 @@ impl Scan {
         self.last.is_some_and(|last| last.segment() == segment)
     }
 
-    /// What should follow the last frame is not there.
+    /// Returns the damage to report when the successor of the last valid frame is missing.
     fn broken(&self) -> DamageKind {
         let full = self.sealed.filter(|sealed| *sealed == self.end.segment());
         changed(full.map_or(self.end, |full| Lsn::new(full + 1, FIRST)))
@@ -210,7 +213,7 @@ impl Scan {
     }
 }
 
-/// The records of a frame and their lengths; `None` if they are not what was written. The digest covers their prefixes,
+/// Returns the records of a frame with their lengths, or `None` if they are corrupt. The digest covers their prefixes,
 /// which hold the checksums of their contents.
 fn read_records(mut body: Bytes, digest: u32) -> Option<Vec<(Record, usize)>> {
     let (mut records, mut found) = (Vec::new(), crc32fast::Hasher::new());

@@ -5,13 +5,14 @@ use depfast::File;
 use depfast::disk::frame;
 use kv::wal;
 
-/// The length of what a segment says about itself.
+/// The length of a segment's header.
 pub(super) const HEADER: usize = 32;
 const MAGIC: &[u8; 8] = b"DFRAFT\x00\x01";
 
-/// A place in the log file: everything appended before it is durable when the log is durable up to there.
+/// A log sequence number, which is a position in the log file. When the log is durable up to it, so is everything
+/// appended before it.
 ///
-/// Places are never used twice, even if a file is.
+/// Positions are never reused, even if a file is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Lsn(pub u64);
 
@@ -28,7 +29,7 @@ impl Lsn {
         self.0 & 0xffff_ffff
     }
 
-    /// How many bytes lie before `other` in the same segment.
+    /// Returns the distance in bytes to `other`, unless that is earlier or in another segment.
     pub(in crate::storage) fn gap(self, other: Self) -> Option<u64> {
         let same = self.segment() == other.segment();
         other.0.checked_sub(self.0).filter(|_| same)
@@ -38,7 +39,7 @@ impl Lsn {
         Self(self.0 + bytes as u64)
     }
 
-    /// Where a frame can begin, here or later.
+    /// Rounds up to the next position at which a frame can begin.
     pub(super) const fn aligned(self) -> Self {
         Self(frame::aligned(self.0))
     }
@@ -49,26 +50,27 @@ pub(super) struct Segment {
     pub(super) number: u64,
     pub(super) file: File,
     pub(super) salt: u64,
-    /// Up to where the file system has seen writes; those beyond make it change metadata, which makes a flush longer.
+    /// The offset up to which the file has been written before. Writes beyond it change file system metadata, which
+    /// makes a flush slower.
     pub(super) initialized: u64,
     pub(super) last: LastFrame,
 }
 
-/// The last frame of the log as far as it is written.
+/// The last frame that was written to the log.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct LastFrame {
-    /// Where it begins; zero if there is none.
+    /// The position of the frame, or zero if there is none.
     pub(super) place: Lsn,
-    /// Where it ends; without one, where the first is to begin.
+    /// The end of the frame, or the position for the first frame if there is none.
     pub(super) end: Lsn,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct SegmentHeader {
-    /// Goes into all checksums, so that nothing that the file held in an earlier life, and nothing that a client has sent,
-    /// is taken for part of it.
+    /// A value that enters all frame checksums, so that neither the old contents of a reused file nor client data can
+    /// be mistaken for a frame.
     pub(super) salt: u64,
-    /// How many bytes the file has at least.
+    /// The minimum length of the file in bytes.
     pub(super) length: u64,
 }
 
@@ -84,7 +86,7 @@ pub(super) fn number(file: &str) -> Option<u64> {
 }
 
 pub(super) fn write_header(number: u64, header: SegmentHeader) -> Bytes {
-    // Places have offsets of 32 bits.
+    // The offset in a log position has 32 bits.
     let length = u32::try_from(header.length).unwrap_or(u32::MAX);
     wal::write_header(&[
         MAGIC,
@@ -94,7 +96,7 @@ pub(super) fn write_header(number: u64, header: SegmentHeader) -> Bytes {
     ])
 }
 
-/// What segment `expected` says about itself; `None` if `bytes` do not begin with its header.
+/// Decodes the header of segment `expected`. Returns `None` if `bytes` do not begin with it.
 pub(super) fn read_header(bytes: &[u8], expected: u64) -> Option<SegmentHeader> {
     let mut fields = wal::read_header(bytes, HEADER, MAGIC)?;
     let number = fields.try_get_u64_le().ok()?;

@@ -12,12 +12,12 @@ use super::RandomFaults;
 use crate::sim::cluster::Setup;
 use crate::sim::draw::any_magnitude;
 
-/// Every trap is set for the first time this soon after the faults have begun.
+/// Every trap is first armed within this time after the faults begin.
 const FIRST_TRAPS: Duration = Duration::from_millis(1000);
 
 /// Moments of one kind in a protocol.
 pub struct Moments {
-    /// Under which name the faults at these moments are counted.
+    /// The name under which the faults at these moments are counted.
     pub name: &'static str,
     /// The labels of the waits with which they begin.
     pub labels: &'static [&'static str],
@@ -54,13 +54,14 @@ impl<S: Setup> RandomFaults<S> {
         if set_at.is_none_or(|at| at > self.env.now()) {
             return;
         }
-        // With many traps each rests longer, so that the group still gets somewhere.
+        // With many traps, each is rearmed later, so that the group still makes progress.
         let traps = u32::try_from(self.traps.borrow().len()).unwrap();
         self.set_trap(node, label, self.mix.pause.end * traps * 4);
         self.env.clone().spawn(self.strike(node, label));
     }
 
-    /// Strikes at once, during the wait or soon after it, mostly at the replica that waits, and otherwise at one that it may wait for.
+    /// Injects a fault immediately, during the wait or soon after it. The victim is usually the waiting replica, and
+    /// otherwise one that it may be waiting for.
     async fn strike(self: Rc<Self>, node: NodeId, label: &'static str) {
         let soon = Duration::from_micros(20)..self.mix.disk.flush.end * 2 + self.mix.link.delay.end;
         if self.rng().chance(0.6) {

@@ -13,57 +13,60 @@ use crate::sim::draw::{any_magnitude, pick};
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum FaultKind {
-    /// It crashes, and comes back.
+    /// The replica crashes and restarts.
     Crash,
-    /// It crashes several times, each time soon after it has come back.
+    /// The replica crashes several times, each time soon after it has restarted.
     CrashLoop,
-    /// All replicas crash, and each comes back in its own time.
+    /// All replicas crash, and restart at different times.
     PowerCut,
-    /// It is cut off from its peers. Clients still reach it.
+    /// The replica is cut off from its peers. Clients still reach it.
     Isolation,
-    /// It hears its peers, but they do not hear it.
+    /// The replica's messages to its peers are lost.
     Mute,
-    /// Its peers hear it, but it does not hear them.
+    /// The peers' messages to the replica are lost.
     Deaf,
-    /// It is cut off together with some others.
+    /// The replica is cut off together with some others.
     Partition,
-    /// It is cut off, and at the moment at which it comes back a leader is, and so on. Those that lag get to lead.
+    /// The replica is cut off. When it returns, a leader is cut off instead, and so on, which lets lagging replicas
+    /// become leaders.
     Rotation,
-    /// It is cut off from all its peers but one, which is a leader if there is another.
+    /// The replica is cut off from all its peers but one, which is a leader if possible.
     Bridge,
-    /// One of its peers does not hear it.
+    /// The replica's messages to one peer are lost.
     OneWayCut,
-    /// What it sends to one peer waits in its queue, and is late, lost or repeated.
+    /// The replica's messages to one peer are queued, and are delayed, lost or duplicated.
     BadLink,
-    /// All its links are bad.
+    /// All links of the replica behave as in `BadLink`.
     BadLinks,
-    /// Its messages to or from one peer take so long that they may arrive, or arrive again, under a later leader.
+    /// The replica's messages to or from one peer take so long that they may arrive, or arrive again, under a later
+    /// leader.
     Stragglers,
-    /// Its disk is slow.
+    /// The replica's disk is slow.
     SlowDisk,
-    /// Its log is slow, so that its snapshots overtake it.
+    /// The replica's log is slow, so that its snapshots overtake it.
     SlowLog,
-    /// Its disk fails.
+    /// The replica's disk fails.
     BrokenDisk,
-    /// It gets a twentieth of a CPU.
+    /// The replica gets a twentieth of a CPU.
     SlowCpu,
-    /// Its process is stopped, and then handles all that has arrived in one burst.
+    /// The replica's process is stopped, and then handles all that has arrived in one burst.
     Pause,
-    /// It is cut off while all others are paused. Their timeouts then expire together, so they compete to succeed it.
+    /// The replica is cut off while all others are paused. Their timeouts then expire together, so they compete to
+    /// succeed it.
     Contest,
-    /// Its disk completes nothing.
+    /// The replica's disk completes nothing.
     StalledDisk,
-    /// It reads its messages late and in bursts, while its timers and its disk go on.
+    /// The replica reads its messages late and in bursts, while its timers and its disk go on.
     Bursts,
     /// The leader is cut off. So are the next few as they are elected, while their predecessors come back or restart.
     Succession,
-    /// One of the protocol's own faults, by its position.
+    /// A protocol-specific fault, identified by its index.
     Own(usize),
 }
 
 impl FaultKind {
-    /// The faults that can be aimed at a moment, because they have their whole effect at once. Crash loops have two
-    /// chances, because only they meet a replica that has just recovered from that very moment.
+    /// The faults that can be aimed at a moment, because they have their whole effect at once. Crash loops are listed
+    /// twice, because only they hit a replica that has just recovered from that very moment.
     pub(super) const SUDDEN: [Self; 7] = [
         Self::Crash,
         Self::CrashLoop,
@@ -100,7 +103,7 @@ impl FaultKind {
     ];
 }
 
-/// The way from one replica to another.
+/// A directed link between two replicas.
 type Direction = (NodeId, NodeId);
 
 impl<S: Setup> RandomFaults<S> {
@@ -327,7 +330,7 @@ impl<S: Setup> RandomFaults<S> {
             let stands = self.candidate.wait("candidate", Option::is_some);
             self.env.within("candidate", failover * 3, stands).await;
             if turn == turns && self.rng().chance(0.7) {
-                // It returns to a leader that has committed other entries.
+                // The replica returns to a leader that has committed other entries.
                 self.env.timeout("late return", failover / 2).await;
             }
             self.change_cuts(&[sent(away), received(away)].concat(), -1);

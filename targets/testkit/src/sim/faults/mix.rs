@@ -11,25 +11,25 @@ use super::kinds::FaultKind;
 use crate::sim::cluster::Setup;
 use crate::sim::draw::{Weighted, any_magnitude, pick};
 
-/// The likings of one seed.
+/// The fault distribution of one seed.
 pub(super) struct Mix {
     /// The faults that come at random times, and the pause between two of them.
     pub(super) kinds: Weighted<FaultKind>,
     pub(super) pause: Range<Duration>,
-    /// No further one of them comes while so many faults are in force.
+    /// No further randomly timed fault starts while this many faults are active.
     pub(super) at_once: u64,
     /// How long a fault lasts.
     pub(super) lengths: Weighted<Range<Duration>>,
-    /// How likely a fault hits the replica that the last one hit, and otherwise a leader.
+    /// The probabilities that a fault hits the previous victim and, failing that, a leader.
     pub(super) same_victim: f64,
     pub(super) leading_victim: f64,
     /// The labels of the waits that faults are aimed at, and the faults that strike there.
     pub(super) labels: Vec<&'static str>,
     pub(super) strikes: Weighted<FaultKind>,
-    /// How links and disks are between their faults.
+    /// The behaviour of links and disks while they have no fault.
     pub(super) link: Link,
     pub(super) disk: DiskSpeed,
-    /// For how long replicas collect a burst of messages between their faults, if they do.
+    /// The window in which replicas collect bursts of messages while they have no fault, if any.
     pub(super) bursts: Option<Duration>,
     /// A replica that misses half of what it is sent, so that its log is always a little behind.
     laggard: Option<NodeId>,
@@ -113,13 +113,13 @@ impl Mix {
         }
     }
 
-    /// How fast the log of a replica is between its faults, if not as fast as its disk.
+    /// Returns the baseline speed of a replica's log, if it differs from that of its disk.
     pub(super) fn log_of(&self, id: NodeId) -> Option<DiskSpeed> {
         let slow = self.slow_log.clone().filter(|(slow, _)| *slow == id);
         slow.map(|(_, speed)| speed)
     }
 
-    /// How the links to a replica are between their faults.
+    /// Returns the baseline behaviour of the links to a replica.
     pub(super) fn link_to(&self, id: NodeId) -> Link {
         let mut link = self.link.clone();
         if self.laggard == Some(id) {

@@ -26,19 +26,19 @@ use super::life::Counts;
 pub use aim::Moments;
 use mix::Mix;
 
-/// How the names of the log files of both protocols end.
+/// The suffix of the log files of both protocols.
 const LOG: &str = ".log";
 
-/// A fault that only one protocol knows, such as a change of its members. It gets a replica to hit.
+/// A protocol-specific fault, such as a membership change. Its second argument is the victim.
 pub type OwnFault<S> = fn(&RandomFaults<S>, NodeId);
 
-/// What the faults have to know of a protocol.
+/// The protocol-specific settings of the random faults.
 pub struct FaultOptions<S: Setup> {
     /// How long it takes until a silent leader is replaced. Faults are shorter than this, about as long, or much longer.
     pub failover: Duration,
     /// Whether a replica that has crashed may come back. If not, a majority is left running.
     pub restarts: bool,
-    /// How the disks are while they have no other fault.
+    /// The failure mode of the disks while no other fault affects them.
     pub usual_disk: DiskFault,
     /// The ways in which a disk may fail for a while.
     pub disk_faults: &'static [DiskFault],
@@ -48,11 +48,11 @@ pub struct FaultOptions<S: Setup> {
     pub own: Vec<OwnFault<S>>,
 }
 
-/// The faults of one life.
+/// The fault injector of one simulated run.
 pub struct RandomFaults<S: Setup> {
-    /// The group that suffers them.
+    /// The group into which faults are injected.
     pub cluster: SimCluster<S>,
-    /// Where they are injected from. When this node crashes they stop, and [`SimCluster::heal`] takes away what is left.
+    /// The node that injects the faults. When it crashes they stop, and [`SimCluster::heal`] removes those that remain.
     pub env: Env,
     options: FaultOptions<S>,
     mix: Mix,
@@ -65,7 +65,7 @@ pub struct RandomFaults<S: Setup> {
     active: Cell<u64>,
     /// How many faults have cut each link.
     cuts: RefCell<BTreeMap<(NodeId, NodeId), u32>>,
-    /// From when on a fault strikes at the next wait of a replica with a label.
+    /// For each replica and label, the time from which the next such wait triggers a fault.
     traps: RefCell<BTreeMap<(NodeId, &'static str), Instant>>,
 }
 
@@ -103,7 +103,7 @@ impl<S: Setup> RandomFaults<S> {
         }
     }
 
-    /// Counts something that has happened.
+    /// Increments the counter `name`.
     pub fn count(&self, name: &'static str) {
         *self.counts.borrow_mut().entry(name).or_default() += 1;
     }
@@ -134,7 +134,7 @@ impl<S: Setup> RandomFaults<S> {
         }
     }
 
-    /// The replica that was hit last, a leader, or any.
+    /// Picks the previous victim, a leader or a random replica.
     fn victim(&self) -> NodeId {
         let again = self.rng().chance(self.mix.same_victim);
         let leader = self.rng().chance(self.mix.leading_victim);
@@ -158,7 +158,7 @@ impl<S: Setup> RandomFaults<S> {
 }
 
 impl<S: Setup> SimCluster<S> {
-    /// Takes all faults of links, disks and CPUs away. A pause runs to its end, for three failovers at most.
+    /// Removes all faults of links, disks and CPUs. A pause runs to its end, for three failovers at most.
     pub fn heal(&self) {
         self.sim.restore();
         self.sim.reset_links();
