@@ -257,7 +257,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn commands_survive_the_wire(ops: Vec<(u64, u32, Vec<u8>)>) {
+        fn commands_round_trip(ops: Vec<(u64, u32, Vec<u8>)>) {
             let mut builder = BatchBuilder::default();
             for (client, seq, op) in &ops {
                 builder.push(BatchCommand { client: ClientId(*client), seq: (*seq).into(), acked: 3, op });

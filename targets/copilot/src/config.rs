@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn the_defaults_are_valid_and_nonsense_is_not() {
+    fn accepts_the_defaults_and_rejects_invalid_settings() {
         assert_eq!(config(3).validate(), Ok(()));
         assert_eq!(config(4).validate(), Err(ConfigError::Size(4)));
         assert_eq!(

@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_forgotten_is_not_executed_again() {
+    fn forgotten_commands_are_not_executed_again() {
         let mut seen = ExecutedCommands::default();
         for seq in 0..10 {
             seen.note(&command(seq, 0));

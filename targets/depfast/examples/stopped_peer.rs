@@ -26,9 +26,9 @@ use nix::unistd::Pid;
 const PEER: &str = "STOPPED_PEER";
 const LEADER: NodeId = NodeId(1);
 const STOPPED: NodeId = NodeId(3);
-const QUEUE: usize = 8 << 20;
-const REST: u64 = 24 << 20;
-const MESSAGE: usize = 4 << 10;
+const QUEUE_BYTES: usize = 8 << 20;
+const OTHER_MEMORY_BYTES: u64 = 24 << 20;
+const MESSAGE_BYTES: usize = 4 << 10;
 /// Broadcasts in flight.
 const CLIENTS: usize = 64;
 
@@ -69,7 +69,7 @@ pub(crate) struct Report {
 
 impl Report {
     /// The memory that the stopped peer may cost.
-    pub(crate) const BOUND: u64 = QUEUE as u64 + REST;
+    pub(crate) const BOUND: u64 = QUEUE_BYTES as u64 + OTHER_MEMORY_BYTES;
 
     /// Whether memory stayed under the bound.
     pub(crate) fn is_bounded(&self) -> bool {
@@ -110,7 +110,7 @@ async fn join(env: &Env, me: NodeId, addresses: &[String]) -> Rpc {
         me,
         listen: own[&me].clone(),
         peers,
-        queue_bytes: QUEUE,
+        queue_bytes: QUEUE_BYTES,
     };
     let rpc = Rpc::join(env, endpoint).await.expect("the address is free");
     rpc.serve(Rc::new(Acknowledge));
@@ -118,7 +118,7 @@ async fn join(env: &Env, me: NodeId, addresses: &[String]) -> Rpc {
 }
 
 /// Runs as a peer until the process is killed, if the environment variable asks for that.
-pub(crate) fn be_peer_if_told() {
+pub(crate) fn become_peer_if_asked() {
     let Ok(told) = std::env::var(PEER) else {
         return;
     };
@@ -174,7 +174,7 @@ async fn lead(env: Env, mode: Mode, limit: Limit, addresses: &[String], stopped:
     loop {
         env.timeout("sample", Duration::from_millis(100)).await;
         most = most.max(env.resident_memory());
-        let offered = (load.broadcasts.get() - done_before) * MESSAGE as u64;
+        let offered = (load.broadcasts.get() - done_before) * MESSAGE_BYTES as u64;
         if offered >= limit.offered || env.now() - start >= limit.time {
             break;
         }
@@ -192,7 +192,7 @@ async fn lead(env: Env, mode: Mode, limit: Limit, addresses: &[String], stopped:
     }
     Report {
         broadcasts,
-        offered: broadcasts * MESSAGE as u64,
+        offered: broadcasts * MESSAGE_BYTES as u64,
         before,
         most,
         errors: load.errors.take(),
@@ -220,7 +220,7 @@ impl Load {
     async fn drive(self: Rc<Self>, env: &Env, rpc: &Rpc, mode: Mode) {
         while !self.over.get() {
             // Each message has its own allocation, like the batches of a real protocol.
-            let body = [Bytes::from(vec![7; MESSAGE])];
+            let body = [Bytes::from(vec![7; MESSAGE_BYTES])];
             let quorum = QuorumEvent::majority(env, 3);
             quorum.vote(LEADER, Verdict::Accept);
             let load = Rc::clone(&self);
@@ -255,7 +255,7 @@ impl Load {
 }
 
 fn main() {
-    be_peer_if_told();
+    become_peer_if_asked();
     let seconds = std::env::args()
         .nth(1)
         .map_or(Ok(10), |seconds| seconds.parse());

@@ -154,7 +154,7 @@ impl Env {
         limit: Duration,
         event: F,
     ) -> Option<F::Output> {
-        unless_over(event, self.timeout(label, limit)).await
+        with_deadline(event, self.timeout(label, limit)).await
     }
 
     /// Lets every other runnable coroutine go first.
@@ -265,7 +265,7 @@ impl Env {
 }
 
 /// Returns the output of `event`, or `None` if `over` finishes first.
-pub(crate) async fn unless_over<F: Future>(
+pub(crate) async fn with_deadline<F: Future>(
     event: F,
     over: impl Future<Output = ()>,
 ) -> Option<F::Output> {

@@ -11,7 +11,7 @@ use stopped_peer::{Limit, Mode, Report};
 #[test]
 #[ignore = "not a test: the process that the other tests start as their peer"]
 fn peer_process() {
-    stopped_peer::be_peer_if_told();
+    stopped_peer::become_peer_if_asked();
 }
 
 fn run(mode: Mode) -> Report {

@@ -7,23 +7,25 @@ use depfast::detect::{Alert, CpuDetector, Finding, Monitor, Observation, WaitDet
 
 /// The sampling period of the detectors, and the number of consecutive bad samples that raise an alert.
 const PERIOD: Duration = Duration::from_millis(100);
-const PATIENCE: u32 = 10;
+const BAD_SAMPLES_PER_ALERT: u32 = 10;
 const CPU_SHARE: f64 = 0.2;
 /// The label of the wait for a flush of the log.
 const FLUSH: &str = "log flush";
 const SLOW_FLUSH: Duration = Duration::from_millis(50);
 /// The threshold for major page faults per second. They come in bursts, so they are counted over half the time that an
 /// alert takes.
-const PAGING: f64 = 200.0;
+const MAX_PAGE_FAULT_RATE: f64 = 200.0;
 
 /// Starts detectors that raise an alert if one of these holds for a whole second: the replica's thread gets a fifth or
 /// less of the CPU time that it wants, it is paging, or a flush of its log takes longer than half a usual heartbeat
 /// interval.
 pub fn watch(env: &Env) {
     let monitor = Monitor::start(env, PERIOD);
-    monitor.register(CpuDetector::new(CPU_SHARE, PATIENCE));
+    monitor.register(CpuDetector::new(CPU_SHARE, BAD_SAMPLES_PER_ALERT));
     // Other waits also depend on other nodes.
-    monitor.register(WaitDetector::new(f64::INFINITY, PATIENCE).with_limit(FLUSH, SLOW_FLUSH));
+    monitor.register(
+        WaitDetector::new(f64::INFINITY, BAD_SAMPLES_PER_ALERT).with_limit(FLUSH, SLOW_FLUSH),
+    );
     let (env, mut paging) = (env.clone(), Paging::default());
     monitor.register((MEMORY, move |seen: &Observation<'_>| {
         Vec::from_iter(paging.observe(env.major_faults(), seen.window))
@@ -41,20 +43,20 @@ struct Paging {
 impl Paging {
     fn observe(&mut self, faults: u64, elapsed: Duration) -> Option<Finding> {
         self.window += elapsed;
-        if self.window < PERIOD * PATIENCE / 2 {
+        if self.window < PERIOD * BAD_SAMPLES_PER_ALERT / 2 {
             return None;
         }
         let rate = faults.saturating_sub(self.faults) as f64 / self.window.as_secs_f64();
-        let lasts = self.was_high && rate > PAGING;
+        let lasts = self.was_high && rate > MAX_PAGE_FAULT_RATE;
         *self = Paging {
             faults,
             window: Duration::ZERO,
-            was_high: rate > PAGING && !lasts,
+            was_high: rate > MAX_PAGE_FAULT_RATE && !lasts,
         };
         lasts.then(|| Finding {
             label: "major page faults a second".to_owned(),
             measured: rate,
-            threshold: PAGING,
+            threshold: MAX_PAGE_FAULT_RATE,
         })
     }
 }

@@ -189,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn durability_is_read_as_it_is_written() {
+    fn durability_round_trips_as_text() {
         for durability in [Durability::Fsync, Durability::Memory] {
             assert_eq!(durability.to_string().parse(), Ok(durability));
         }

@@ -145,7 +145,7 @@ fn a_client_has_a_bounded_number_of_requests_under_way() {
 }
 
 #[test]
-fn refusals_say_where_to_go() {
+fn each_refusal_has_its_redis_error() {
     let server = Server::start(ClientLimits::default());
     let (_stream, received) = server.connect(&"GET a\r\n".repeat(4));
     let refusals = [
@@ -204,7 +204,7 @@ fn the_replica_and_its_group_are_described() {
 }
 
 #[test]
-fn a_client_that_leaves_or_sends_nonsense_is_let_go() {
+fn frees_the_connection_after_a_disconnect_or_malformed_input() {
     let server = Server::start(ClientLimits {
         connections: 1,
         ..ClientLimits::default()
@@ -290,7 +290,7 @@ fn a_client_of_resp3_gets_maps_and_its_own_null() {
 }
 
 #[test]
-fn a_client_that_reads_too_little_is_let_go_alone() {
+fn disconnects_only_the_client_that_reads_too_little() {
     let server = Server::start(ClientLimits {
         answer_bytes: 1000,
         ..ClientLimits::default()
@@ -311,7 +311,7 @@ fn a_client_that_reads_too_little_is_let_go_alone() {
 }
 
 #[test]
-fn what_is_beyond_a_limit_is_refused_with_the_limit() {
+fn errors_for_oversized_requests_name_the_limit() {
     let server = Server::start(ClientLimits {
         key_bytes: 4,
         value_bytes: 8,

@@ -24,18 +24,18 @@ const ROUNDS: u32 = 5;
 const AHEAD: usize = 128 << 10;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Way {
+enum Method {
     Grown,
     Allocated,
     ZerosAhead,
     Reused,
 }
 
-const WAYS: [(Way, &str); 4] = [
-    (Way::Grown, "growing file"),
-    (Way::Allocated, "allocated"),
-    (Way::ZerosAhead, "allocated, zeros ahead"),
-    (Way::Reused, "used again"),
+const METHODS: [(Method, &str); 4] = [
+    (Method::Grown, "growing file"),
+    (Method::Allocated, "allocated"),
+    (Method::ZerosAhead, "allocated, zeros ahead"),
+    (Method::Reused, "used again"),
 ];
 
 /// The total cost of the flushes with one method.
@@ -58,7 +58,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let costs = real::run(options, move |env| compare(env, path, batch, flushes))??;
     println!("{flushes} flushes of {batch} bytes, {ROUNDS} times in turns, in {directory}");
     let base = costs[3].time.as_secs_f64();
-    for ((_, name), cost) in WAYS.iter().zip(&costs) {
+    for ((_, name), cost) in METHODS.iter().zip(&costs) {
         let count = f64::from(ROUNDS) * flushes as f64;
         println!(
             "{name:24} {:8.1} us a flush, {:5.2} x used again, {:5.2} x the bytes",
@@ -78,10 +78,10 @@ async fn compare(
 ) -> io::Result<[Cost; 4]> {
     let mut costs = [Cost::default(); 4];
     for _ in 0..ROUNDS {
-        for ((way, _), cost) in WAYS.iter().zip(&mut costs) {
-            let file = prepare(&env, *way, batch * flushes).await?;
+        for ((method, _), cost) in METHODS.iter().zip(&mut costs) {
+            let file = prepare(&env, *method, batch * flushes).await?;
             let (start, bytes) = (env.now(), bytes_written(&directory)?);
-            flush_all(&file, *way, batch, flushes).await?;
+            flush_all(&file, *method, batch, flushes).await?;
             cost.time += env.now() - start;
             cost.bytes += bytes_written(&directory)? - bytes;
         }
@@ -90,28 +90,28 @@ async fn compare(
     Ok(costs)
 }
 
-async fn prepare(env: &Env, way: Way, size: usize) -> io::Result<File> {
+async fn prepare(env: &Env, method: Method, size: usize) -> io::Result<File> {
     env.disk().remove("preallocation").wait("remove").await?;
     let file = env.disk().open("preallocation").wait("open").await?;
-    if way != Way::Grown {
+    if method != Method::Grown {
         let size = (size + AHEAD) as u64;
         file.allocate(size).wait("allocate").await?;
     }
-    if way == Way::Reused {
+    if method == Method::Reused {
         let old = vec![Bytes::from(vec![1; size + AHEAD])];
         file.write(0, old, Flush::Data).wait("write").await?;
     }
     Ok(file)
 }
 
-async fn flush_all(file: &File, way: Way, batch: usize, flushes: usize) -> io::Result<()> {
+async fn flush_all(file: &File, method: Method, batch: usize, flushes: usize) -> io::Result<()> {
     let (batch, zeros) = (Bytes::from(vec![7; batch]), Bytes::from(vec![0; AHEAD]));
     let mut ahead = 0;
     for number in 0..flushes {
         let start = number * batch.len();
         let end = start + batch.len();
         let mut parts = vec![batch.clone()];
-        if way == Way::ZerosAhead && end > ahead {
+        if method == Method::ZerosAhead && end > ahead {
             parts.push(zeros.clone());
             ahead = end + zeros.len();
         }

@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn a_damaged_entry_is_no_group() {
+    fn rejects_a_damaged_membership_entry() {
         let whole = to_bytes(&group(&[1, 2]));
         assert_eq!(decode(&whole), Some(group(&[1, 2])));
         for cut in 2..whole.len() {

@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_survive_the_wire() {
+    fn messages_round_trip() {
         let (term, round, full) = (Term(1), 2, true);
         for ballot in [
             ElectionKind::Pre,

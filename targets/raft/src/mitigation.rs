@@ -18,7 +18,7 @@ use crate::types::Term;
 
 /// The grace period of the first leader.
 const GRACE: Duration = Duration::from_secs(3);
-const DOUBLINGS: u32 = 6;
+const MAX_GRACE_DOUBLINGS: u32 = 6;
 const PERIOD: Duration = Duration::from_millis(100);
 
 impl Raft {
@@ -35,7 +35,7 @@ impl Raft {
     /// Transfers leadership when the detectors report that this leader is slow.
     pub(crate) async fn watch_own_health_while_leading(self: Rc<Self>, term: Term) {
         let alerts = self.env.alerts();
-        let mut slow_leaders = self.state.borrow().slow_leaders.min(DOUBLINGS);
+        let mut slow_leaders = self.state.borrow().slow_leaders.min(MAX_GRACE_DOUBLINGS);
         loop {
             let grace = GRACE * (1 << slow_leaders);
             self.env.timeout("trust", grace).await;
@@ -58,7 +58,7 @@ impl Raft {
                     self.state.borrow_mut().slow_leaders = 0;
                 }
             };
-            slow_leaders = (slow_leaders + 1).min(DOUBLINGS);
+            slow_leaders = (slow_leaders + 1).min(MAX_GRACE_DOUBLINGS);
             self.state.borrow_mut().slow_leaders = slow_leaders;
             if self.transfer_in(term, successor).await {
                 return;

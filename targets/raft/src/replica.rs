@@ -160,7 +160,7 @@ impl Raft {
         env.spawn(this().apply_forever());
         env.spawn(this().compact_forever());
         env.spawn(this().free_disk_space_forever());
-        if raft.wal.keeps() {
+        if raft.wal.is_persistent() {
             env.spawn(this().exchange_rosters_forever());
         }
         if config.mitigation {
@@ -257,7 +257,7 @@ impl Raft {
             self.connect_members(state);
         }
         state.log.append(batch, lsn);
-        if self.wal.keeps() {
+        if self.wal.is_persistent() {
             state.log.shrink(self.wal.durable().get(), self.log_memory);
         }
         lsn

@@ -74,7 +74,7 @@ impl Roster {
 
 impl Raft {
     fn is_blank(&self, state: &RaftState) -> bool {
-        state.term() == Term(0) && self.wal.keeps() && !self.mutates(Mutation::IgnoreRoster)
+        state.term() == Term(0) && self.wal.is_persistent() && !self.mutates(Mutation::IgnoreRoster)
     }
 
     /// Whether this replica may answer a peer, or ask for its vote.

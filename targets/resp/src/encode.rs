@@ -93,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn messages_are_the_ones_of_the_protocol() {
+    fn encodes_messages_as_the_protocol_specifies() {
         let mut out = Vec::new();
         simple(&mut out, "OK");
         error(&mut out, "ERR two\r\nlines");
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn bulk_strings_say_their_length() {
+    fn bulk_strings_have_a_length_prefix() {
         for length in 0..300 {
             let (mut out, value) = (Vec::new(), "x".repeat(length));
             bulk(&mut out, value.as_bytes());

@@ -3,7 +3,7 @@
 use crate::Malformed;
 
 /// No number that fits into 64 bits needs a longer line.
-const NUMBER_LINE: usize = 32;
+const MAX_NUMBER_LINE_BYTES: usize = 32;
 
 /// A parsed value and the position after it, or `None` if the input is incomplete.
 pub(crate) type Parsed<T> = Result<Option<(T, usize)>, Malformed>;
@@ -19,7 +19,7 @@ pub(crate) fn number(input: &[u8], from: usize, wrong: Malformed) -> Parsed<i64>
 
 #[inline(never)]
 fn long(input: &[u8], from: usize, wrong: Malformed) -> Parsed<i64> {
-    let Some((digits, end)) = text(input, from, NUMBER_LINE).map_err(|_| wrong)? else {
+    let Some((digits, end)) = text(input, from, MAX_NUMBER_LINE_BYTES).map_err(|_| wrong)? else {
         return Ok(None);
     };
     Ok(Some((integer(digits).ok_or(wrong)?, end)))
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_without_end_is_no_number() {
+    fn rejects_an_overlong_unterminated_number() {
         let wrong = Malformed::BulkLength;
         assert_eq!(number(b"$12", 1, wrong), Ok(None));
         assert_eq!(number(b"$12\r\n", 1, wrong), Ok(Some((12, 5))));

@@ -6,19 +6,19 @@ use crate::Malformed;
 use crate::line::{self, Parsed};
 
 /// The longest line of a reply (a status or an error).
-const LINE_BYTES: usize = 64 << 10;
+const MAX_LINE_BYTES: usize = 64 << 10;
 
 /// The maximum length of a value in a reply, which is the same as in Redis.
-const BULK_BYTES: usize = 512 << 20;
+const MAX_BULK_BYTES: usize = 512 << 20;
 
 /// The maximum number of elements in a reply, in all of its arrays together: enough to list each slot of a cluster with
 /// its members.
-const ARRAY_ELEMENTS: usize = 1 << 18;
+const MAX_ARRAY_ELEMENTS: usize = 1 << 18;
 
 /// The longest reply that is an array. Without a limit, a client would keep whatever a broken server sends.
-const ARRAY_BYTES: usize = 64 << 20;
+const MAX_ARRAY_BYTES: usize = 64 << 20;
 
-const DEPTH: usize = 16;
+const MAX_DEPTH: usize = 16;
 
 /// A server's reply, which borrows from the input buffer.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -47,14 +47,14 @@ pub fn parse_reply(input: &[u8]) -> Result<Option<(Reply<'_>, usize)>, Malformed
     if input.starts_with(b"*") {
         extent(input)?;
     }
-    parse_at(input, 0, DEPTH)
+    parse_at(input, 0, MAX_DEPTH)
 }
 
 fn parse_at(input: &[u8], at: usize, depth: usize) -> Parsed<Reply<'_>> {
     let Some(kind) = input.get(at) else {
         return Ok(None);
     };
-    let text = || line::text(input, at + 1, LINE_BYTES);
+    let text = || line::text(input, at + 1, MAX_LINE_BYTES);
     let reply = match kind {
         b'+' => text()?.map(|(text, end)| (Reply::Simple(text), end)),
         b'-' => text()?.map(|(text, end)| (Reply::Error(text), end)),
@@ -96,7 +96,7 @@ fn bulk(input: &[u8], at: usize) -> Parsed<Option<&[u8]>> {
     let Ok(length) = usize::try_from(length) else {
         return Ok(Some((None, start)));
     };
-    if length > BULK_BYTES {
+    if length > MAX_BULK_BYTES {
         return Err(Malformed::BulkLength);
     }
     let end = start + length;
@@ -133,7 +133,7 @@ pub fn scan_reply(input: &[u8]) -> Result<Option<Scanned<'_>>, Malformed> {
         None => Ok(None),
         Some(b'+') if input.starts_with(b"+OK\r\n") => Ok(plain(5)),
         Some(b'-') => Ok(
-            line::text(input, 1, LINE_BYTES)?.map(|(text, length)| Scanned {
+            line::text(input, 1, MAX_LINE_BYTES)?.map(|(text, length)| Scanned {
                 length,
                 error: Some(text),
             }),
@@ -144,7 +144,7 @@ pub fn scan_reply(input: &[u8]) -> Result<Option<Scanned<'_>>, Malformed> {
 
 fn extent(input: &[u8]) -> Result<Option<usize>, Malformed> {
     let length = walk(input)?;
-    match input.starts_with(b"*") && length.unwrap_or(input.len()) > ARRAY_BYTES {
+    match input.starts_with(b"*") && length.unwrap_or(input.len()) > MAX_ARRAY_BYTES {
         true => Err(Malformed::ArrayLength),
         false => Ok(length),
     }
@@ -154,14 +154,14 @@ fn extent(input: &[u8]) -> Result<Option<usize>, Malformed> {
 fn walk(input: &[u8]) -> Result<Option<usize>, Malformed> {
     let mut at = 0;
     let mut missing = 1_usize;
-    let mut allowed = ARRAY_ELEMENTS;
+    let mut allowed = MAX_ARRAY_ELEMENTS;
     while missing > 0 {
         missing -= 1;
         let Some(kind) = input.get(at) else {
             return Ok(None);
         };
         let step = match kind {
-            b'+' | b'-' => line::text(input, at + 1, LINE_BYTES)?.map(|(_, end)| end),
+            b'+' | b'-' => line::text(input, at + 1, MAX_LINE_BYTES)?.map(|(_, end)| end),
             b':' => line::number(input, at + 1, Malformed::Integer)?.map(|(_, end)| end),
             b'$' => bulk(input, at)?.map(|(_, end)| end),
             b'*' => match line::number(input, at + 1, Malformed::ArrayLength)? {
@@ -226,7 +226,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn errors_are_told_apart() {
+    fn classifies_error_replies() {
         assert_eq!(
             ErrorReply::read(b"MOVED 3999 127.0.0.1:6381"),
             ErrorReply::Moved {
@@ -247,15 +247,18 @@ mod tests {
     }
 
     #[test]
-    fn an_array_cannot_go_on_for_ever() {
+    fn rejects_oversized_arrays() {
         let mut long = b"*2\r\n$100000000\r\n".to_vec();
         assert_eq!(scan_reply(&long), Ok(None));
-        long.resize(ARRAY_BYTES + 1, b'x');
+        long.resize(MAX_ARRAY_BYTES + 1, b'x');
         for endless in [&b"*2000000000\r\n"[..], b"*200000\r\n*200000\r\n", &long] {
             assert_eq!(scan_reply(endless), Err(Malformed::ArrayLength));
             assert_eq!(parse_reply(endless), Err(Malformed::ArrayLength));
         }
-        let most = format!("*{ARRAY_ELEMENTS}\r\n{}", ":1\r\n".repeat(ARRAY_ELEMENTS));
+        let most = format!(
+            "*{MAX_ARRAY_ELEMENTS}\r\n{}",
+            ":1\r\n".repeat(MAX_ARRAY_ELEMENTS)
+        );
         let (_, length) = parse_reply(most.as_bytes()).unwrap().unwrap();
         assert_eq!(length, most.len());
     }

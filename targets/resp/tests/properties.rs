@@ -113,7 +113,7 @@ proptest! {
     }
 
     #[test]
-    fn no_reply_panics(wire in noise()) {
+    fn parsing_arbitrary_replies_does_not_panic(wire in noise()) {
         let parsed = parse_reply(&wire);
         let scanned = scan_reply(&wire);
         if let (Ok(Some((_, end))), Ok(Some(scanned))) = (&parsed, &scanned) {
@@ -124,7 +124,7 @@ proptest! {
 }
 
 #[test]
-fn limits_are_kept() {
+fn enforces_request_limits() {
     let refused = [
         (&b"*101\r\n"[..], Malformed::ArrayLength),
         (b"*x\r\n", Malformed::ArrayLength),

@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_chosen_from_more_reports_is_chosen_from_a_majority_of_them() {
+    fn a_choice_from_more_reports_also_follows_from_a_majority() {
         let kinds = kinds_of_reports();
         let three_of_five = Quorums {
             members: 5,
@@ -188,7 +188,8 @@ mod tests {
                     let choice = chosen(set).expect("more than a majority leaves no doubt");
                     let mut within = majorities.iter().filter(|part| *part & set == **part);
                     assert!(
-                        within.any(|part| chosen(*part).is_some_and(|other| other.is_same(&choice))),
+                        within
+                            .any(|part| chosen(*part).is_some_and(|other| other.is_same(&choice))),
                         "{choice:?} from {set:b} of {all:?}"
                     );
                 }

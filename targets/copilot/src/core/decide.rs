@@ -24,7 +24,7 @@ mod tests {
 
     /// The proposer's own dependency is the least.
     #[test]
-    fn what_follows_from_more_answers_follows_from_a_majority_of_them() {
+    fn a_dependency_from_more_votes_also_follows_from_a_majority() {
         for members in [3, 5, 7] {
             let quorums = Quorums::new(members);
             for number in 0..3_usize.pow(members as u32 - 1) {
@@ -45,7 +45,7 @@ mod tests {
     }
 
     #[test]
-    fn the_final_dependency_is_the_f_plus_first() {
+    fn the_final_dependency_has_rank_f_plus_one() {
         let deps = |numbers: &[u64]| numbers.iter().copied().map(Index).collect::<Vec<_>>();
         let of = |members, numbers: &[u64]| final_dependency(Quorums::new(members), &deps(numbers));
         assert_eq!(of(3, &[0, 4]), Some(Index(4)));

@@ -122,8 +122,12 @@ impl Entry {
     pub fn bytes(&self) -> usize {
         let values = [
             self.vote.as_ref().map(|vote| &vote.value),
-            self.accepted.as_ref().and_then(|(_, choice)| choice.value.as_ref()),
-            self.commit.as_ref().and_then(|commit| commit.choice.value.as_ref()),
+            self.accepted
+                .as_ref()
+                .and_then(|(_, choice)| choice.value.as_ref()),
+            self.commit
+                .as_ref()
+                .and_then(|commit| commit.choice.value.as_ref()),
         ];
         let [voted, accepted, decided] =
             values.map(|value| value.map_or(&[][..], |value| value.batch.bytes()));

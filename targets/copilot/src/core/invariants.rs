@@ -15,7 +15,9 @@ impl Acceptor {
             index >= view.start,
             "{me}: {role} {index} is proposed before the beginning of {view}"
         );
-        let earlier = self.logs[role].get(index).and_then(|entry| entry.vote.as_ref());
+        let earlier = self.logs[role]
+            .get(index)
+            .and_then(|entry| entry.vote.as_ref());
         let differs = |vote: &Vote| vote.value.origin == view && vote.proposed != dep;
         assert!(
             !earlier.is_some_and(differs),

@@ -125,7 +125,8 @@ impl Acceptor {
         };
         for later in dep.max(other.base()).until(other.known()) {
             let entry = other.get(later);
-            let Some(entry) = entry.filter(|entry| entry.recorded_dep().is_some_and(|dep| dep < index))
+            let Some(entry) =
+                entry.filter(|entry| entry.recorded_dep().is_some_and(|dep| dep < index))
             else {
                 continue;
             };
@@ -158,7 +159,10 @@ impl Acceptor {
         let is_refuted = own.committed || answers.clone().any(|answer| answer.committed);
         let is_fifth =
             |id| !doubt.known_voters.contains(id) || self.mutates(Mutation::AnyProposerIsRival);
-        let has_rival = answers.clone().flat_map(|answer| &answer.proposers).any(is_fifth);
+        let has_rival = answers
+            .clone()
+            .flat_map(|answer| &answer.proposers)
+            .any(is_fifth);
         if (is_refuted && !self.mutates(Mutation::IgnoreCommittedConflicts))
             || (has_rival && !self.mutates(Mutation::IgnoreRivals))
         {

@@ -15,7 +15,7 @@ use crate::wire::Wire;
 
 impl Copilot {
     /// Asks all replicas to accept a choice, and commits it when a majority has.
-    pub(crate) async fn have_accepted(
+    pub(crate) async fn run_accept_round(
         self: &Rc<Self>,
         role: PilotRole,
         index: Index,
@@ -147,7 +147,7 @@ impl Copilot {
 
     /// Appends the changes of the core to the log file, and gives up a role that another replica has.
     pub(crate) fn record_changes(&self, state: &mut CopilotState) {
-        if self.wal.keeps() {
+        if self.wal.is_persistent() {
             let records = state.core.take_journal();
             self.wal.append(&records);
         }

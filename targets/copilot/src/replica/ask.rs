@@ -9,7 +9,7 @@ use super::Copilot;
 use crate::core::ReplicaId;
 
 /// The time after which an unanswered request is abandoned.
-pub(super) const PATIENCE: Duration = Duration::from_secs(2);
+pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Clone)]
 pub(super) struct Answer {
@@ -20,7 +20,7 @@ pub(super) struct Answer {
 }
 
 impl Copilot {
-    /// Returns the first answer of any of `peers`, unless none comes within [`PATIENCE`]. The request is repeated after `pause`,
+    /// Returns the first answer of any of `peers`, unless none comes within [`REQUEST_TIMEOUT`]. The request is repeated after `pause`,
     /// then after twice that, and so on. A late answer to an earlier copy counts too.
     pub(super) async fn ask_any(
         &self,
@@ -31,7 +31,7 @@ impl Copilot {
         label: &'static str,
     ) -> Option<Answer> {
         let first = ValueEvent::new(&self.env, None);
-        let mut left = PATIENCE;
+        let mut left = REQUEST_TIMEOUT;
         while !left.is_zero() && first.with(Option::is_none) {
             for &peer in peers {
                 let (first, env, sent) = (first.clone(), self.env.clone(), self.env.now());

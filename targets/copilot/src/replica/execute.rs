@@ -8,7 +8,7 @@ use super::proxy::Results;
 use super::state::CopilotState;
 
 /// How many entries are executed before other coroutines run.
-const AT_ONCE: usize = 64;
+const MAX_ENTRIES_PER_STEP: usize = 64;
 
 impl Copilot {
     pub(crate) async fn execute_forever(self: Rc<Self>) {
@@ -44,7 +44,7 @@ impl Copilot {
             ..
         } = state;
         let mut has_loss = false;
-        for _ in 0..AT_ONCE {
+        for _ in 0..MAX_ENTRIES_PER_STEP {
             let next = core.next_ready(|batch| machine.is_batch_executed(batch));
             let Some((role, index)) = next else { break };
             let value = core

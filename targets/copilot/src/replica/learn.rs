@@ -67,7 +67,10 @@ impl Copilot {
             if ahead.is_empty() {
                 continue;
             }
-            let source = match sources[role].take().filter(|source| ahead.contains(&source.peer)) {
+            let source = match sources[role]
+                .take()
+                .filter(|source| ahead.contains(&source.peer))
+            {
                 None => self.fastest_of(&ahead).await,
                 known => known,
             };

@@ -38,7 +38,9 @@ impl Copilot {
     pub(super) fn forget_executed(&self) {
         let mut state = self.state.borrow_mut();
         let now = self.env.now();
-        state.snapshots.retain(|_, snapshot| !snapshot.is_expired(now));
+        state
+            .snapshots
+            .retain(|_, snapshot| !snapshot.is_expired(now));
         let sent = state.snapshots.values().map(|snapshot| snapshot.sent_bytes);
         let extra = sent.max().unwrap_or(0);
         let extra_entries = (extra / size_of::<Entry>()) as u64;

@@ -51,7 +51,13 @@ impl Copilot {
                 let request = FastAccept::decode(body)?;
                 let (role, is_from_pilot) = (request.role, request.value.origin.pilot == from);
                 let is_accepted = self.answer(respond, |core| {
-                    core.fast_accept(role, request.index, request.value, request.dep, request.dep_view)
+                    core.fast_accept(
+                        role,
+                        request.index,
+                        request.value,
+                        request.dep,
+                        request.dep_view,
+                    )
                 });
                 if is_accepted && is_from_pilot {
                     let mut state = self.state.borrow_mut();
@@ -62,7 +68,13 @@ impl Copilot {
             ACCEPT => {
                 let request = Accept::decode(body)?;
                 self.answer(respond, |core| {
-                    core.accept(request.role, request.index, request.ballot, request.choice, request.dep_view)
+                    core.accept(
+                        request.role,
+                        request.index,
+                        request.ballot,
+                        request.choice,
+                        request.dep_view,
+                    )
                 });
             }
             PREPARE => {

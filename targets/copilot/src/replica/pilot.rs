@@ -155,7 +155,7 @@ impl Copilot {
                         ..vote.proposal()
                     };
                     let dep_view = self.state.borrow().core.view_state(role.other()).current;
-                    self.have_accepted(role, index, vote.ballot(), choice, dep_view)
+                    self.run_accept_round(role, index, vote.ballot(), choice, dep_view)
                         .await;
                 }
             }
@@ -178,7 +178,10 @@ impl Copilot {
         unanimous: &QuorumEvent,
     ) {
         let is_unanimous = || unanimous.decided() == Some(Outcome::Ready);
-        if is_unanimous() || !self.wal.keeps() || self.mutates(Mutation::NeverFlushDecisions) {
+        if is_unanimous()
+            || !self.wal.is_persistent()
+            || self.mutates(Mutation::NeverFlushDecisions)
+        {
             return self.commit(role, index, commit);
         }
         self.commit_durably(role, index, commit).await;

@@ -28,13 +28,13 @@ use crate::message::SUBMIT;
 use crate::mutation::Mutation;
 
 /// The maximum number of a pilot's undecided entries. This is half a second's worth, and more than a slow pilot has.
-const UNDECIDED: u64 = 1 << 10;
+const MAX_UNDECIDED_ENTRIES: u64 = 1 << 10;
 /// The limit on the bytes of a pilot's undecided entries.
-const UNDECIDED_BYTES: usize = 64 << 20;
+const MAX_UNDECIDED_BYTES: usize = 64 << 20;
 /// The maximum number of unanswered commands. More are refused.
-const UNDER_WAY: u64 = WINDOW / 2;
+const MAX_IN_FLIGHT_COMMANDS: u64 = WINDOW / 2;
 /// The limit on the bytes of those commands, which are kept so that they can be sent again.
-const UNDER_WAY_BYTES: usize = 128 << 20;
+const MAX_IN_FLIGHT_BYTES: usize = 128 << 20;
 /// The longest pause between two repetitions, as a multiple of the retry interval.
 const MAX_BACKOFF: u64 = 16;
 /// The size up to which repeated groups are joined into one message.
@@ -205,7 +205,9 @@ impl Copilot {
     pub(crate) fn order(&self, request: ProxyRequest, write: impl FnOnce(&mut BytesMut)) {
         let mut state = self.state.borrow_mut();
         let proxy = &mut state.proxy;
-        if proxy.waiting.len() as u64 >= UNDER_WAY || proxy.sent_bytes >= UNDER_WAY_BYTES {
+        if proxy.waiting.len() as u64 >= MAX_IN_FLIGHT_COMMANDS
+            || proxy.sent_bytes >= MAX_IN_FLIGHT_BYTES
+        {
             let (ProxyRequest::Write(ticket) | ProxyRequest::Read(_, ticket)) = request;
             drop(state);
             ticket.refuse(Refusal::Busy);
@@ -368,5 +370,5 @@ fn has_room(log: &Log) -> bool {
         let vote = entry.vote.as_ref();
         vote.map_or(0, |vote| vote.value.batch.bytes().len())
     };
-    open < UNDECIDED && log.open().map(size).sum::<usize>() < UNDECIDED_BYTES
+    open < MAX_UNDECIDED_ENTRIES && log.open().map(size).sum::<usize>() < MAX_UNDECIDED_BYTES
 }

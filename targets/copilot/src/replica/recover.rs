@@ -44,7 +44,7 @@ use crate::wire::Wire;
 impl Copilot {
     /// Recovers an entry of a view, unless it is decided within one to two takeover times.
     pub(crate) fn recover_soon(self: &Rc<Self>, role: PilotRole, index: Index, view: View) {
-        if !self.is_to_recover(role, index, view) {
+        if !self.needs_recovery(role, index, view) {
             return;
         }
         let (this, takeover) = (Rc::clone(self), self.timing.takeover);
@@ -92,7 +92,7 @@ impl Copilot {
         recovering().insert(place, view);
         let goes_on = || {
             let is_the_last = recovering().get(&place) == Some(&view);
-            is_the_last && self.is_to_recover(role, index, view)
+            is_the_last && self.needs_recovery(role, index, view)
         };
         let mut backoff = self.timing.takeover;
         while goes_on() {
@@ -112,7 +112,7 @@ impl Copilot {
 
     /// Whether an entry is undecided and its decision is still needed. Entries of an earlier view after the beginning of the
     /// current one are not: the current pilot proposes its own there.
-    fn is_to_recover(&self, role: PilotRole, index: Index, view: View) -> bool {
+    fn needs_recovery(&self, role: PilotRole, index: Index, view: View) -> bool {
         let state = self.state.borrow();
         if state.core.is_decided(role, index) {
             return false;
@@ -173,7 +173,7 @@ impl Copilot {
             let choice = validated.unwrap_or_else(|| choose(quorums, &round.answers.borrow()));
             (choice, state.core.view_state(role.other()).current)
         };
-        self.have_accepted(role, index, ballot, choice, dep_view)
+        self.run_accept_round(role, index, ballot, choice, dep_view)
             .await;
     }
 }

@@ -70,7 +70,8 @@ impl Copilot {
             let answer = self
                 .ask_any(&[peer], method, ().encode(), self.timing.heartbeat, "views")
                 .await;
-            if let Some(Ok(answer)) = answer.and_then(|answer| Result::<T, Rejection>::decode(answer.body))
+            if let Some(Ok(answer)) =
+                answer.and_then(|answer| Result::<T, Rejection>::decode(answer.body))
             {
                 return answer;
             }

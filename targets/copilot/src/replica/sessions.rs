@@ -18,7 +18,7 @@ use crate::machine::STAMPED;
 
 /// A command that was neither repeated nor executed for this long may be lost, because a deposed pilot does not forward its
 /// commands. It gets an answer all the same, so that the connection of a client that is gone can end.
-const GIVEN_UP_AFTER: Duration = Duration::from_secs(30);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The requests that wait for the result of a session's command.
 ///
@@ -158,7 +158,7 @@ impl SessionRequests {
     pub(crate) fn give_up(&mut self, now: Instant) -> Vec<Ticket> {
         let late = self
             .waiting
-            .extract_if(|_, command| now.since(command.asked) > GIVEN_UP_AFTER);
+            .extract_if(|_, command| now.since(command.asked) > COMMAND_TIMEOUT);
         late.flat_map(|(_, waiting)| waiting.tickets()).collect()
     }
 }

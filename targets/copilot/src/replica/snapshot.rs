@@ -5,7 +5,7 @@ use std::time::Duration;
 use depfast::{Instant, Responder};
 
 use super::Copilot;
-use super::ask::PATIENCE;
+use super::ask::REQUEST_TIMEOUT;
 use super::header::SnapshotHeader;
 use crate::core::ReplicaId;
 use crate::message::{SnapshotPiece, SnapshotRequest};
@@ -28,7 +28,7 @@ impl OutgoingSnapshot {
     pub(super) fn is_expired(&self, now: Instant) -> bool {
         now.since(self.last_request)
             >= if self.piece.is_last {
-                PATIENCE
+                REQUEST_TIMEOUT
             } else {
                 RESUME_WITHIN
             }

@@ -88,7 +88,9 @@ impl Copilot {
                 return false;
             };
             let current = self.fastest_of(&[source.peer]).await;
-            if current.is_none_or(|current| current.round_trip < SLOW.max(best.round_trip * MIN_SPEEDUP)) {
+            if current
+                .is_none_or(|current| current.round_trip < SLOW.max(best.round_trip * MIN_SPEEDUP))
+            {
                 return false;
             }
         }

@@ -37,14 +37,17 @@ impl Copilot {
     pub async fn start(env: &Env, config: &Config) -> io::Result<Rc<Self>> {
         let (wal, recovered) = Wal::open(env, config.durability, config.log_bytes).await?;
         let members: Vec<ReplicaId> = config.members.keys().copied().collect();
-        let mut core =
-            Acceptor::new(config.id, &members, wal.keeps()).with_fast_quorum(config.fast_quorum);
+        let mut core = Acceptor::new(config.id, &members, wal.is_persistent())
+            .with_fast_quorum(config.fast_quorum);
         #[cfg(feature = "mutations")]
         core.set_mutation(config.mutation);
         // A restarted replica has no role, because it does not know what it proposed last.
-        let is_new = recovered.is_nothing();
+        let is_new = recovered.is_blank();
         let is_three_of_five = core.quorums().needs_validation();
-        let logged = recovered.roster.as_ref().map(|roster| roster.is_three_of_five);
+        let logged = recovered
+            .roster
+            .as_ref()
+            .map(|roster| roster.is_three_of_five);
         // A used log without a roster is older than the setting.
         let logged = logged.unwrap_or(is_new && is_three_of_five);
         if logged != is_three_of_five {

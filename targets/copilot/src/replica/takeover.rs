@@ -9,7 +9,7 @@ use super::state::CopilotState;
 use crate::core::{Index, PilotRole};
 
 /// The waiting time never falls below the takeover time divided by this number.
-const LEAST_PATIENCE: u32 = 16;
+const MAX_TIMEOUT_DIVISOR: u32 = 16;
 
 impl Copilot {
     /// Recovers the entries of the other log for which a decided entry of this pilot's log has waited too long.
@@ -20,7 +20,7 @@ impl Copilot {
     pub(crate) async fn take_over_forever(self: Rc<Self>, role: PilotRole) {
         let takeover = self.timing.takeover;
         let mut patience = takeover;
-        let mut cost = takeover / LEAST_PATIENCE;
+        let mut cost = takeover / MAX_TIMEOUT_DIVISOR;
         loop {
             self.progressed
                 .wait("blocked entries", |()| self.is_blocked(role))
@@ -54,7 +54,7 @@ impl Copilot {
             let took = self.env.now().since(begun);
             // A decaying minimum, because some takeovers are delayed by other causes.
             cost = took.min((cost * 7 + took) / 8);
-            cost = cost.clamp(takeover / LEAST_PATIENCE, takeover);
+            cost = cost.clamp(takeover / MAX_TIMEOUT_DIVISOR, takeover);
         }
     }
 

@@ -11,14 +11,14 @@ use std::rc::Rc;
 use bytes::{Buf, Bytes, BytesMut};
 use depfast::{Env, ValueEvent};
 
-use super::file::{LogFile, give_name, is_disk_full, remove_unfinished};
+use super::file::{LogFile, is_disk_full, remove_unfinished, rename_into_place};
 use super::piece::{self, FramePart};
 use super::{Lsn, Wal};
 use crate::core::Record;
 use crate::roster::Roster;
 
 /// The number of bytes written between flushes, which limits how long they can delay the log's own flushes.
-const FLUSHED_AT_ONCE: usize = 1 << 20;
+const BYTES_PER_FLUSH: usize = 1 << 20;
 
 /// The state of a replica at one moment.
 pub(crate) struct Checkpoint {
@@ -34,7 +34,7 @@ pub(crate) struct Checkpoint {
 pub(super) struct Compaction {
     log_bytes: u64,
     /// The length of the file when it became the log.
-    begun_with: Cell<u64>,
+    initial_length: Cell<u64>,
     due: ValueEvent<bool>,
     /// The end of the log when the checkpoint was taken, and the changes since then.
     since: RefCell<Option<(Lsn, BytesMut)>>,
@@ -49,10 +49,10 @@ pub(super) struct Compaction {
 }
 
 impl Compaction {
-    pub(super) fn new(env: &Env, log_bytes: u64, begun_with: u64) -> Self {
+    pub(super) fn new(env: &Env, log_bytes: u64, initial_length: u64) -> Self {
         Self {
             log_bytes,
-            begun_with: Cell::new(begun_with),
+            initial_length: Cell::new(initial_length),
             due: ValueEvent::new(env, false),
             since: RefCell::default(),
             state_bytes: Cell::default(),
@@ -86,9 +86,9 @@ impl Compaction {
     }
 
     /// Schedules a compaction if the file has grown enough.
-    pub(super) fn consider(&self, length: u64) {
-        let grown = length - self.begun_with.get();
-        if grown > self.log_bytes.max(self.begun_with.get()) && !self.due.get() {
+    pub(super) fn schedule_if_due(&self, length: u64) {
+        let grown = length - self.initial_length.get();
+        if grown > self.log_bytes.max(self.initial_length.get()) && !self.due.get() {
             self.due.set(true);
         }
     }
@@ -103,7 +103,7 @@ impl Wal {
     /// Records that the state has changed without log records. Nothing further counts as durable until a checkpoint of
     /// this or a later state is.
     pub(crate) fn state_replaced(&self) {
-        if !self.keeps() {
+        if !self.is_persistent() {
             return;
         }
         let gap = Lsn(self.end().0 + 1);
@@ -161,7 +161,7 @@ impl Wal {
             .peekable();
         while pieces.peek().is_some() {
             let mut bytes = BytesMut::new();
-            while bytes.len() < FLUSHED_AT_ONCE
+            while bytes.len() < BYTES_PER_FLUSH
                 && let Some(piece) = pieces.next()
             {
                 piece::put(&piece, &mut bytes);
@@ -198,8 +198,8 @@ impl Wal {
             result => result?,
         }
         self.queue.borrow_mut().advance(queued);
-        give_name(&self.env).await?;
-        compaction.begun_with.set(file.end());
+        rename_into_place(&self.env).await?;
+        compaction.initial_length.set(file.end());
         self.current.replace(Some(file));
         if compaction.gap.get().is_some_and(|gap| gap <= moment) {
             compaction.gap.set(None);

@@ -21,8 +21,8 @@ const UNFINISHED: &str = "copilot.log.unfinished";
 pub(super) const HEADER: usize = 28;
 const MAGIC: &[u8; 8] = b"DFCOPLT\x01";
 /// The minimum and the maximum step by which a file is extended.
-const LEAST_STEP: u64 = 64 << 10;
-const MOST_STEP: u64 = 4 << 20;
+const MIN_GROWTH_STEP: u64 = 64 << 10;
+const MAX_GROWTH_STEP: u64 = 4 << 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct WalHeader {
@@ -89,7 +89,7 @@ impl LogFile {
         let file = disk.open(UNFINISHED).wait("begin log").await?;
         let header = WalHeader {
             salt: env.random_u64(),
-            step: (log_bytes / 16).clamp(LEAST_STEP, MOST_STEP),
+            step: (log_bytes / 16).clamp(MIN_GROWTH_STEP, MAX_GROWTH_STEP),
         };
         let length = header.length(FIRST);
         file.truncate(length).wait("extend log").await?;
@@ -156,7 +156,7 @@ impl LogFile {
 }
 
 /// Renames the new file over the log.
-pub(super) async fn give_name(env: &Env) -> io::Result<()> {
+pub(super) async fn rename_into_place(env: &Env) -> io::Result<()> {
     let renamed = env.disk().rename(UNFINISHED, NAME);
     renamed.wait("new log").await
 }

@@ -82,18 +82,21 @@ impl Wal {
         durability: Durability,
         log_bytes: u64,
     ) -> io::Result<(Rc<Self>, Recovered)> {
-        let (mut recovered, mut begun_with) = (Recovered::default(), 0);
+        let (mut recovered, mut initial_length) = (Recovered::default(), 0);
         let mut current = None;
         let mut idle_end = Sidecar::in_memory(env);
         if durability == Durability::Fsync {
             idle_end = Sidecar::open(env, "copilot.end").await?;
             let found = recovery::read(env).await;
-            let found = found
-                .and_then(|found| found.map(|scanned| scanned.check_reaches(idle_end.get())).transpose());
+            let found = found.and_then(|found| {
+                found
+                    .map(|scanned| scanned.check_reaches(idle_end.get()))
+                    .transpose()
+            });
             let file = match found.map_err(|error| Damage::explain(error, REMEDY))? {
                 Some(found) => {
                     file::remove_unfinished(env).await?;
-                    (recovered, begun_with) = (found.recovered, found.state_end);
+                    (recovered, initial_length) = (found.recovered, found.state_end);
                     if !found.is_proven {
                         found.file.append(Bytes::new(), "prove log").await?;
                     }
@@ -101,7 +104,7 @@ impl Wal {
                 }
                 None => {
                     let file = LogFile::begin(env, log_bytes).await?;
-                    file::give_name(env).await?;
+                    file::rename_into_place(env).await?;
                     file
                 }
             };
@@ -115,7 +118,7 @@ impl Wal {
             progress: WalProgress::new(env, Lsn::default()),
             flushed_to: Cell::default(),
             needs_proof: Cell::default(),
-            compaction: Compaction::new(env, log_bytes, begun_with),
+            compaction: Compaction::new(env, log_bytes, initial_length),
         });
         let (flusher, prover) = (Rc::clone(&wal), Rc::clone(&wal));
         env.spawn(async move {
@@ -142,7 +145,7 @@ impl Wal {
     }
 
     /// Whether the log is stored on disk.
-    pub(crate) fn keeps(&self) -> bool {
+    pub(crate) fn is_persistent(&self) -> bool {
         self.current.borrow().is_some()
     }
 
@@ -181,7 +184,7 @@ impl Wal {
     }
 
     fn append_parts(&self, parts: impl IntoIterator<Item = FramePart>) {
-        if !self.keeps() {
+        if !self.is_persistent() {
             return;
         }
         let mut queue = self.queue.borrow_mut();
@@ -216,7 +219,7 @@ impl Wal {
             }
             Err(error) => return Err(error),
         }
-        self.compaction.consider(file.end());
+        self.compaction.schedule_if_due(file.end());
         Ok(())
     }
 

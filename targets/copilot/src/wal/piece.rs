@@ -77,7 +77,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn pieces_survive_and_halves_are_not_read(store: Vec<u8>, number: u64, cut: prop::sample::Index) {
+        fn frame_parts_round_trip_and_truncated_ones_are_rejected(store: Vec<u8>, number: u64, cut: prop::sample::Index) {
             let pieces = [
                 FramePart::Head(Bytes::from_static(b"head")),
                 FramePart::Store(store.into()),

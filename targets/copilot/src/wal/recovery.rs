@@ -27,7 +27,7 @@ pub(crate) struct Recovered {
 
 impl Recovered {
     /// Whether the log has neither a checkpoint nor records.
-    pub(crate) const fn is_nothing(&self) -> bool {
+    pub(crate) const fn is_blank(&self) -> bool {
         self.state.is_none() && self.records.is_empty()
     }
 }

@@ -9,7 +9,7 @@ use depfast::disk::frame::{HEAD, aligned};
 use depfast::{Env, File, real};
 use kv::wal::FIRST;
 
-use super::file::{HEADER, LogFile, give_name};
+use super::file::{HEADER, LogFile, rename_into_place};
 use super::piece::{self, FramePart};
 use super::{Damage, DamageKind, NAME, Wal, recovery};
 use crate::batch::{BatchBuilder, BatchCommand, ClientId};
@@ -185,7 +185,7 @@ fn a_file_cut_between_frames_is_refused() {
             file.append(body_of(record(1, room)), "test").await.unwrap();
             assert_eq!(file.end(), STEP - gap as u64);
             file.append(body_of(record(2, 5)), "test").await.unwrap();
-            give_name(&env).await.unwrap();
+            rename_into_place(&env).await.unwrap();
             let content = content(&env).await;
             assert_eq!(content.len() as u64, 2 * STEP, "{gap}");
             assert_eq!(read(&env, &content).await, Ok((2, false)), "{gap}");
@@ -206,7 +206,7 @@ fn a_torn_last_frame_is_forgotten_and_written_over() {
         let end = file.end();
         file.append(body_of(record(2, 300)), "test").await.unwrap();
         let last = aligned(end)..file.end();
-        give_name(&env).await.unwrap();
+        rename_into_place(&env).await.unwrap();
         let good = content(&env).await;
         for place in last {
             let mut torn = good.to_vec();
@@ -256,7 +256,7 @@ fn an_idle_log_whose_end_was_erased_is_refused() {
 fn a_start_removes_an_unfinished_compaction() {
     on_disk(|env| async move {
         LogFile::begin(&env, 0).await.unwrap();
-        give_name(&env).await.unwrap();
+        rename_into_place(&env).await.unwrap();
         LogFile::begin(&env, 0).await.unwrap();
         Wal::open(&env, Durability::Fsync, 0).await.unwrap();
         assert_eq!(env.disk().list().wait("list").await.unwrap(), [NAME]);
@@ -264,13 +264,13 @@ fn a_start_removes_an_unfinished_compaction() {
 }
 
 #[test]
-fn another_file_is_no_log() {
+fn rejects_a_file_that_is_not_a_log() {
     on_disk(|env| async move {
         assert_eq!(read(&env, &[1; 100]).await, no_header());
         let file = LogFile::begin(&env, 0).await.unwrap();
         let body = Bytes::from_static(b"\xff\xff\xff\xff");
         file.append(body, "test").await.unwrap();
-        give_name(&env).await.unwrap();
+        rename_into_place(&env).await.unwrap();
         let opened = Wal::open(&env, Durability::Fsync, 0).await;
         let damage: Damage = opened.err().unwrap().downcast().unwrap();
         let Damage { what, remedy } = &damage;

@@ -19,7 +19,7 @@ pub(super) struct AcceptRound {
 
 impl Steps<'_> {
     /// Adds the states in which a choice has received its missing acceptances.
-    pub(super) fn have_accepted(&self, position: usize, out: &mut Vec<World>) {
+    pub(super) fn run_accept_round(&self, position: usize, out: &mut Vec<World>) {
         let round = &self.world.accept_rounds[position];
         let lacking = self.world.quorums().majority();
         let lacking = lacking.saturating_sub(round.accepted.len());

@@ -15,7 +15,7 @@ pub(super) struct Arrivals(BTreeMap<u64, Rc<[Arrived]>>);
 
 impl Arrivals {
     /// The maximum size of the cache, which bounds the memory of a search.
-    const MOST: usize = 20_000;
+    const MAX_ENTRIES: usize = 20_000;
 
     pub(super) fn at(
         &mut self,
@@ -24,7 +24,7 @@ impl Arrivals {
         scope: &Scope,
         rules: &Rules,
     ) -> Rc<[Arrived]> {
-        if self.0.len() > Self::MOST {
+        if self.0.len() > Self::MAX_ENTRIES {
             self.0.clear();
         }
         let messages = world.messages(at, scope);

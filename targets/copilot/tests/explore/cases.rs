@@ -49,7 +49,7 @@ const fn three_of_five(scope: Scope) -> Scope {
 }
 
 fn expect_sound(scope: Scope) {
-    match explore(scope, Rules::RIGHT) {
+    match explore(scope, Rules::CORRECT) {
         Ok(states) => println!("{scope:?}: {states} states"),
         Err(violation) => panic!("{scope:?}: {violation}"),
     }
@@ -62,39 +62,39 @@ fn expect_caught(scope: Scope, rules: Rules) {
 }
 
 #[test]
-fn an_entry_of_three_replicas_is_decided_once_whatever_else_there_is() {
+fn an_entry_of_three_replicas_is_decided_once_among_other_entries() {
     expect_sound(among_others(3, [1, 0], 2));
 }
 
 #[test]
-fn an_entry_of_five_replicas_is_decided_once_whatever_else_there_is() {
+fn an_entry_of_five_replicas_is_decided_once_among_other_entries() {
     expect_sound(among_others(5, [1, 0], 2));
 }
 
 #[test]
-fn a_pair_of_entries_of_three_replicas_is_ordered_whatever_else_there_is() {
+fn a_pair_of_entries_of_three_replicas_is_ordered_among_other_entries() {
     expect_sound(among_others(3, [1, 1], 2));
 }
 
 #[test]
-fn a_pair_of_entries_of_five_replicas_is_ordered_whatever_else_there_is() {
+fn a_pair_of_entries_of_five_replicas_is_ordered_among_other_entries() {
     expect_sound(among_others(5, [1, 1], 2));
 }
 
 #[test]
-fn three_replicas_that_learn_whatever_else_there_is() {
+fn three_replicas_that_learn_among_other_entries() {
     expect_sound(learning(1, among_others(3, [1, 0], 1)));
     expect_sound(learning(1, among_others(3, [1, 1], 1)));
 }
 
 #[test]
 #[ignore = "takes longer than all others"]
-fn three_replicas_that_learn_during_two_takeovers_whatever_else_there_is() {
+fn three_replicas_that_learn_during_two_takeovers_among_other_entries() {
     expect_sound(learning(1, among_others(3, [1, 0], 2)));
 }
 
 #[test]
-fn three_replicas_of_which_one_restarts_whatever_else_there_is() {
+fn three_replicas_of_which_one_restarts_among_other_entries() {
     expect_sound(restarting(among_others(3, [1, 0], 2)));
     expect_sound(restarting(among_others(3, [1, 1], 2)));
 }
@@ -160,7 +160,7 @@ fn five_replicas_with_four_entries_and_two_takeovers_sampled() {
 /// Checks a number of random paths, which `COPILOT_WAYS` can override.
 fn expect_no_violation(scope: Scope, ways: u64) {
     let ways = number("COPILOT_WAYS").unwrap_or(ways);
-    match sample(scope, Rules::RIGHT, 0..ways) {
+    match sample(scope, Rules::CORRECT, 0..ways) {
         Ok(states) => println!("{scope:?}: {ways} ways, {states} states"),
         Err(violation) => panic!("{scope:?}: {violation}"),
     }
@@ -216,10 +216,10 @@ fn one_vote_too_low(quorums: Quorums, answered: &[Index]) -> Option<Index> {
 }
 
 #[test]
-fn forgetting_the_mark_of_the_fast_path_is_caught() {
+fn forgetting_a_fast_decision_is_caught() {
     let rules = Rules {
         forgets_mark: true,
-        ..Rules::RIGHT
+        ..Rules::CORRECT
     };
     expect_caught(restarting(scope(3, [1, 1], 1)), rules);
     expect_caught(restarting(among_others(3, [1, 0], 1)), rules);
@@ -229,7 +229,7 @@ fn forgetting_the_mark_of_the_fast_path_is_caught() {
 fn losing_a_proposal_without_a_placeholder_is_caught() {
     let rules = Rules {
         has_no_placeholder: true,
-        ..Rules::RIGHT
+        ..Rules::CORRECT
     };
     expect_caught(restarting(scope(3, [1, 1], 1)), rules);
     expect_caught(restarting(among_others(3, [1, 1], 1)), rules);
@@ -239,7 +239,7 @@ fn losing_a_proposal_without_a_placeholder_is_caught() {
 fn taking_the_placeholder_of_a_successor_for_a_vote_is_caught() {
     let rules = Rules {
         choose: choose_counting_placeholders,
-        ..Rules::RIGHT
+        ..Rules::CORRECT
     };
     expect_caught(restarting(scope(3, [1, 1], 1)), rules);
     expect_caught(restarting(among_others(3, [1, 0], 1)), rules);
@@ -258,15 +258,15 @@ fn flaws() -> [Rules; 3] {
     [
         Rules {
             choose: count_the_proposer,
-            ..Rules::RIGHT
+            ..Rules::CORRECT
         },
         Rules {
             final_dependency: one_vote_too_low,
-            ..Rules::RIGHT
+            ..Rules::CORRECT
         },
         Rules {
             overwrites_vote: true,
-            ..Rules::RIGHT
+            ..Rules::CORRECT
         },
     ]
 }
@@ -286,7 +286,7 @@ fn each_flaw_is_caught_among_others() {
         }
         let rules = Rules {
             choose: the_first_accepted,
-            ..Rules::RIGHT
+            ..Rules::CORRECT
         };
         expect_caught(among_others(members, [1, 0], 2), rules);
     }
@@ -301,18 +301,20 @@ fn each_flaw_is_caught_in_a_sample() {
 }
 
 /// Returns the successors of a state by fingerprint, except those that can no longer reach a conflict.
-fn led_to(world: &World, scope: &Scope, known: &mut Arrivals) -> BTreeMap<u64, World> {
+fn successors(world: &World, scope: &Scope, known: &mut Arrivals) -> BTreeMap<u64, World> {
     let mut next = Vec::new();
-    world.steps(scope, &Rules::RIGHT, known, &mut next);
+    world.steps(scope, &Rules::CORRECT, known, &mut next);
     next.iter_mut().for_each(World::close_lost_rounds);
-    next.retain(|world| world.can_still_conflict(scope, &Rules::RIGHT));
-    let with_fingerprint = next.into_iter().map(|world| (world.fingerprint(scope), world));
+    next.retain(|world| world.can_still_conflict(scope, &Rules::CORRECT));
+    let with_fingerprint = next
+        .into_iter()
+        .map(|world| (world.fingerprint(scope), world));
     with_fingerprint.collect()
 }
 
 /// Checks that equivalent states have equivalent successors. Otherwise a search would miss the successors of a state
 /// that it skips as a duplicate.
-fn expect_same_from_same(scope: Scope) {
+fn expect_equivalent_successors(scope: Scope) {
     let (mut again, mut known) = (0, Arrivals::default());
     for search in scope.searches() {
         let (mut seen, mut walked) = (BTreeMap::new(), BTreeSet::new());
@@ -322,7 +324,7 @@ fn expect_same_from_same(scope: Scope) {
             if !walked.insert(hash_of(&world)) {
                 continue;
             }
-            let next = led_to(&world, &scope, &mut known);
+            let next = successors(&world, &scope, &mut known);
             let fingerprints: Vec<u64> = next.keys().copied().collect();
             match seen.entry(world.fingerprint(&scope)) {
                 Entry::Occupied(earlier) => {
@@ -341,33 +343,33 @@ fn expect_same_from_same(scope: Scope) {
 }
 
 #[test]
-fn states_of_three_replicas_that_are_taken_for_one_lead_to_the_same() {
-    expect_same_from_same(scope(3, [2, 1], 1));
+fn equivalent_states_of_three_replicas_have_the_same_successors() {
+    expect_equivalent_successors(scope(3, [2, 1], 1));
 }
 
 #[test]
-fn states_of_five_replicas_that_are_taken_for_one_lead_to_the_same() {
-    expect_same_from_same(scope(5, [1, 1], 1));
+fn equivalent_states_of_five_replicas_have_the_same_successors() {
+    expect_equivalent_successors(scope(5, [1, 1], 1));
 }
 
 #[test]
-fn states_with_restarts_and_decisions_that_are_taken_for_one_lead_to_the_same() {
-    expect_same_from_same(restarting(scope(3, [1, 1], 1)));
-    expect_same_from_same(learning(1, scope(3, [1, 1], 1)));
-    expect_same_from_same(restarting(learning(1, among_others(3, [1, 1], 1))));
+fn equivalent_states_with_restarts_and_decisions_have_the_same_successors() {
+    expect_equivalent_successors(restarting(scope(3, [1, 1], 1)));
+    expect_equivalent_successors(learning(1, scope(3, [1, 1], 1)));
+    expect_equivalent_successors(restarting(learning(1, among_others(3, [1, 1], 1))));
 }
 
 #[test]
-fn states_among_others_that_are_taken_for_one_lead_to_the_same() {
-    expect_same_from_same(among_others(3, [1, 0], 2));
-    expect_same_from_same(among_others(3, [1, 1], 2));
-    expect_same_from_same(among_others(5, [1, 1], 1));
+fn equivalent_states_among_others_have_the_same_successors() {
+    expect_equivalent_successors(among_others(3, [1, 0], 2));
+    expect_equivalent_successors(among_others(3, [1, 1], 2));
+    expect_equivalent_successors(among_others(5, [1, 1], 1));
 }
 
 #[test]
 #[ignore = "minutes: COPILOT_SCOPE and COPILOT_OTHERS as above"]
-fn states_of_a_larger_scope_that_are_taken_for_one_lead_to_the_same() {
-    expect_same_from_same(asked_for());
+fn equivalent_states_of_a_larger_scope_have_the_same_successors() {
+    expect_equivalent_successors(asked_for());
 }
 
 #[test]
@@ -383,8 +385,8 @@ fn three_of_five_with_one_entry_each_and_a_takeover() {
 
 #[test]
 #[ignore = "takes up to a minute"]
-fn states_of_three_of_five_that_are_taken_for_one_lead_to_the_same() {
-    expect_same_from_same(three_of_five(scope(5, [1, 1], 1)));
+fn equivalent_states_of_three_of_five_have_the_same_successors() {
+    expect_equivalent_successors(three_of_five(scope(5, [1, 1], 1)));
 }
 
 fn with_violation(mutation: Mutation) -> Scope {
@@ -402,7 +404,7 @@ fn three_of_five_without_a_rule_of_validation_are_caught() {
         Mutation::AnyProposerIsRival,
         Mutation::IgnoreUndecidedConflicts,
     ] {
-        expect_caught(with_violation(mutation), Rules::RIGHT);
+        expect_caught(with_violation(mutation), Rules::CORRECT);
     }
 }
 
@@ -411,6 +413,6 @@ fn three_of_five_without_a_rule_of_validation_are_caught() {
 fn three_of_five_that_forget_their_own_proposals_are_caught() {
     expect_caught(
         learning(1, with_violation(Mutation::ForgetOwnProposals)),
-        Rules::RIGHT,
+        Rules::CORRECT,
     );
 }

@@ -41,8 +41,7 @@ impl Steps<'_> {
                     None => vec![world],
                 };
                 if self.world.learners > 0 {
-                    let was_told =
-                        |record: &Record| matches!(record, Record::Committed(of, ..) if Some(*of) != own);
+                    let was_told = |record: &Record| matches!(record, Record::Committed(of, ..) if Some(*of) != own);
                     let mut forgetful = outcomes.clone();
                     forgetful
                         .iter_mut()
@@ -60,14 +59,19 @@ impl Steps<'_> {
     /// A restarted pilot abandons all its rounds. Its last proposal need not be on its disk, as long as it has
     /// concluded nothing from the votes.
     fn restart_pilot(&self, mut world: World, role: PilotRole) -> Vec<World> {
-        let last = self.world.fast_rounds.iter().rfind(|round| round.place.0 == role);
+        let last = self
+            .world
+            .fast_rounds
+            .iter()
+            .rfind(|round| round.place.0 == role);
         let unflushed = last.filter(|round| !round.over).map(|round| round.place.1);
         world.proposed[role as usize] = u64::MAX;
         for fast_round in &mut world.fast_rounds {
             Rc::make_mut(fast_round).over |= fast_round.place.0 == role;
         }
         if self.rules.forgets_mark {
-            let is_own = |record: &Record| matches!(record, Record::Committed(of, ..) if *of == role);
+            let is_own =
+                |record: &Record| matches!(record, Record::Committed(of, ..) if *of == role);
             world.forget(self.scope, ReplicaId(role as u32), is_own);
         }
         let lost = unflushed.map(|index| self.with_lost_proposal(&world, (role, index)));

@@ -84,7 +84,7 @@ struct Rules {
 }
 
 impl Rules {
-    const RIGHT: Self = Self {
+    const CORRECT: Self = Self {
         choose,
         final_dependency,
         overwrites_vote: false,
@@ -347,7 +347,7 @@ impl World {
         }
         for (position, round) in self.accept_rounds.iter().enumerate() {
             if self.may_be_learnt(scope) || self.is_awaited(round.place) {
-                steps.have_accepted(position, out);
+                steps.run_accept_round(position, out);
             }
         }
         if self.may_be_learnt(scope) {

@@ -12,9 +12,9 @@ use depfast_copilot::core::*;
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Elimination {
     /// The entries keep their place and are executed later.
-    Permits,
+    ExecuteLater,
     /// The entries are treated as executed, which is a planted flaw.
-    Advances,
+    MarkExecuted,
 }
 
 /// The proposals and the decisions of both logs.
@@ -113,9 +113,9 @@ const REPLICAS: u64 = 4;
 enum Takeover {
     Never,
     /// The state with more changes is kept.
-    Rightly,
+    KeepNewerState,
     /// The other replica's state is always adopted, which is a planted flaw.
-    Blindly,
+    AlwaysAdopt,
 }
 
 struct Lives {
@@ -168,7 +168,7 @@ impl Life {
         if !self.core.install(&others, theirs.core.greatest_dep()) {
             return false;
         }
-        if takeover == Takeover::Blindly || theirs.order.len() > self.order.len() {
+        if takeover == Takeover::AlwaysAdopt || theirs.order.len() > self.order.len() {
             self.order.clone_from(&theirs.order);
             self.done.clone_from(&theirs.done);
         }
@@ -192,7 +192,7 @@ impl Life {
                 .expect("it is ready")
                 .choice
                 .clone();
-            if elimination == Elimination::Advances && role == PilotRole::Copilot {
+            if elimination == Elimination::MarkExecuted && role == PilotRole::Copilot {
                 while core.log(PilotRole::Pilot).executed() < choice.dep {
                     core.executed(
                         PilotRole::Pilot,
@@ -200,7 +200,7 @@ impl Life {
                     );
                 }
             }
-            if elimination == Elimination::Advances && role == PilotRole::Pilot {
+            if elimination == Elimination::MarkExecuted && role == PilotRole::Pilot {
                 let next = core.log(PilotRole::Copilot).executed().next();
                 if core.decision(PilotRole::Copilot, next).is_none() && next <= choice.dep {
                     core.executed(PilotRole::Copilot, next);
@@ -232,7 +232,7 @@ const SEEDS: u64 = 20_000;
 #[test]
 fn replicas_execute_alike_in_whatever_order_they_learn() {
     for seed in 0..SEEDS {
-        let (differ, _) = outcome(seed, Elimination::Permits, Takeover::Never);
+        let (differ, _) = outcome(seed, Elimination::ExecuteLater, Takeover::Never);
         assert!(!differ, "seed {seed}");
     }
 }
@@ -241,7 +241,7 @@ fn replicas_execute_alike_in_whatever_order_they_learn() {
 fn replicas_that_are_ahead_of_each_other_agree() {
     let mut met = 0;
     for seed in 0..SEEDS {
-        let (differ, crossed) = outcome(seed, Elimination::Permits, Takeover::Rightly);
+        let (differ, crossed) = outcome(seed, Elimination::ExecuteLater, Takeover::KeepNewerState);
         assert!(!differ, "seed {seed}");
         met += usize::from(crossed);
     }
@@ -250,10 +250,12 @@ fn replicas_that_are_ahead_of_each_other_agree() {
 
 #[test]
 fn taking_eliminated_entries_for_executed_is_caught() {
-    assert!((0..SEEDS).any(|seed| outcome(seed, Elimination::Advances, Takeover::Never).0));
+    assert!((0..SEEDS).any(|seed| outcome(seed, Elimination::MarkExecuted, Takeover::Never).0));
 }
 
 #[test]
 fn taking_over_a_state_that_lacks_own_changes_is_caught() {
-    assert!((0..SEEDS).any(|seed| outcome(seed, Elimination::Permits, Takeover::Blindly).0));
+    assert!(
+        (0..SEEDS).any(|seed| outcome(seed, Elimination::ExecuteLater, Takeover::AlwaysAdopt).0)
+    );
 }

@@ -53,7 +53,9 @@ impl Steps<'_> {
             if reports.len() < quorums.majority() {
                 continue;
             }
-            let told = reports.iter().map(|answer| (answer.after.at(), answer.told.clone()));
+            let told = reports
+                .iter()
+                .map(|answer| (answer.after.at(), answer.told.clone()));
             let told = Vec::from_iter(told);
             let mut world = self.world.with(reports.iter().map(|report| &report.after));
             if let Some(doubt) = doubt(quorums, &told) {

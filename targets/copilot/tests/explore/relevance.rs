@@ -296,7 +296,9 @@ impl FastRound {
     pub(super) fn is_open_at(&self, at: &Acceptor) -> bool {
         let (role, index) = self.place;
         let refuses = |entry: &Entry| {
-            let promised = entry.promised.is_some_and(|ballot| ballot > self.vote.ballot());
+            let promised = entry
+                .promised
+                .is_some_and(|ballot| ballot > self.vote.ballot());
             entry.commit.is_some() || entry.accepted.is_some() || promised
         };
         !self.answers.contains_key(&at.me()) && !at.log(role).get(index).is_some_and(refuses)

@@ -77,7 +77,9 @@ impl<'a> Steps<'a> {
         let mut seen = BTreeSet::new();
         for id in self.world.ids() {
             let answers = answers(id).into_iter();
-            let answers: BTreeMap<u64, _> = answers.map(|answer| (name(&answer), Rc::new(answer))).collect();
+            let answers: BTreeMap<u64, _> = answers
+                .map(|answer| (name(&answer), Rc::new(answer)))
+                .collect();
             let mut more = Vec::new();
             for (those, names) in found.iter().filter(|(those, _)| those.len() < most) {
                 for (name, answer) in &answers {

@@ -12,7 +12,12 @@ impl Steps<'_> {
         let round = &self.world.prepare_rounds[position];
         let (role, index) = round.place;
         let mut recoverers = vec![self.scope.replica(round.ballot.proposer)];
-        for ((of, at), choice) in self.world.chosen.iter().filter(|decision| decision.0.0 != role) {
+        for ((of, at), choice) in self
+            .world
+            .chosen
+            .iter()
+            .filter(|decision| decision.0.0 != role)
+        {
             for mut informed in recoverers.clone() {
                 informed.commit(
                     *of,
@@ -27,7 +32,11 @@ impl Steps<'_> {
         }
         let majority = self.world.quorums().majority();
         for answers in self.gather(majority, |id| self.conflicts(position, id), Clone::clone) {
-            let told = Vec::from_iter(answers.iter().map(|answer| (answer.after.at(), answer.told.clone())));
+            let told = Vec::from_iter(
+                answers
+                    .iter()
+                    .map(|answer| (answer.after.at(), answer.told.clone())),
+            );
             for recoverer in &recoverers {
                 if let Resolution::Chosen(choice) = recoverer.resolve(role, index, doubt, &told) {
                     let mut world = self.world.with(answers.iter().map(|answer| &answer.after));

@@ -76,7 +76,7 @@ fn each_role_may_be_killed_and_come_back_under_load() {
 }
 
 #[test]
-fn acknowledged_writes_survive_the_end_of_all() {
+fn acknowledged_writes_survive_killing_all_replicas() {
     let mut group = start(3, Durability::Fsync);
     for key in 0..50 {
         assert_eq!(

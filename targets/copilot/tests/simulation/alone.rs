@@ -13,7 +13,7 @@ use testkit::reply::command;
 use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
 
 /// Sends writes continuously, whether or not they are answered.
-fn ask_on_and_on(scene: &Scene, stream: Stream) {
+fn write_forever(scene: &Scene, stream: Stream) {
     let env = scene.sim.env();
     scene.sim.env().spawn(async move {
         for number in 0u64.. {
@@ -45,7 +45,7 @@ fn what_a_pilot_proposed_alone_is_left_alone() {
     scene.sim.partition(&[PILOT]);
     for _ in 0..40 {
         let stream = scene.cluster.connect(PILOT).unwrap();
-        ask_on_and_on(&scene, stream);
+        write_forever(&scene, stream);
     }
     scene.run(Duration::from_secs(240));
     assert_eq!(scene.role(FOLLOWER), kv::ReplicaRole::Pilot);
@@ -67,7 +67,7 @@ fn what_a_pilot_proposed_alone_is_left_alone() {
 }
 
 /// Returns an endpoint with which the test stands in for the follower.
-fn in_its_place() -> Endpoint {
+fn follower_endpoint() -> Endpoint {
     let peers = [PILOT, COPILOT].map(|id| (id, format!("{id}:7000")));
     Endpoint {
         me: FOLLOWER,
@@ -80,12 +80,12 @@ fn in_its_place() -> Endpoint {
 /// A replica prepares an entry beyond the end of the pilot's log, and fails. The pilot's next entry comes after it, and
 /// must wait for all entries in the gap. Only the pilot knows of them, because its client contacts no other replica.
 #[test]
-fn entries_that_somebody_only_asked_for_hold_up_nobody() {
+fn entries_that_were_only_prepared_do_not_block_the_pilot() {
     let scene = Scene::new(3);
     let envelope = scene.replica(FOLLOWER).roster().envelope(PILOT);
     scene.cluster.crash(FOLLOWER);
     scene.sim.start(FOLLOWER, move |env| async move {
-        let rpc = Rpc::join(&env, in_its_place()).await.unwrap();
+        let rpc = Rpc::join(&env, follower_endpoint()).await.unwrap();
         let asked = Prepare {
             role: PilotRole::Pilot,
             index: Index(9),
@@ -110,7 +110,7 @@ fn entries_that_somebody_only_asked_for_hold_up_nobody() {
 /// A duplicate of the first snapshot request arrives after the pilot has executed more. The requester has the original
 /// header, so the store must be from the same moment.
 #[test]
-fn a_snapshot_is_of_one_moment() {
+fn a_snapshot_stays_consistent_when_its_first_request_is_duplicated() {
     let scene = Scene::new(3);
     let write = |key: &str| {
         let written = scene.ask(PILOT, &["SET", key, "1"]);
@@ -122,7 +122,7 @@ fn a_snapshot_is_of_one_moment() {
     let pieces = Rc::new(RefCell::new(Vec::new()));
     let got = Rc::clone(&pieces);
     scene.sim.start(FOLLOWER, move |env| async move {
-        let rpc = Rpc::join(&env, in_its_place()).await.unwrap();
+        let rpc = Rpc::join(&env, follower_endpoint()).await.unwrap();
         let ask = |piece| {
             let request = SnapshotRequest { attempt: 7, piece };
             rpc.call(PILOT, SNAPSHOT, vec![envelope.encode(), request.encode()])

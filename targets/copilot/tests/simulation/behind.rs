@@ -25,7 +25,7 @@ fn propose(scene: &Scene, stream: &Stream, numbers: Range<u64>) {
 }
 
 /// Returns the indexes up to which a replica has truncated and executed a log.
-fn stands(scene: &Scene, id: ReplicaId, role: PilotRole) -> (Index, Index) {
+fn log_positions(scene: &Scene, id: ReplicaId, role: PilotRole) -> (Index, Index) {
     scene
         .replica(id)
         .inspect(|core, _| (core.log(role).base(), core.log(role).executed()))
@@ -33,7 +33,7 @@ fn stands(scene: &Scene, id: ReplicaId, role: PilotRole) -> (Index, Index) {
 
 /// Each of two replicas is ahead in one log by more than it has kept, and nobody else is left.
 #[test]
-fn two_that_are_ahead_of_each_other_agree() {
+fn two_replicas_that_are_each_ahead_in_one_log_converge() {
     for durability in [Durability::Memory, Durability::Fsync] {
         let mut setup = Setup::new(3, durability, Memory::Short);
         // Pilots that hear no votes would otherwise wait for their turn, and gather commands meanwhile.
@@ -55,7 +55,7 @@ fn two_that_are_ahead_of_each_other_agree() {
         scene.sim.restore();
         scene.sim.cut(COPILOT, PILOT);
         scene.sim.cut(COPILOT, FOLLOWER);
-        let done = |id, role| stands(&scene, id, role).1 >= Index(40);
+        let done = |id, role| log_positions(&scene, id, role).1 >= Index(40);
         let both = || PilotRole::BOTH.into_iter().all(|role| done(COPILOT, role));
         let decided = scene.sim.run_until(millis(600), both);
         assert!(decided, "{}", describe(&scene.cluster));
@@ -69,8 +69,8 @@ fn two_that_are_ahead_of_each_other_agree() {
             (PILOT, COPILOT, PilotRole::Pilot),
             (COPILOT, PILOT, PilotRole::Copilot),
         ] {
-            let forgotten = stands(&scene, ahead, role).0;
-            let missing = stands(&scene, behind, role).1.next();
+            let forgotten = log_positions(&scene, ahead, role).0;
+            let missing = log_positions(&scene, behind, role).1.next();
             assert!(missing <= forgotten, "{role}: {}", describe(&scene.cluster));
         }
 

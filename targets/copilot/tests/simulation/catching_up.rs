@@ -40,7 +40,11 @@ fn lagging(size: u32) -> (Scene, ReplicaId) {
 /// How long a replica takes to get all keys, while the group goes on writing.
 fn time_to_catch_up(scene: &Scene, late: ReplicaId) -> Duration {
     let began = scene.sim.now();
-    while scene.replica(late).inspect(|_, machine| machine.store.len()) < KEYS {
+    while scene
+        .replica(late)
+        .inspect(|_, machine| machine.store.len())
+        < KEYS
+    {
         assert!(scene.sim.now() - began < millis(60_000), "it stays behind");
         let stream = scene.cluster.connect(COPILOT).unwrap();
         scene.ask_within(millis(10), &stream, &["SET", "0", "v"]);
@@ -63,12 +67,17 @@ fn begin_transfer(scene: &Scene, late: ReplicaId) -> Rc<Cell<usize>> {
     let waits = count_waits(scene, late, "snapshot");
     scene.sim.restore();
     assert!(scene.sim.run_until(millis(1000), || waits.get() > KEYS / 2));
-    assert_eq!(scene.replica(late).inspect(|_, machine| machine.store.len()), 0);
+    assert_eq!(
+        scene
+            .replica(late)
+            .inspect(|_, machine| machine.store.len()),
+        0
+    );
     waits
 }
 
 #[test]
-fn a_peer_with_a_slow_disk_does_not_delay_it() {
+fn a_peer_with_a_slow_disk_does_not_delay_catching_up() {
     for slow in [PILOT, COPILOT, FOLLOWER] {
         let (scene, late) = lagging(5);
         scene

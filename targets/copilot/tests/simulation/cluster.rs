@@ -174,7 +174,11 @@ pub(crate) fn is_healed(cluster: &Cluster) -> bool {
 /// is complete. They hold no command, and the next proposal recovers the gap.
 pub(crate) fn is_healed_up_to_gap(cluster: &Cluster) -> bool {
     let has_no_command = |entry: &Entry| {
-        entry.vote.is_none() && entry.commit.iter().all(|commit| commit.choice.value.is_none())
+        entry.vote.is_none()
+            && entry
+                .commit
+                .iter()
+                .all(|commit| commit.choice.value.is_none())
     };
     agrees(cluster, |log| {
         log.executed() == log.committed() && log.open().all(has_no_command)

@@ -48,7 +48,7 @@ impl Entries {
                 }
                 if let Some((_, copilot)) = replicas.first() {
                     let quorums = copilot.inspect(|core, _| core.quorums());
-                    check_one_way((role, index), replicas, &entries, quorums)?;
+                    check_single_path((role, index), replicas, &entries, quorums)?;
                 }
                 is_settled &= entries.iter().all(|(_, entry)| entry.commit.is_some());
                 if is_settled {
@@ -154,7 +154,7 @@ fn check_known_to_pilot(place: Place, replicas: &Replicas, entry: &Entry) -> Res
 }
 
 /// I9: a pilot takes the fast path or the regular one, not both.
-fn check_one_way(
+fn check_single_path(
     place: Place,
     replicas: &Replicas,
     entries: &[(ReplicaId, Entry)],

@@ -22,7 +22,7 @@ fn blocked(scene: &Scene) -> Option<Index> {
 /// The copilot begins to take over an entry and is cut off. By the time it returns, its peers have truncated the entry.
 /// They reject the request, and it installs their snapshot instead of deciding anything.
 #[test]
-fn nobody_decides_again_what_was_forgotten() {
+fn a_truncated_entry_is_not_decided_again() {
     for durability in [Durability::Memory, Durability::Fsync] {
         let scene = Scene::with(3, durability, Memory::Short);
         let mut invariants = Invariants::default();

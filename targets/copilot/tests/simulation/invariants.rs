@@ -50,11 +50,12 @@ impl Invariants {
     pub(crate) fn check(&mut self, cluster: &Cluster) -> Result<(), String> {
         self.setup.get_or_insert_with(|| cluster.setup.clone());
         let mut replicas = cluster.running();
-        self.check_last_words(&replicas)?;
+        self.check_crashed_replicas(&replicas)?;
         // A crash may undo state that has not been announced yet.
         replicas.retain(|(_, copilot)| copilot.is_durable());
         // A member without its log counts as down until its replacement votes.
-        replicas.retain(|(id, replica)| replica.is_voter() && !cluster.setup.lost_disks.is_lost(*id));
+        replicas
+            .retain(|(id, replica)| replica.is_voter() && !cluster.setup.lost_disks.is_lost(*id));
         for (id, copilot) in &replicas {
             let (id, life) = (*id, lives(cluster, *id));
             let log = copilot.roster().own.id;
@@ -92,10 +93,12 @@ impl Invariants {
 
     /// Checks the decisions of replicas that have crashed since the previous check. They may have acknowledged writes
     /// that no other replica knows to be decided.
-    fn check_last_words(&mut self, running: &Replicas) -> Result<(), String> {
+    fn check_crashed_replicas(&mut self, running: &Replicas) -> Result<(), String> {
         let before = std::mem::replace(&mut self.running, running.to_vec());
         for (id, copilot) in before {
-            let runs = running.iter().any(|(_, replica)| Rc::ptr_eq(replica, &copilot));
+            let runs = running
+                .iter()
+                .any(|(_, replica)| Rc::ptr_eq(replica, &copilot));
             if !runs && copilot.are_decisions_safe() {
                 copilot.inspect(|core, _| self.check_agreement(id, CRASHED, core))?;
                 self.compared.remove(&(id, CRASHED));

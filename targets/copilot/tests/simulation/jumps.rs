@@ -11,7 +11,7 @@ const JUMPS: u64 = 5;
 
 /// No pilot loses its role, no client waits long, and every request on every connection is answered.
 #[test]
-fn a_delay_that_jumps_stops_nobody() {
+fn abrupt_changes_of_a_pilots_delay_block_no_client() {
     for (size, durability) in [
         (3, Durability::Memory),
         (3, Durability::Fsync),

@@ -7,27 +7,27 @@ use depfast_copilot::core::{Acceptor, Ballot, Entry, Index, PilotRole, Vote};
 
 /// The last observed state of each replica.
 #[derive(Default)]
-pub(crate) struct Kept(BTreeMap<(ReplicaId, PilotRole), Said>);
+pub(crate) struct Kept(BTreeMap<(ReplicaId, PilotRole), LogAnswers>);
 
 /// A replica's observed state for one log.
 #[derive(Default)]
-struct Said {
+struct LogAnswers {
     /// Everything up to here is decided.
     committed: Index,
     /// The replica may have told others that it has seen the log up to here.
     known: Index,
     /// The replica's answers about the entries after the decided ones.
-    entries: BTreeMap<Index, Words>,
+    entries: BTreeMap<Index, EntryAnswers>,
 }
 
 /// A replica's answers about one entry.
 #[derive(Debug)]
-struct Words {
+struct EntryAnswers {
     ballots: [(&'static str, Option<Ballot>); 3],
     is_decided: bool,
 }
 
-impl Words {
+impl EntryAnswers {
     fn of(entry: &Entry) -> Self {
         let accepted = entry.accepted.as_ref().map(|(ballot, _)| *ballot);
         let voted = entry.vote.as_ref().map(Vote::ballot);
@@ -53,13 +53,13 @@ impl Kept {
         for role in PilotRole::BOTH {
             let log = core.log(role);
             let view = core.view_state(role).current;
-            let said = Said {
+            let said = LogAnswers {
                 committed: log.committed(),
                 known: log.known(),
                 entries: log
                     .committed()
                     .until(log.last())
-                    .filter_map(|index| Some((index, Words::of(log.get(index)?))))
+                    .filter_map(|index| Some((index, EntryAnswers::of(log.get(index)?))))
                     .collect(),
             };
             let before = self.0.entry((id, role)).or_default();

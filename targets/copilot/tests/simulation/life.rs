@@ -22,12 +22,12 @@ use crate::messages::check_messages;
 use crate::waits::Waits;
 
 const KEYS: u64 = 3;
-const FAULTY: Duration = Duration::from_millis(2000);
+const FAULT_DURATION: Duration = Duration::from_millis(2000);
 const SLICE: Duration = Duration::from_millis(25);
 /// After the faults, everything that was asked is executed everywhere within this time. A replacement adds two view changes.
-const HEALING: Duration = Duration::from_secs(8);
+const HEALING_TIMEOUT: Duration = Duration::from_secs(8);
 /// How long a healed group is watched, besides the time that it would take to replace a pilot twice.
-const CALM: Duration = Duration::from_millis(500);
+const CALM_DURATION: Duration = Duration::from_millis(500);
 
 /// Returns the setup of a random run. In most runs, pilots are replaced so quickly that it happens several times while
 /// the faults go on.
@@ -140,7 +140,7 @@ pub(crate) fn live_with(seed: u64, adjust: impl FnOnce(Setup) -> Setup) -> Resul
         RandomFaults::run(known, env, faults, counts).await;
     });
     let (mut backlogged, mut full_logs) = (0, 0);
-    let end = sim.now() + FAULTY;
+    let end = sim.now() + FAULT_DURATION;
     while sim.now() < end {
         sim.run_for(SLICE);
         messages.borrow_mut().check_replicas(&cluster);
@@ -166,7 +166,7 @@ pub(crate) fn live_with(seed: u64, adjust: impl FnOnce(Setup) -> Setup) -> Resul
     }
     let healing = sim.now();
     // The reads below must close such a gap.
-    if !cluster.run_until(HEALING, is_healed) && !is_healed_up_to_gap(&cluster) {
+    if !cluster.run_until(HEALING_TIMEOUT, is_healed) && !is_healed_up_to_gap(&cluster) {
         let state = describe(&cluster);
         return Err(format!("the healed group does not agree:\n{state}"));
     }
@@ -179,13 +179,13 @@ pub(crate) fn live_with(seed: u64, adjust: impl FnOnce(Setup) -> Setup) -> Resul
         read.set(Some(read_counter(cluster_read, env).await));
     });
     let mut waits = Waits::default();
-    let end = sim.now() + CALM + cluster.setup.timing.suspicion * 2;
+    let end = sim.now() + CALM_DURATION + cluster.setup.timing.suspicion * 2;
     while sim.now() < end {
         sim.run_for(SLICE);
         waits.check(&cluster)?;
     }
     // A pilot that was suspected before may have been replaced since.
-    if !cluster.run_until(HEALING, is_healed) {
+    if !cluster.run_until(HEALING_TIMEOUT, is_healed) {
         let state = describe(&cluster);
         return Err(format!("the group is not well any more:\n{state}"));
     }

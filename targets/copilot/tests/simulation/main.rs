@@ -110,7 +110,7 @@ fn faults_break_no_promise() {
 }
 
 #[test]
-fn a_seed_is_a_run() {
+fn the_same_seed_gives_the_same_run() {
     let lives = || Vec::from_iter((0..16).map(|seed| live(seed, None).unwrap()));
     let first = lives();
     assert_eq!(first, lives());

@@ -321,7 +321,8 @@ impl MessageRules {
                 let reply: FastReply = self.granted(answer, place, view)?;
                 let is_logged = self.evidence.on_disk(id, role, |log| {
                     log.holds(index, view, |entry| {
-                        entry.vote
+                        entry
+                            .vote
                             .iter()
                             .any(|vote| (vote.value.origin, vote.dep) == (view, reply.dep))
                     })

@@ -278,8 +278,8 @@ impl Model {
             );
             let last = log.entries.keys().next_back().copied().unwrap_or_default();
             for index in real.executed().until(last.max(real.last())) {
-                let [held, flushed] =
-                    [real.get(index), log.entries.get(&index)].map(|entry| entry.unwrap_or(&nothing));
+                let [held, flushed] = [real.get(index), log.entries.get(&index)]
+                    .map(|entry| entry.unwrap_or(&nothing));
                 assert!(
                     held == flushed,
                     "durability: {id} has {held:?} at {role} {index}, but its disk has {flushed:?}"

@@ -147,7 +147,7 @@ fn a_pilot_may_restart_at_any_moment() {
 
 /// The power fails at each moment, and one replica never comes back.
 #[test]
-fn two_of_three_know_everything_after_a_power_failure() {
+fn two_of_three_replicas_recover_all_writes_after_a_power_failure() {
     for (role, pilot) in PILOTS {
         for moment in MOMENTS {
             for absent in [PILOT, COPILOT, FOLLOWER] {
@@ -169,7 +169,7 @@ fn two_of_three_know_everything_after_a_power_failure() {
 /// A pilot crashes during a takeover, after a replica that lacks the entry has made its promise. A follower crashes
 /// with it. All three survivors are needed for a majority, and none has taken over the role yet.
 #[test]
-fn who_takes_over_may_die_in_the_middle() {
+fn a_pilot_may_die_during_its_takeover() {
     for (role, owner) in PILOTS {
         let scene = Scene::new(5);
         let other = if owner == PILOT { COPILOT } else { PILOT };

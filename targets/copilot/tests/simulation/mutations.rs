@@ -72,7 +72,7 @@ fn entries_that_only_the_pilot_knew(
 
 /// This violates I6, by which an eliminated dependency cannot get other commands.
 #[test]
-fn not_waiting_for_what_a_later_view_may_replace_is_caught() {
+fn eliminating_an_entry_that_a_later_view_may_replace_is_caught() {
     let violation = (0..10).find_map(|seed| {
         let right = entries_that_only_the_pilot_knew(seed, None).unwrap();
         assert!(right.views() > 0, "somebody succeeds the copilot");

@@ -16,11 +16,11 @@ use crate::scene::{COPILOT, PILOT, Scene};
 /// The node on which the clients run.
 pub(crate) const CLIENTS: NodeId = NodeId(900);
 /// The number of commands that a session has in flight.
-const UNDER_WAY: usize = 8;
+const MAX_IN_FLIGHT: usize = 8;
 /// The maximum think time before a session's next command.
 const THINK: Duration = Duration::from_micros(600);
 /// The interval at which a connection polls for commands to send.
-const PACE: Duration = Duration::from_micros(200);
+const POLL_INTERVAL: Duration = Duration::from_micros(200);
 
 /// A session, and its connection to each pilot.
 pub(crate) struct Pair {
@@ -48,7 +48,7 @@ struct Connection {
 impl Pair {
     /// Starts a session that sends commands forever.
     pub(crate) fn start(scene: &Scene, session: u64) -> Self {
-        Self::with_window(scene, session, UNDER_WAY)
+        Self::with_window(scene, session, MAX_IN_FLIGHT)
     }
 
     /// Like `start`, but with at most `window` commands in flight.
@@ -139,7 +139,7 @@ impl Connection {
                 let commands = commands.borrow();
                 cursor = commands.below.max(cursor);
                 let mut expected = self.expected.borrow_mut();
-                while cursor < commands.next && expected.len() < 2 * UNDER_WAY {
+                while cursor < commands.next && expected.len() < 2 * MAX_IN_FLIGHT {
                     let (number, below) = (cursor.to_string(), commands.below.to_string());
                     let key = format!("{session}-{cursor}");
                     let words = ["DF.DO", &number, &below, "SET", &key, "x"];
@@ -151,7 +151,7 @@ impl Connection {
             if !out.is_empty() && self.stream.write_all(&out).await.is_err() {
                 return;
             }
-            env.timeout("pace", PACE).await;
+            env.timeout("pace", POLL_INTERVAL).await;
         }
     }
 

@@ -48,7 +48,10 @@ fn a_lagging_successor_restarts_twice(
         scene.run(millis(300));
     }
     let has_placeholder = scene.replica(FOLLOWER).inspect(|core, _| {
-        let vote = core.log(role).get(index).and_then(|entry| entry.vote.as_ref());
+        let vote = core
+            .log(role)
+            .get(index)
+            .and_then(|entry| entry.vote.as_ref());
         vote.is_some_and(Vote::is_placeholder)
     });
 

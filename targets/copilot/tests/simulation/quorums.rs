@@ -92,7 +92,9 @@ impl Evidence {
         dep: Index,
     ) -> bool {
         self.on_disk(id, role, |log| {
-            log.holds(index, view, |entry| entry.fence.is_some_and(|fence| fence <= dep))
+            log.holds(index, view, |entry| {
+                entry.fence.is_some_and(|fence| fence <= dep)
+            })
         })
     }
 
@@ -131,7 +133,10 @@ impl Evidence {
                 .values()
                 .filter(|dep| **dep <= choice.dep)
                 .count();
-            return attempt.proposal.iter().any(|proposal| proposal.value == choice.value)
+            return attempt
+                .proposal
+                .iter()
+                .any(|proposal| proposal.value == choice.value)
                 && self.is_majority(peers, self.has_voted(id, place, ballot.view));
         }
         if !self.has_promised(id, place, ballot) || !self.is_majority(attempt.reports.len(), true) {

@@ -39,7 +39,8 @@ pub(crate) fn check(
             for reports in subsets(&all, quorums.majority()) {
                 let mut chosen: Choice = choose(quorums, &reports);
                 if let Some(doubt) = doubt(quorums, &reports) {
-                    let inspect = |id: ReplicaId| &replicas.iter().find(|replica| replica.0 == id).unwrap().1;
+                    let inspect =
+                        |id: ReplicaId| &replicas.iter().find(|replica| replica.0 == id).unwrap().1;
                     let conflicts = |id| {
                         inspect(id).inspect(|core, _| core.conflicts(role, *index, chosen.dep))
                     };

@@ -145,7 +145,7 @@ fn a_starved_follower_deposes_nobody() {
 
 /// A pilot that was cut off for long and comes back finds another one in its place and goes on as a follower.
 #[test]
-fn a_pilot_that_comes_back_makes_room() {
+fn a_replaced_pilot_returns_as_a_follower() {
     let scene = Scene::new(3);
     scene.load(FOLLOWER, 4);
     scene.run(millis(100));
@@ -213,7 +213,7 @@ fn a_command_whose_answer_is_acknowledged_holds_up_nobody() {
 
 /// Idle replicas send only heartbeats, so they cost almost nothing.
 #[test]
-fn idle_replicas_only_beat() {
+fn idle_replicas_send_only_heartbeats() {
     let scene = Scene::new(3);
     let before = scene.sim.steps();
     scene.sim.run_for(10 * SECOND);
@@ -223,7 +223,7 @@ fn idle_replicas_only_beat() {
 
 /// The size of a message between replicas is bounded, however much clients write at once.
 #[test]
-fn large_values_go_in_parts() {
+fn large_values_are_spread_over_bounded_batches() {
     let scene = Scene::new(3);
     let value = "v".repeat(300 << 10);
     for client in 0..30 {

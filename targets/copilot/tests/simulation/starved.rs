@@ -16,7 +16,7 @@ fn starve(scene: &Scene) {
 }
 
 #[test]
-fn its_suspicion_is_shared_by_nobody() {
+fn a_starved_follower_cannot_depose_healthy_pilots() {
     let scene = Scene::new(3);
     scene.load(PILOT, 8);
     scene.load(COPILOT, 8);
@@ -37,7 +37,7 @@ fn its_suspicion_is_shared_by_nobody() {
 
 /// The pilot is healthy but unreachable for a while, so the starved follower does get the role.
 #[test]
-fn if_it_gets_the_role_all_the_same_the_group_goes_on() {
+fn the_group_keeps_serving_if_a_starved_follower_becomes_pilot() {
     let scene = Scene::new(3);
     scene.load(COPILOT, 4);
     scene.load(PILOT, 4);

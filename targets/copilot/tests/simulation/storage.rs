@@ -45,7 +45,7 @@ impl Unflushed {
 
 /// A replica crashes during the write of a change, which is randomly lost, torn or kept.
 #[test]
-fn whatever_is_unflushed_may_be_lost() {
+fn tolerates_the_loss_of_any_unflushed_change() {
     for unflushed in [
         Unflushed::Vote,
         Unflushed::Acceptance,
@@ -88,7 +88,7 @@ fn whatever_is_unflushed_may_be_lost() {
 }
 
 #[test]
-fn the_log_file_stays_short_and_says_everything() {
+fn compaction_keeps_the_log_file_short_and_complete() {
     let scene = Scene::with(3, Durability::Fsync, Memory::Short);
     scene.load(FOLLOWER, 4);
     scene.run(Duration::from_secs(5));

@@ -10,7 +10,7 @@ use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
 
 /// Each role goes to another follower, though the three that are left are the barest majority.
 #[test]
-fn both_pilots_of_five_are_succeeded() {
+fn both_pilots_of_five_are_replaced() {
     for durability in [Durability::Memory, Durability::Fsync] {
         let scene = Scene::with(5, durability, Memory::Long);
         scene.load(FOLLOWER, 4);

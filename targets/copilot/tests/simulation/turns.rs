@@ -137,7 +137,10 @@ fn a_slow_pilot_is_not_waited_for() {
 #[test]
 fn stale_proposals_do_not_delay_a_single_client() {
     let effects = effects(&three(), NEAR, Load::PlainClient, &[COPILOT]);
-    assert!(effects.iter().all(|effect| effect.throughput >= 0.9), "{effects:?}");
+    assert!(
+        effects.iter().all(|effect| effect.throughput >= 0.9),
+        "{effects:?}"
+    );
 }
 
 #[test]

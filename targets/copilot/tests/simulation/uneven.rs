@@ -33,7 +33,7 @@ fn make_uneven(scene: &Scene, victim: ReplicaId, late: ReplicaId) {
 
 /// The other pilot is kept waiting by entry after entry, and soon waits less.
 #[test]
-fn messages_that_reach_some_late_keep_nobody_waiting() {
+fn unevenly_delayed_messages_do_not_block_clients() {
     for (victim, other) in [(PILOT, COPILOT), (COPILOT, PILOT)] {
         for late in [other, FOLLOWER] {
             let scene = Scene::new(3);
@@ -77,7 +77,7 @@ fn taken_over(scene: &Scene, time: u64) -> usize {
 
 /// A pilot that has recovered from being slow is waited for again, even with realistic flush times.
 #[test]
-fn a_pilot_that_is_well_again_decides_its_entries_itself() {
+fn a_recovered_pilot_decides_its_own_entries_again() {
     let scene = Scene::durable(3);
     for id in [PILOT, COPILOT, FOLLOWER] {
         let flush = Duration::from_micros(500)..Duration::from_micros(1500);

@@ -64,8 +64,13 @@ impl Group {
             "agreement: {place:?} is {known:?} and {commit:?}"
         );
         known.dep_seen = known.dep_seen.max(commit.dep_seen);
-        for (other, theirs) in self.decisions.iter().filter(|(other, _)| other.0 != place.0) {
-            let misses = |commit: &Commit, index| commit.choice.value.is_some() && commit.choice.dep < index;
+        for (other, theirs) in self
+            .decisions
+            .iter()
+            .filter(|(other, _)| other.0 != place.0)
+        {
+            let misses =
+                |commit: &Commit, index| commit.choice.value.is_some() && commit.choice.dep < index;
             assert!(
                 !(misses(commit, other.1) && misses(theirs, place.1)),
                 "conflict: {place:?} and {other:?} are both committed"

@@ -36,7 +36,11 @@ pub(crate) fn run(seed: u64, mutation: Option<Mutation>) -> Life {
     }
     group.rounds.clear();
     for failed in (0..32_u32).filter(|set| set.count_ones() == 2) {
-        let alive = Vec::from_iter(shuffled(rng).into_iter().filter(|member| failed >> member & 1 == 0));
+        let alive = Vec::from_iter(
+            shuffled(rng)
+                .into_iter()
+                .filter(|member| failed >> member & 1 == 0),
+        );
         let mut rest = group.clone();
         let ends = PerPilot::new(|role| group.last_known(role, &ALL));
         // Stale votes are discarded as the logs are recovered, so the order matters.
@@ -78,13 +82,17 @@ fn advance(group: &mut Group, rng: &mut Rng, mut round: usize) -> Option<()> {
 }
 
 fn propose(group: &mut Group, rng: &mut Rng) -> Option<()> {
-    let round = shuffled(rng).into_iter().find_map(|member| group.propose(member))?;
+    let round = shuffled(rng)
+        .into_iter()
+        .find_map(|member| group.propose(member))?;
     advance(group, rng, round)
 }
 
 /// A pilot reaches only one peer. Returns the entry, that peer, and the other three replicas.
 fn propose_to_one(group: &mut Group, rng: &mut Rng) -> Option<(Place, [usize; 4])> {
-    let round = shuffled(rng).into_iter().find_map(|member| group.propose(member))?;
+    let round = shuffled(rng)
+        .into_iter()
+        .find_map(|member| group.propose(member))?;
     let mut peers = shuffled(rng).to_vec();
     peers.retain(|member| *member != group.rounds[round].owner);
     group.deliver(round, &peers[..1]);

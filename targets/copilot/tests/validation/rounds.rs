@@ -145,7 +145,8 @@ impl Group {
         } = round;
         let replica = &self.replicas[owner];
         let quorums = replica.quorums();
-        let has_majority = round.answered.iter().filter(|answered| **answered).count() >= quorums.majority();
+        let has_majority =
+            round.answered.iter().filter(|answered| **answered).count() >= quorums.majority();
         let next = match round.phase {
             _ if round.is_over => return None,
             Phase::Validate(doubt, answers) => {

@@ -13,7 +13,7 @@ use crate::time::Instant;
 use crate::trace::{Trace, WaitsOn};
 
 /// The maximum number of alerts kept. Beyond it, the oldest is dropped.
-const KEPT: usize = 256;
+const MAX_ALERTS: usize = 256;
 
 /// A sign that the node, or what it depends on, has failed slow.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -82,7 +82,7 @@ impl Alerts {
     pub fn raise(&self, alert: Alert) {
         {
             let mut kept = self.kept.borrow_mut();
-            if kept.len() == KEPT {
+            if kept.len() == MAX_ALERTS {
                 kept.pop_front();
             }
             kept.push_back(alert);

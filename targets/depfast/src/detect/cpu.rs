@@ -71,7 +71,7 @@ pub struct CpuDetector {
 
 /// The minimum share of a window in which the thread must want the CPU. Lost CPU time does not matter to a mostly idle
 /// node.
-const WANTED: f64 = 0.3;
+const MIN_WANTED_SHARE: f64 = 0.3;
 
 impl CpuDetector {
     /// Creates a detector that alerts after every `patience` consecutive observations in which the thread got less than
@@ -99,7 +99,7 @@ impl Detector for CpuDetector {
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<Finding> {
         let got = seen.cpu.share().unwrap_or(1.0);
-        let bad = got < self.share && seen.cpu.wanted() > seen.window.mul_f64(WANTED);
+        let bad = got < self.share && seen.cpu.wanted() > seen.window.mul_f64(MIN_WANTED_SHARE);
         let alert = self.strikes.count(bad, self.patience);
         let finding = Finding {
             label: "share of the CPU time that the worker thread wanted".to_owned(),

@@ -19,9 +19,9 @@ pub struct WaitDetector {
 }
 
 /// A spike below this is not reported.
-const FLOOR: Duration = Duration::from_millis(5);
+const MIN_SPIKE: Duration = Duration::from_millis(5);
 /// The number of observations with waits that are needed before a spike can be detected.
-const HISTORY: u32 = 10;
+const MIN_OBSERVATIONS: u32 = 10;
 /// The weight of the newest observation in the history.
 const WEIGHT: f64 = 0.1;
 
@@ -77,8 +77,8 @@ impl WaitDetector {
         let Some(mean) = mean.filter(|_| !matches!(wait.on, WaitsOn::Local | WaitsOn::Time)) else {
             return;
         };
-        let threshold = (point.usual * self.factor).max(FLOOR.as_secs_f64());
-        let spike = point.observations >= HISTORY && mean > threshold;
+        let threshold = (point.usual * self.factor).max(MIN_SPIKE.as_secs_f64());
+        let spike = point.observations >= MIN_OBSERVATIONS && mean > threshold;
         if point.spikes.count(spike, self.patience) {
             report(mean, threshold);
         }

@@ -126,7 +126,7 @@ mod tests {
     };
 
     #[test]
-    fn a_frame_is_read_where_it_was_written_only() {
+    fn a_frame_header_decodes_only_at_its_own_position() {
         let bytes = HERE.encode(9);
         assert_eq!(bytes.len(), HEAD);
         assert_eq!(Head::decode(&bytes, 9, 64), Some(HERE));

@@ -175,9 +175,12 @@ impl Event for OrEvent<'_> {
     /// of one, and local dependencies are reported only if there are no others.
     fn dependencies(&self) -> Vec<Dependency> {
         let is_peer = |dependency: &Dependency| matches!(dependency.on, WaitsOn::Peer(_));
-        let is_remote = |dependency: &Dependency| is_peer(dependency) || matches!(dependency.on, WaitsOn::Quorum { .. });
+        let is_remote = |dependency: &Dependency| {
+            is_peer(dependency) || matches!(dependency.on, WaitsOn::Quorum { .. })
+        };
         let parts = self.parts.iter().map(|part| part.dependencies());
-        let (remote, local): (Vec<_>, Vec<_>) = parts.partition(|dependencies| dependencies.iter().any(is_remote));
+        let (remote, local): (Vec<_>, Vec<_>) =
+            parts.partition(|dependencies| dependencies.iter().any(is_remote));
         if remote.is_empty() {
             return local.concat();
         }
@@ -185,8 +188,8 @@ impl Event for OrEvent<'_> {
         let mut all = remote.concat();
         all.retain(is_remote);
         if total > 1 && all.iter().any(is_peer) {
-            let peers = all.extract_if(.., |dependencies| is_peer(dependencies));
-            let peers = peers.flat_map(|dependencies| dependencies.members).collect();
+            let peers = all.extract_if(.., |dependency| is_peer(dependency));
+            let peers = peers.flat_map(|dependency| dependency.members).collect();
             all.push(Dependency::new(WaitsOn::Quorum { needed, total }, peers));
         }
         all
@@ -254,7 +257,10 @@ pub(super) async fn wait(env: &Env, label: &'static str, event: &dyn Event) -> O
             .trace()
             .begin_all(label, &dependencies, || event.traced_calls());
         let on = || {
-            let on: Vec<_> = dependencies.iter().map(|dependencies| dependencies.on.to_string()).collect();
+            let on: Vec<_> = dependencies
+                .iter()
+                .map(|dependency| dependency.on.to_string())
+                .collect();
             on.join(", ")
         };
         let decided = env.within_default(label, on, event.decision()).await;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::compound::Event;
 use crate::detect::{Alert, Finding};
-use crate::env::{Env, unless_over};
+use crate::env::{Env, with_deadline};
 
 /// The time limit for waits that have none of their own. If it is not set, they can last indefinitely.
 #[derive(Default)]
@@ -39,7 +39,7 @@ impl Env {
         let began = self.now();
         let alarm = self.timeout(label, limit);
         // The trace should show the wait for the event, and not a wait for a timer.
-        let output = unless_over(event, alarm.decision()).await;
+        let output = with_deadline(event, alarm.decision()).await;
         if output.is_none() {
             let finding = Finding::stall(&self.trace(), label, &on(), self.now() - began, limit);
             let alert = Alert::new(self.now(), "stall", finding);

@@ -120,7 +120,7 @@ impl QuorumEvent {
         count.set(count.get() + 1);
         if self.decided().is_some() {
             self.0.waiters.wake_all();
-            self.let_go();
+            self.clean_up_calls();
         }
     }
 
@@ -154,7 +154,7 @@ impl QuorumEvent {
             self.0.traced.borrow_mut().push(traced.clone());
         }
         call.watch(move |result| quorum.vote(member, judge(result)));
-        self.let_go();
+        self.clean_up_calls();
     }
 
     /// Once the quorum is decided, drops the added calls that are still queued on this node because of a slow peer or
@@ -162,18 +162,18 @@ impl QuorumEvent {
     /// messages learns where the gap is.
     pub fn drop_unsent(&self) {
         self.0.drops_unsent.set(true);
-        self.let_go();
+        self.clean_up_calls();
     }
 
     /// Abandons the calls that are still unanswered when the time `after` has passed since the decision. They fail with
     /// [`RpcError::Released`](crate::RpcError::Released), which frees their slots and their closures.
     pub fn release(&self, after: Duration) {
         self.0.release.set(Some(after));
-        self.let_go();
+        self.clean_up_calls();
     }
 
     /// Drops or releases the remaining calls as configured, if the quorum is decided.
-    fn let_go(&self) {
+    fn clean_up_calls(&self) {
         let Inner { env, calls, .. } = &*self.0;
         let lets_go = self.0.drops_unsent.get() || self.0.release.get().is_some();
         if !lets_go || self.decided().is_none() || calls.borrow().is_empty() {
@@ -217,7 +217,7 @@ impl QuorumEvent {
             waiting.link(|| self.traced_calls());
             let on = || self.waits_on().to_string();
             let reached = self.0.env.within_default(label, on, self.reach()).await;
-            waiting.met(self.0.members.borrow().iter().map(|(member, _)| *member));
+            waiting.record_members(self.0.members.borrow().iter().map(|(member, _)| *member));
             if reached.is_none() {
                 return Outcome::Timeout;
             }

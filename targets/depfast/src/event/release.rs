@@ -13,7 +13,7 @@ use crate::rpc::Call;
 use crate::time::Instant;
 
 /// The maximum number of quorums that await late answers. Beyond it, the first is released immediately.
-const AWAITED: usize = 1 << 14;
+const MAX_PENDING_RELEASES: usize = 1 << 14;
 
 /// The scheduled releases of all quorums of a node. They share one coroutine, because one per quorum would cost more
 /// than the calls do.
@@ -37,7 +37,9 @@ impl Releases {
         let surplus = {
             let mut due = self.due.borrow_mut();
             due.insert(key, calls);
-            (due.len() > AWAITED).then(|| due.pop_first()).flatten()
+            (due.len() > MAX_PENDING_RELEASES)
+                .then(|| due.pop_first())
+                .flatten()
         };
         if let Some((_, calls)) = surplus {
             release(calls);

@@ -16,17 +16,17 @@ impl Budgets {
             .iter()
             .filter_map(|group| File::open(group.join("cpu.stat")).ok());
         let mut budgets = Self(files.collect());
-        budgets.0.retain(|file| held_back(file).is_some());
+        budgets.0.retain(|file| throttled(file).is_some());
         budgets
     }
 
     /// Returns the total number of periods in which these control groups were throttled.
-    pub(super) fn held_back(&self) -> u64 {
-        self.0.iter().filter_map(held_back).sum()
+    pub(super) fn throttled(&self) -> u64 {
+        self.0.iter().filter_map(throttled).sum()
     }
 }
 
-fn held_back(file: &File) -> Option<u64> {
+fn throttled(file: &File) -> Option<u64> {
     let mut text = [0; 1024];
     let length = file.read_at(&mut text, 0).ok()?;
     let text = std::str::from_utf8(&text[..length]).ok()?;
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_within_reach_is_left_out() {
+    fn skips_unreachable_control_groups() {
         assert!(found("0::/../elsewhere\n", "").is_empty());
         assert!(found("no line\n", "nor this").is_empty());
     }

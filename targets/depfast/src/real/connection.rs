@@ -52,7 +52,7 @@ impl PeerOutbox {
 }
 
 /// Sends the frames of `outbox` and delivers received frames to `inbox`, until either direction ends.
-pub(super) async fn converse(
+pub(super) async fn run_connection(
     stream: &mut TcpStream,
     peer: NodeId,
     outbox: &PeerOutbox,
@@ -66,7 +66,7 @@ pub(super) async fn converse(
 }
 
 /// Sends the handshake, bypassing the queue.
-pub(super) async fn greet(stream: &TcpStream, mut hello: Bytes) -> io::Result<()> {
+pub(super) async fn send_handshake(stream: &TcpStream, mut hello: Bytes) -> io::Result<()> {
     while hello.has_remaining() {
         stream.writable().await?;
         match stream.try_write(&hello) {

@@ -166,7 +166,7 @@ impl DiskBackend for RealDisk {
 }
 
 /// The maximum number of bytes queued for a file's thread. Protocols wait for their writes long before they reach it.
-const WAITING: usize = 256 << 20;
+const MAX_QUEUED_BYTES: usize = 256 << 20;
 /// The bytes charged for each queued operation in addition to its data.
 const OVERHEAD: usize = 256;
 
@@ -185,7 +185,7 @@ impl FileBackend for RealFile {
             FileOp::Truncate { .. } | FileOp::Allocate { .. } => 0,
         };
         let (cost, before) = (bytes + OVERHEAD, self.waiting.get());
-        if before > 0 && before + cost > WAITING {
+        if before > 0 && before + cost > MAX_QUEUED_BYTES {
             let why = "too many bytes are already queued for the disk";
             return done(Err(io::Error::new(io::ErrorKind::ResourceBusy, why)));
         }

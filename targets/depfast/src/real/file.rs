@@ -57,10 +57,10 @@ fn read(file: &File, offset: u64, length: usize) -> io::Result<Bytes> {
 }
 
 /// The kernel takes at most 1024 buffers in one call.
-const PIECES: usize = 1024;
+const MAX_IO_SLICES: usize = 1024;
 
 fn write(file: &File, mut offset: u64, parts: &[Bytes]) -> io::Result<()> {
-    for group in parts.chunks(PIECES) {
+    for group in parts.chunks(MAX_IO_SLICES) {
         let slices: Vec<_> = group.iter().map(|part| io::IoSlice::new(part)).collect();
         let total: usize = group.iter().map(Bytes::len).sum();
         let position = i64::try_from(offset).map_err(io::Error::other)?;

@@ -14,7 +14,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::task::AbortHandle;
 
-use super::connection::{PeerOutbox, converse, greet};
+use super::connection::{PeerOutbox, run_connection, send_handshake};
 use super::coroutine::Panics;
 use crate::env::{Frame, FrameId, Inbox, LocalFuture, SendError, Transport};
 use crate::id::NodeId;
@@ -23,11 +23,11 @@ use crate::rpc::Endpoint;
 /// The first bytes of the handshake, which the dialling node's ID follows.
 const MAGIC: &[u8; 4] = b"DPF1";
 /// The maximum number of incoming connections. Each costs a bounded buffer.
-const ACCEPTED: usize = 256;
+const MAX_INCOMING_CONNECTIONS: usize = 256;
 /// The time limit for the handshake of an incoming connection.
-const HELLO_LIMIT: Duration = Duration::from_secs(10);
-const FIRST_BACKOFF: Duration = Duration::from_millis(20);
-const LAST_BACKOFF: Duration = Duration::from_millis(500);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+const MIN_BACKOFF: Duration = Duration::from_millis(20);
+const MAX_BACKOFF: Duration = Duration::from_millis(500);
 
 pub(super) async fn join(
     endpoint: Endpoint,
@@ -89,7 +89,10 @@ impl Transport for Peers {
         let frame_id = self.last_frame_id.get() + 1;
         self.last_frame_id.set(frame_id);
         let dialled = self.dialled.borrow();
-        if let Some(dialled) = dialled.get(&to).filter(|connection| connection.peer.connected.get()) {
+        if let Some(dialled) = dialled
+            .get(&to)
+            .filter(|connection| connection.peer.connected.get())
+        {
             return dialled.peer.outbox.push(frame_id, frame);
         }
         match self.accepted.borrow().get(&to) {
@@ -99,8 +102,10 @@ impl Transport for Peers {
     }
 
     fn withdraw(&self, to: NodeId, frame_id: FrameId) -> bool {
-        (self.dialled.borrow().get(&to)).is_some_and(|connection| connection.peer.outbox.withdraw(frame_id))
-            || (self.accepted.borrow().get(&to)).is_some_and(|connection| connection.outbox.withdraw(frame_id))
+        (self.dialled.borrow().get(&to))
+            .is_some_and(|connection| connection.peer.outbox.withdraw(frame_id))
+            || (self.accepted.borrow().get(&to))
+                .is_some_and(|connection| connection.outbox.withdraw(frame_id))
     }
 
     fn add_peer(&self, id: NodeId, address: String) {
@@ -133,21 +138,21 @@ impl Peers {
     }
 
     async fn dial(&self, peer: &Peer) {
-        let mut backoff = FIRST_BACKOFF;
+        let mut backoff = MIN_BACKOFF;
         loop {
             if let Ok(mut stream) = TcpStream::connect(&peer.address).await
                 && stream.set_nodelay(true).is_ok()
-                && greet(&stream, self.hello()).await.is_ok()
+                && send_handshake(&stream, self.hello()).await.is_ok()
             {
-                backoff = FIRST_BACKOFF;
+                backoff = MIN_BACKOFF;
                 peer.connected.set(true);
-                let _reason = converse(&mut stream, peer.id, &peer.outbox, &self.inbox).await;
+                let _reason = run_connection(&mut stream, peer.id, &peer.outbox, &self.inbox).await;
                 peer.connected.set(false);
                 peer.outbox.clear();
                 self.inbox.disconnected(peer.id);
             }
             pause(backoff).await;
-            backoff = (backoff * 2).min(LAST_BACKOFF);
+            backoff = (backoff * 2).min(MAX_BACKOFF);
         }
     }
 
@@ -156,11 +161,11 @@ impl Peers {
     }
 
     async fn accept(self: Rc<Self>, listener: TcpListener) {
-        let places = Arc::new(Semaphore::new(ACCEPTED));
+        let places = Arc::new(Semaphore::new(MAX_INCOMING_CONNECTIONS));
         loop {
             let Ok((stream, _)) = listener.accept().await else {
                 // Out of descriptors, most likely: wait until there are some again.
-                pause(LAST_BACKOFF).await;
+                pause(MAX_BACKOFF).await;
                 continue;
             };
             let Ok(place) = Arc::clone(&places).try_acquire_owned() else {
@@ -178,7 +183,7 @@ impl Peers {
     async fn receive(&self, mut stream: TcpStream) -> io::Result<()> {
         stream.set_nodelay(true)?;
         let mut hello = [0; 8];
-        tokio::time::timeout(HELLO_LIMIT, stream.read_exact(&mut hello)).await??;
+        tokio::time::timeout(HANDSHAKE_TIMEOUT, stream.read_exact(&mut hello)).await??;
         let [m, a, g, i, id @ ..] = hello;
         let peer = NodeId(u32::from_le_bytes(id));
         if [m, a, g, i] != *MAGIC || peer == self.me {
@@ -193,7 +198,7 @@ impl Peers {
         let old = self.accepted.borrow_mut().insert(peer, accepted);
         drop(old);
         let result = tokio::select! {
-            ended = converse(&mut stream, peer, &outbox, &self.inbox) => ended,
+            ended = run_connection(&mut stream, peer, &outbox, &self.inbox) => ended,
             _ = later => Ok(()),
         };
         self.accepted

@@ -8,9 +8,9 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use crate::env::{Frame, FrameId, SendError};
 
 /// Buffers up to this size are coalesced by copying. Larger ones are sent without a copy.
-const COPIED: usize = 2048;
+const MAX_COPIED_BYTES: usize = 2048;
 /// The number of bytes that are prepared for writing at a time. The frames behind them can still be withdrawn.
-const READY: usize = 128 << 10;
+const READY_BYTES: usize = 128 << 10;
 /// The bytes charged for each queued frame in addition to its data.
 const OVERHEAD: usize = 64;
 
@@ -18,7 +18,7 @@ const OVERHEAD: usize = 64;
 pub(super) struct FrameQueue {
     /// The queued frames, sorted by ID. An empty frame has been withdrawn.
     frames: VecDeque<(FrameId, Frame)>,
-    taken_back: usize,
+    withdrawn: usize,
     ready: EncodedFrames,
     /// The bytes that the queued frames count against the limit.
     cost: usize,
@@ -41,7 +41,7 @@ impl FrameQueue {
     pub(super) fn new(limit: usize) -> Self {
         Self {
             frames: VecDeque::new(),
-            taken_back: 0,
+            withdrawn: 0,
             ready: EncodedFrames::default(),
             cost: 0,
             limit,
@@ -72,10 +72,10 @@ impl FrameQueue {
             return false;
         }
         self.cost -= cost(&frame);
-        self.taken_back += 1;
-        if self.taken_back > self.frames.len() / 2 {
+        self.withdrawn += 1;
+        if self.withdrawn > self.frames.len() / 2 {
             self.frames.retain(|(_, frame)| !frame.is_empty());
-            self.taken_back = 0;
+            self.withdrawn = 0;
         }
         true
     }
@@ -93,11 +93,11 @@ impl FrameQueue {
         &mut self,
         write: impl FnOnce(&[IoSlice<'_>]) -> Result<usize, E>,
     ) -> Result<(), E> {
-        while self.ready.bytes < READY
+        while self.ready.bytes < READY_BYTES
             && let Some((_, frame)) = self.frames.pop_front()
         {
             if frame.is_empty() {
-                self.taken_back -= 1;
+                self.withdrawn -= 1;
             } else {
                 self.cost -= cost(&frame);
                 self.ready.push(frame);
@@ -111,7 +111,7 @@ impl EncodedFrames {
     fn push(&mut self, frame: Frame) {
         for part in frame {
             self.bytes += part.len();
-            if part.len() <= COPIED {
+            if part.len() <= MAX_COPIED_BYTES {
                 self.tail.put(part);
             } else {
                 self.seal_tail();
@@ -188,9 +188,9 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_ready_can_be_taken_back() {
-        let mut queue = FrameQueue::new(10 * READY);
-        let large = || vec![Bytes::from(vec![7u8; READY])];
+    fn frames_can_be_withdrawn_until_they_are_prepared() {
+        let mut queue = FrameQueue::new(10 * READY_BYTES);
+        let large = || vec![Bytes::from(vec![7u8; READY_BYTES])];
         for frame_id in 1..=5 {
             queue.push(frame_id, large()).unwrap();
         }
@@ -209,8 +209,8 @@ mod tests {
                 })
                 .unwrap();
         }
-        assert_eq!(sent, 2 * READY - 10 + 4);
-        assert_eq!((queue.cost, queue.taken_back), (0, 0));
+        assert_eq!(sent, 2 * READY_BYTES - 10 + 4);
+        assert_eq!((queue.cost, queue.withdrawn), (0, 0));
     }
 
     trait Concat {

@@ -11,10 +11,10 @@ use std::time::{Duration, Instant};
 use super::budget::Budgets;
 
 /// The interval at which the worker checks whether it was throttled.
-const LOOK: Duration = Duration::from_millis(10);
+const CHECK_INTERVAL: Duration = Duration::from_millis(10);
 /// The initial and the maximum interval between the starts of two turns of a throttled worker.
-const FIRST: Duration = Duration::from_micros(100);
-const MOST: Duration = Duration::from_micros(500);
+const INITIAL_TURN_INTERVAL: Duration = Duration::from_micros(100);
+const MAX_TURN_INTERVAL: Duration = Duration::from_micros(500);
 /// Each check without throttling shortens the interval by `1 / DECAY`, which halves it in half a minute. With a faster
 /// decay, the worker would be throttled again every second.
 const DECAY: u32 = 4096;
@@ -24,8 +24,8 @@ pub(super) struct Turns(Mutex<TurnState>);
 
 struct TurnState {
     budgets: Budgets,
-    held_back: u64,
-    looked: Instant,
+    throttled: u64,
+    last_check: Instant,
     began: Instant,
     interval: TurnInterval,
 }
@@ -34,9 +34,9 @@ impl Turns {
     pub(super) fn new(budgets: Budgets) -> Self {
         let now = Instant::now();
         Self(Mutex::new(TurnState {
-            held_back: budgets.held_back(),
+            throttled: budgets.throttled(),
             budgets,
-            looked: now,
+            last_check: now,
             began: now,
             interval: TurnInterval::default(),
         }))
@@ -63,10 +63,10 @@ impl Turns {
 impl TurnState {
     fn end(&mut self) -> Duration {
         let now = Instant::now();
-        if now - self.looked >= LOOK {
-            self.looked = now;
-            let before = std::mem::replace(&mut self.held_back, self.budgets.held_back());
-            self.interval.adapt(self.held_back > before);
+        if now - self.last_check >= CHECK_INTERVAL {
+            self.last_check = now;
+            let before = std::mem::replace(&mut self.throttled, self.budgets.throttled());
+            self.interval.adapt(self.throttled > before);
         }
         self.interval.0.saturating_sub(now - self.began)
     }
@@ -80,8 +80,8 @@ impl TurnInterval {
     fn adapt(&mut self, was_held_back: bool) {
         let less = self.0 * (DECAY - 1) / DECAY;
         self.0 = match was_held_back {
-            true => (self.0 * 2).clamp(FIRST, MOST),
-            false if less < FIRST / 2 => Duration::ZERO,
+            true => (self.0 * 2).clamp(INITIAL_TURN_INTERVAL, MAX_TURN_INTERVAL),
+            false if less < INITIAL_TURN_INTERVAL / 2 => Duration::ZERO,
             false => less,
         };
     }
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn turns_move_apart_while_held_back_and_together_again_after() {
+    fn turn_interval_grows_while_throttled_and_decays_afterwards() {
         let mut interval = TurnInterval::default();
         interval.adapt(false);
         assert_eq!(interval.0, Duration::ZERO);

@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 
-use super::pending::PER_PEER;
+use super::pending::MAX_CALLS_PER_PEER;
 use super::{CAST, Responder, Rpc, Service};
 use crate::env::{Env, LocalFuture};
 use crate::id::NodeId;
@@ -49,7 +49,7 @@ struct Dispatcher<R> {
 
 impl<R: Fn(NodeId, u8, &mut Bytes) -> Option<Handler>> Service for Dispatcher<R> {
     fn handle(&self, from: NodeId, method: u8, mut body: Bytes, respond: Responder) {
-        if self.running.borrow().get(&from) == Some(&PER_PEER) {
+        if self.running.borrow().get(&from) == Some(&MAX_CALLS_PER_PEER) {
             return;
         }
         let Some(Handler { name, answer }) = (self.read)(from, method, &mut body) else {

@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_a_frame_is_refused() {
+    fn rejects_invalid_frames() {
         assert_eq!(open(&mut Bytes::from_static(b"short")), None);
         assert_eq!(open(&mut Bytes::from_static(b"9123456789")), None);
     }

@@ -73,7 +73,7 @@ impl Rpc {
             me: endpoint.me,
             transport: RefCell::new(None),
             peers: RefCell::new(endpoint.peers.clone()),
-            pending: RefCell::new(PendingCalls::of_life(env.random_u64())),
+            pending: RefCell::new(PendingCalls::with_random_start(env.random_u64())),
             service: RefCell::new(None),
         });
         let inbox: Rc<dyn Inbox> = Rc::<Inner>::clone(&inner);
@@ -197,7 +197,10 @@ impl Inner {
         method: u8,
         body: Vec<Bytes>,
     ) -> Result<(Completion<RpcResult>, u64), RpcError> {
-        let limit = self.env.max_pending_calls().unwrap_or(pending::PER_PEER);
+        let limit = self
+            .env
+            .max_pending_calls()
+            .unwrap_or(pending::MAX_CALLS_PER_PEER);
         let (id, completion, surplus) = self.pending.borrow_mut().open(to, limit);
         if let Some(oldest) = surplus {
             self.env.mark("superseded calls");
@@ -226,7 +229,8 @@ impl Inner {
     fn withdraw(&self, to: NodeId, id: u64) -> bool {
         let frame_id = self.pending.borrow().frame_id(to, id);
         let transport = self.transport.borrow();
-        (frame_id.zip(transport.as_ref())).is_some_and(|(frame_id, transport)| transport.withdraw(to, frame_id))
+        (frame_id.zip(transport.as_ref()))
+            .is_some_and(|(frame_id, transport)| transport.withdraw(to, frame_id))
     }
 
     fn give_up(&self, to: NodeId, id: u64, why: RpcError) {

@@ -8,7 +8,7 @@ use crate::id::NodeId;
 
 /// The maximum number of unanswered calls to one peer. Beyond it the oldest is abandoned, so that a stopped peer costs
 /// bounded memory.
-pub(super) const PER_PEER: usize = 4096;
+pub(super) const MAX_CALLS_PER_PEER: usize = 4096;
 
 #[derive(Default)]
 pub(super) struct PendingCalls {
@@ -24,7 +24,7 @@ pub(super) struct Unanswered {
 impl PendingCalls {
     /// Starts the call IDs at a random number. Otherwise a late answer to a call from before a restart could be
     /// mistaken for the answer to a new call.
-    pub(super) fn of_life(random: u64) -> Self {
+    pub(super) fn with_random_start(random: u64) -> Self {
         Self {
             last_id: random >> 1,
             calls: BTreeMap::new(),
@@ -97,14 +97,14 @@ mod tests {
     fn the_oldest_call_to_a_silent_peer_is_given_up() {
         let mut pending = PendingCalls::default();
         let silent = NodeId(2);
-        for _ in 0..PER_PEER {
-            assert!(pending.open(silent, PER_PEER).2.is_none());
+        for _ in 0..MAX_CALLS_PER_PEER {
+            assert!(pending.open(silent, MAX_CALLS_PER_PEER).2.is_none());
         }
-        assert!(pending.open(NodeId(3), PER_PEER).2.is_none());
-        let (_, _, surplus) = pending.open(silent, PER_PEER);
+        assert!(pending.open(NodeId(3), MAX_CALLS_PER_PEER).2.is_none());
+        let (_, _, surplus) = pending.open(silent, MAX_CALLS_PER_PEER);
         assert_eq!(surplus, Some(1));
         assert!(pending.close(silent, 1).is_some());
         assert!(pending.close(silent, 1).is_none());
-        assert_eq!(pending.drain(silent).len(), PER_PEER);
+        assert_eq!(pending.drain(silent).len(), MAX_CALLS_PER_PEER);
     }
 }

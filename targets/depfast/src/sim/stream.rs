@@ -102,7 +102,7 @@ pub(super) struct Pipe {
     /// The sender and the receiver, if the simulated link between them applies.
     way: Option<(NodeId, NodeId)>,
     /// The data in transit. `None` marks the end of the stream.
-    under_way: RefCell<VecDeque<Option<Vec<u8>>>>,
+    in_transit: RefCell<VecDeque<Option<Vec<u8>>>>,
     last_arrival: Cell<Instant>,
     arrived: RefCell<VecDeque<u8>>,
     /// The number of bytes that were written but not yet read.
@@ -124,7 +124,7 @@ impl Pipe {
     fn new(way: Option<(NodeId, NodeId)>) -> Self {
         Self {
             way,
-            under_way: RefCell::default(),
+            in_transit: RefCell::default(),
             last_arrival: Cell::default(),
             arrived: RefCell::default(),
             outstanding: Cell::default(),
@@ -136,7 +136,7 @@ impl Pipe {
 
     /// Sends bytes, or the end of the stream for `None`. They arrive in order, however the link behaves.
     fn send(self: &Rc<Self>, world: &World, bytes: Option<Vec<u8>>) {
-        self.under_way.borrow_mut().push_back(bytes);
+        self.in_transit.borrow_mut().push_back(bytes);
         let mut delay = DELAY;
         if let Some((from, to)) = self.way {
             let (network, mut rng) = (world.network.borrow(), world.rng.borrow_mut());
@@ -157,7 +157,7 @@ impl Pipe {
         if self.way.is_some_and(is_cut) && self.state.get() == PipeState::Open {
             return world.schedule(RETRANSMISSION, move |world| self.arrive(world));
         }
-        let first = self.under_way.borrow_mut().pop_front();
+        let first = self.in_transit.borrow_mut().pop_front();
         match first {
             Some(Some(bytes)) => {
                 self.arrived.borrow_mut().extend(bytes);

@@ -12,7 +12,7 @@ use crate::env::LocalFuture;
 use crate::id::NodeId;
 
 /// The maximum number of waits that are kept, and also of serving coroutines.
-const KEPT: usize = 4096;
+const MAX_RECORDS: usize = 4096;
 
 /// A call that was made while linking was on.
 #[derive(Clone, Debug)]
@@ -133,8 +133,9 @@ impl Trace {
         let stats = &self.stats.borrow()[open.stats];
         let (label, on) = (stats.label, stats.on);
         // The timeout of a wait starts right after it under the same label, and would make the wait appear twice.
-        let is_limited =
-            |record: &WaitRecord| (record.label, record.serving, record.took) == (label, serving, None);
+        let is_limited = |record: &WaitRecord| {
+            (record.label, record.serving, record.took) == (label, serving, None)
+        };
         let waits = &self.linking.waits;
         if on == WaitsOn::Time
             && waits
@@ -181,7 +182,7 @@ impl WaitGuard {
 fn keep<T>(records: &RefCell<BTreeMap<u64, T>>, serial: u64, record: T) {
     let mut records = records.borrow_mut();
     records.insert(serial, record);
-    if records.len() > KEPT {
+    if records.len() > MAX_RECORDS {
         records.pop_first();
     }
 }

@@ -209,7 +209,7 @@ impl Trace {
     ) -> Vec<WaitGuard> {
         let begin = |dependency: &Dependency| {
             let waiting = self.begin(label, dependency.on);
-            waiting.met(dependency.members.iter().copied());
+            waiting.record_members(dependency.members.iter().copied());
             waiting.link(|| {
                 let is_to_member =
                     |call: &TracedCall| dependency.members.contains(&call.id().callee);
@@ -289,7 +289,7 @@ impl fmt::Debug for Trace {
 
 impl WaitGuard {
     /// Records the members of the awaited quorum.
-    pub(crate) fn met(&self, members: impl Iterator<Item = NodeId>) {
+    pub(crate) fn record_members(&self, members: impl Iterator<Item = NodeId>) {
         let open = self
             .slot
             .and_then(|slot| self.trace.open.borrow().get(slot));

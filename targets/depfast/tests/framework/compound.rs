@@ -13,7 +13,7 @@ fn after(env: &Env, (seconds, verdict): (u32, Verdict)) -> QuorumEvent {
 }
 
 #[test]
-fn any_part_triggers_an_or_and_all_parts_an_and() {
+fn or_events_need_any_part_while_and_events_need_all() {
     use Outcome::{Fail, Ready, Timeout};
     use Verdict::{Accept, Reject};
     let ors = [
@@ -76,7 +76,7 @@ fn compounds_nest_and_take_every_kind_of_event() {
 }
 
 #[test]
-fn conditions_come_and_go() {
+fn a_condition_can_become_false_again() {
     let ((), took) = run(|env| async move {
         let (a, b) = (ValueEvent::new(&env, 0), ValueEvent::new(&env, 0));
         let (one, other, steps) = (a.clone(), b.clone(), env.clone());

@@ -48,7 +48,7 @@ fn cpu_alerts(shares: &[f64]) -> Vec<Alert> {
 }
 
 #[test]
-fn a_worker_that_is_kept_from_running_again_and_again_is_noticed() {
+fn detects_a_repeatedly_starved_worker() {
     assert_eq!(cpu_alerts(&[1.0, 0.9, 0.6, 0.5]), []);
     assert_eq!(cpu_alerts(&[0.1, 0.1, 1.0, 0.1, 0.1]), [], "hiccups");
     let alerts = cpu_alerts(&[1.0, 0.1, 0.2, 0.3, 0.1, 0.1]);
@@ -61,7 +61,7 @@ fn a_worker_that_is_kept_from_running_again_and_again_is_noticed() {
 }
 
 #[test]
-fn a_worker_that_wants_little_misses_little() {
+fn a_mostly_idle_worker_raises_no_alert() {
     let env = Sim::new(1).env();
     let trace = env.trace();
     let seen = |awake: Duration| {
@@ -175,7 +175,7 @@ fn a_wait_over_its_limit_counts_before_it_ends() {
 }
 
 #[test]
-fn a_coroutine_that_is_stuck_is_named_once() {
+fn a_stuck_coroutine_is_reported_once() {
     let sim = Sim::new(1);
     let env = sim.env();
     let monitor = Monitor::start(&env, PERIOD);

@@ -9,7 +9,7 @@ use depfast::{QuorumEvent, ValueEvent, Verdict};
 use crate::support::{SECOND, run, vote_later};
 
 #[test]
-fn a_value_wakes_everyone_whom_it_satisfies() {
+fn a_value_wakes_all_waiters_whose_condition_holds() {
     let ((), took) = run(|env| async move {
         let value = ValueEvent::new(&env, 0);
         let reached = Rc::new(Cell::new(0));
@@ -32,7 +32,7 @@ fn a_value_wakes_everyone_whom_it_satisfies() {
 }
 
 #[test]
-fn what_takes_too_long_is_given_up() {
+fn a_wait_times_out_at_its_limit() {
     let outputs = run(|env| async move {
         let late = env.within("limit", SECOND, env.timeout("long", 5 * SECOND));
         let late = late.await;
@@ -43,7 +43,7 @@ fn what_takes_too_long_is_given_up() {
 }
 
 #[test]
-fn every_wait_is_counted_with_whom_it_depends_on() {
+fn every_wait_is_counted_with_its_dependency() {
     let (counts, _) = run(|env| async move {
         let quorum = QuorumEvent::majority(&env, 3);
         vote_later(&env, &quorum, &[(SECOND, Verdict::Accept); 3]);

@@ -58,7 +58,7 @@ fn dial(address: &str, me: u32) -> TcpStream {
 }
 
 #[test]
-fn a_backlog_that_arrives_at_once_lets_others_through() {
+fn a_burst_from_one_peer_does_not_starve_others() {
     let [address] = free_addresses();
     let directory = tempfile::tempdir().unwrap();
     let before_prompt = real::run(real::Options::new(directory.path()), |env| async move {

@@ -32,7 +32,7 @@ fn echoes(sim: &Sim) -> Rc<Cell<u32>> {
 }
 
 #[test]
-fn a_clock_may_be_ahead_and_go_wrong_but_never_back() {
+fn a_skewed_clock_stays_monotonic() {
     let sim = Sim::new(1);
     let skew = |ahead, rate| sim.set_clock(ONE, ClockSkew { ahead, rate });
     skew(100 * SECOND, 2.0);
@@ -88,7 +88,7 @@ fn a_slow_cpu_delays_what_a_node_does_and_its_detector_sees_it() {
 }
 
 #[test]
-fn a_way_may_be_cut_in_one_direction() {
+fn a_link_can_be_cut_in_one_direction() {
     let sim = Sim::new(1);
     let answered = echoes(&sim);
     let during = |change: &dyn Fn()| {
@@ -173,7 +173,7 @@ fn every_kind_of_disk_call_can_fail() {
 }
 
 #[test]
-fn a_system_ends_with_its_first_handle() {
+fn dropping_the_original_handle_ends_the_simulation() {
     let held = Rc::new(());
     let sim = Sim::new(1);
     let (kept, handle) = (Rc::clone(&held), sim.clone());
@@ -189,7 +189,7 @@ fn a_system_ends_with_its_first_handle() {
 }
 
 #[test]
-fn alerts_do_not_keep_their_node() {
+fn alerts_do_not_keep_their_node_alive() {
     let sim = Sim::new(1);
     let trace = Rc::new(RefCell::new(Weak::new()));
     let seen = Rc::clone(&trace);

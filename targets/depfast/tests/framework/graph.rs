@@ -78,7 +78,7 @@ fn waits_on_one_peer_are_red_and_waits_on_quorums_green_over_all_groups() {
 }
 
 #[test]
-fn a_quorum_of_all_lets_slowness_through() {
+fn a_quorum_that_needs_all_members_propagates_slowness() {
     let mut graph = Graph::default();
     graph.add_wait("", "n1", "n2", 3, 3, "everyone");
     graph.add_wait("", "n1", "n2", 2, 3, "a majority");

@@ -7,7 +7,7 @@ use depfast::{Env, RpcError, real};
 use crate::support::{ONE, TWO, call, endpoint, free_addresses, join_at, run_on};
 
 /// A new node calls an existing member that does not know it yet. It is then added as a peer, and removed again.
-async fn come_and_go(env: Env, old_address: String, new_address: String) {
+async fn add_and_remove_peer(env: Env, old_address: String, new_address: String) {
     let (old_id, new_id) = (ONE, TWO);
     let old = join_at(&env, endpoint(old_id, &old_address, &[])).await;
     let known = [(old_id, old_address.as_str())];
@@ -33,18 +33,18 @@ async fn come_and_go(env: Env, old_address: String, new_address: String) {
 }
 
 #[test]
-fn members_come_and_go_over_tcp() {
+fn peers_are_added_and_removed_over_tcp() {
     let [old, new] = free_addresses();
     let directory = tempfile::tempdir().unwrap();
     let options = real::Options::new(directory.path());
-    real::run(options, |env| come_and_go(env, old, new)).unwrap();
+    real::run(options, |env| add_and_remove_peer(env, old, new)).unwrap();
 }
 
 #[test]
-fn members_come_and_go_in_simulation() {
+fn peers_are_added_and_removed_in_simulation() {
     let sim = Sim::new(1);
     // Both join from one node, which the network knows by both names.
     sim.start(TWO, |env| async move { env.terminated().await });
     let (old, new) = ("old:1".to_owned(), "new:1".to_owned());
-    run_on(&sim, ONE, |env| come_and_go(env, old, new));
+    run_on(&sim, ONE, |env| add_and_remove_peer(env, old, new));
 }

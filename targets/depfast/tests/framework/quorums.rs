@@ -176,7 +176,7 @@ fn late_answers_are_awaited_for_a_while_and_then_released() {
 }
 
 #[test]
-fn what_a_slow_peer_has_not_taken_is_dropped_when_the_quorum_is_decided() {
+fn unsent_calls_are_dropped_when_the_quorum_is_decided() {
     let sim = Sim::new(1);
     sim.set_queue(ME, LAST, SECOND..SECOND);
     let arrived = start_members(&sim);

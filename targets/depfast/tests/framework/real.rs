@@ -38,7 +38,7 @@ fn timers_fire_in_order_however_short() {
 }
 
 #[test]
-fn what_is_written_is_read() {
+fn written_data_can_be_read_back() {
     let directory = tempfile::tempdir().unwrap();
     let options = real::Options::new(directory.path().join("new"));
     real::run(options.clone(), |env| async move {

@@ -43,7 +43,7 @@ fn bad_link() -> Link {
 }
 
 #[test]
-fn a_seed_is_a_run() {
+fn the_same_seed_gives_the_same_run() {
     let first_run = calls_over(bad_link(), 5);
     assert_eq!(first_run, calls_over(bad_link(), 5));
     assert_ne!(first_run, calls_over(bad_link(), 6));
@@ -119,7 +119,7 @@ fn torn(seed: u64) -> (Vec<String>, Bytes) {
 }
 
 #[test]
-fn a_crash_leaves_holes_in_large_writes_and_changes_of_names_happen_or_not() {
+fn a_crash_tears_large_writes_but_renames_are_atomic() {
     let outcomes: Vec<_> = (0..100).map(torn).collect();
     let any = |found: &dyn Fn(&[String], &[u8]) -> bool| {
         outcomes
@@ -133,7 +133,7 @@ fn a_crash_leaves_holes_in_large_writes_and_changes_of_names_happen_or_not() {
 }
 
 #[test]
-fn a_full_disk_takes_what_needs_no_space() {
+fn a_full_disk_accepts_writes_that_need_no_space() {
     let sim = Sim::new(1);
     let world = sim.clone();
     let results = run_on(&sim, ONE, |env| async move {
@@ -185,7 +185,7 @@ impl Service for LateEcho {
 }
 
 #[test]
-fn an_answer_owed_to_an_earlier_life_is_not_taken() {
+fn ignores_answers_to_calls_from_before_a_restart() {
     let sim = Sim::new(1);
     sim.start(TWO, |env| async move {
         let member = join(&env, TWO, &[ONE]).await;

@@ -63,7 +63,7 @@ async fn quorum(env: Env) -> Outcome {
 }
 
 #[test]
-fn a_quorum_that_is_never_decided() {
+fn an_undecided_quorum_times_out() {
     let (outcome, alerts) = ended(Some(LIMIT), |env, _| quorum(env));
     assert_eq!(outcome, Some(Outcome::Timeout));
     let told = "6.000000s stall: n1: replication (quorum 2/3) is 5.000, threshold 5.000";
@@ -76,7 +76,7 @@ fn without_a_default_timeout_a_wait_goes_on() {
 }
 
 #[test]
-fn a_limit_of_its_own_that_is_shorter_is_no_alert() {
+fn a_shorter_explicit_timeout_raises_no_alert() {
     let (outcome, alerts) = ended(Some(LIMIT), |env, _| async move {
         let quorum = QuorumEvent::majority(&env, 3);
         quorum.wait_for("replication", SECOND).await
@@ -85,7 +85,7 @@ fn a_limit_of_its_own_that_is_shorter_is_no_alert() {
 }
 
 #[test]
-fn a_peer_that_never_answers() {
+fn a_call_to_a_silent_peer_times_out() {
     let (answer, alerts) = ended(Some(LIMIT), |_, rpc| async move {
         rpc.call(TWO, 1, Vec::new()).wait("a vote").await
     });
@@ -95,7 +95,7 @@ fn a_peer_that_never_answers() {
 }
 
 #[test]
-fn a_disk_that_hangs() {
+fn a_hanging_disk_operation_times_out() {
     let (error, alerts) = ended(Some(LIMIT), |env, _| async move {
         let file = open(&env, "log").await;
         file.read(0, 1).wait("log read").await.unwrap_err()
@@ -111,7 +111,7 @@ fn a_disk_that_hangs() {
 }
 
 #[test]
-fn one_part_of_several_that_never_comes() {
+fn a_compound_event_with_a_stuck_part_times_out() {
     let (outcome, alerts) = ended(Some(LIMIT), |env, rpc| async move {
         let quorum = QuorumEvent::majority(&env, 3);
         let call = rpc.call(TWO, 1, Vec::new());

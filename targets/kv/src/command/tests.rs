@@ -23,7 +23,7 @@ fn stamps() -> impl Strategy<Value = Option<Stamp>> {
 
 /// Logs of released servers hold these bytes.
 #[test]
-fn entries_keep_their_bytes() {
+fn entry_encoding_is_stable() {
     let (key, value, condition) = (&b"k"[..], &b"v"[..], SetCondition::Absent);
     let (owned, pairs) = (Bytes::from_static(b"k"), KeyList::Listed(&[b"k", b"v"]));
     let both = vec![owned.clone(), Bytes::from_static(b"v")];
@@ -78,7 +78,7 @@ fn entries_keep_their_bytes() {
 
 proptest! {
     #[test]
-    fn every_operation_survives_the_log(stamp in stamps(), key: Vec<u8>, value: Vec<u8>, number: i64) {
+    fn every_operation_round_trips(stamp in stamps(), key: Vec<u8>, value: Vec<u8>, number: i64) {
         let (key, value) = (&key[..], &value[..]);
         let owned = Bytes::copy_from_slice(key);
         let both = vec![owned.clone(), Bytes::copy_from_slice(value)];
@@ -108,7 +108,7 @@ proptest! {
     }
 
     #[test]
-    fn lists_of_keys_survive_the_log(keys in vec(any::<Vec<u8>>(), 0..20)) {
+    fn key_lists_round_trip(keys in vec(any::<Vec<u8>>(), 0..20)) {
         let listed: Vec<_> = keys.iter().map(Vec::as_slice).collect();
         let op = Op::Del(KeyList::Listed(&listed));
         prop_assert!(survives(&Command::plain(op)));

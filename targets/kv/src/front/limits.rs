@@ -5,7 +5,7 @@ use resp::Malformed;
 use crate::store::VALUE_BYTES;
 
 /// The file descriptors that are reserved for logs, snapshots and peer connections, with a margin.
-const OWN_FILES: usize = 64;
+const RESERVED_FILES: usize = 64;
 
 /// The limits on the resources that clients can use. Beyond them, a client gets an error or has to wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,7 +47,7 @@ impl ClientLimits {
     /// an error, instead of waiting forever to be accepted.
     #[must_use]
     pub fn within(self, open_files: usize) -> Self {
-        let room = open_files.saturating_sub(OWN_FILES).max(1);
+        let room = open_files.saturating_sub(RESERVED_FILES).max(1);
         Self {
             connections: self.connections.min(room),
             ..self

@@ -61,7 +61,10 @@ impl FrontEnd {
     fn members(&self) -> Addresses {
         match self.replica.members() {
             known if known.is_empty() => self.addresses.clone(),
-            known => known.into_iter().map(|member| (member.id, member.client)).collect(),
+            known => known
+                .into_iter()
+                .map(|member| (member.id, member.client))
+                .collect(),
         }
     }
 

@@ -29,7 +29,7 @@ const HEADING: &str = "depbench data directory, format 1";
 const JOINING: &str = "joining";
 const MEMBERS_CHANGED: &str = "members changed";
 /// The size limit for an owner file, which is far more than any group needs.
-const LONGEST_FILE: usize = 1 << 20;
+const MAX_FILE_BYTES: usize = 1 << 20;
 /// The pause before the next attempt at writing the file.
 const PAUSE: Duration = Duration::from_secs(1);
 
@@ -166,7 +166,10 @@ impl Owner {
         Self {
             protocol,
             id,
-            members: members.iter().map(|(id, member)| (*id, plain(member))).collect(),
+            members: members
+                .iter()
+                .map(|(id, member)| (*id, plain(member)))
+                .collect(),
             membership: match joins {
                 true => Membership::Joining,
                 false => Membership::Founded,
@@ -239,7 +242,8 @@ impl Owner {
             return Err(NotTheOwner::Joining);
         }
         if !self.is_same_group(&claimant.members) {
-            let address = |(id, member): (&NodeId, &MemberEndpoints)| format!("{}={}", id.0, member.peer);
+            let address =
+                |(id, member): (&NodeId, &MemberEndpoints)| format!("{}={}", id.0, member.peer);
             return Err(NotTheOwner::Group {
                 members: Vec::from_iter(self.members.iter().map(address)).join(", "),
                 file: self.protocol.owner_file(),
@@ -253,7 +257,9 @@ impl Owner {
 
     fn is_same_group(&self, given: &BTreeMap<NodeId, MemberEndpoints>) -> bool {
         let has_stayed = |(id, known): &(&NodeId, &MemberEndpoints)| {
-            given.get(id).is_some_and(|member| member.peer == known.peer)
+            given
+                .get(id)
+                .is_some_and(|member| member.peer == known.peer)
         };
         let stayed = self.members.iter().filter(has_stayed).count();
         if self.membership != Membership::Founded {
@@ -273,7 +279,7 @@ impl Owner {
             opened => opened?,
         };
         let length = usize::try_from(file.length_when_opened()).unwrap_or(usize::MAX);
-        let bytes = file.read(0, length.min(LONGEST_FILE));
+        let bytes = file.read(0, length.min(MAX_FILE_BYTES));
         let known = Self::parse(protocol, &bytes.wait("read owner").await?);
         Ok(Some(known.ok_or(NotTheOwner::Unreadable(name))?))
     }

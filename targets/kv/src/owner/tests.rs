@@ -127,7 +127,7 @@ fn members_may_move_one_after_the_other() {
 }
 
 #[test]
-fn after_the_log_has_changed_the_members_any_list_of_the_group_is_taken() {
+fn accepts_any_member_list_of_the_group_after_a_membership_change() {
     let sim = Sim::new(1);
     let first = claim(&sim, raft(1, THREE)).unwrap();
     process(&sim, async move |env| {
@@ -237,7 +237,7 @@ fn a_crash_during_a_claim_does_not_lock_the_owner_out() {
 
 proptest! {
     #[test]
-    fn any_address_is_read_as_it_was_written(
+    fn any_address_round_trips(
         address in "(?s).*",
         membership in prop::sample::select(&[Membership::Founded, Membership::Joining, Membership::Changed]),
     ) {

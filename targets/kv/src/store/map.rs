@@ -16,7 +16,7 @@ use hashbrown::HashTable;
 const SHARDS: usize = 1024;
 
 /// The fixed hasher that selects a key's shard.
-const PLACES: FixedState = FixedState::with_seed(0);
+const SHARD_HASHER: FixedState = FixedState::with_seed(0);
 
 #[derive(Clone, Debug)]
 pub(super) struct Map {
@@ -165,7 +165,7 @@ impl KeyAndValue {
 /// The shard of a key.
 #[inline]
 fn place(key: &[u8]) -> usize {
-    (PLACES.hash_one(key) >> 32) as usize % SHARDS
+    (SHARD_HASHER.hash_one(key) >> 32) as usize % SHARDS
 }
 
 #[cfg(test)]
@@ -173,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_within_a_shard_differ_from_store_to_store() {
+    fn positions_within_a_shard_differ_between_stores() {
         let hashes = || {
             let hasher = Shard::default().hasher;
             (0..4u64)

@@ -114,7 +114,11 @@ impl Store {
     pub fn digest(&self) -> u64 {
         let hasher = FixedState::default();
         let pairs = self.map.pairs().map(|pair| hasher.hash_one(pair));
-        let sessions = self.sessions.open.iter().map(|session| hasher.hash_one(session));
+        let sessions = self
+            .sessions
+            .open
+            .iter()
+            .map(|session| hasher.hash_one(session));
         pairs
             .chain(sessions)
             .fold(self.sessions.clock, u64::wrapping_add)

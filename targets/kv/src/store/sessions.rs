@@ -26,13 +26,13 @@ use crate::command::{SessionId, Stamp};
 /// The number of commands that a session remembers. Older ones are evicted as if they had been acknowledged.
 pub const WINDOW: u64 = 1024;
 /// The maximum bytes of replies that a session keeps besides the last one. Older replies are evicted.
-const SESSION_BYTES: usize = 2 << 20;
+const MAX_SESSION_BYTES: usize = 2 << 20;
 /// The maximum length of a cached reply. If a reply is longer, duplicates of its command are refused.
-const ANSWER_BYTES: usize = 2 << 20;
+const MAX_ANSWER_BYTES: usize = 2 << 20;
 /// The maximum number of open sessions. Opening another one closes the least recently used.
 pub const MAX_SESSIONS: usize = 10_000;
 /// The maximum bytes of replies in all sessions together. Beyond it, the least recently used sessions are closed.
-const TOTAL_BYTES: usize = 64 << 20;
+const MAX_TOTAL_BYTES: usize = 64 << 20;
 
 const GONE: &str =
     "NOSESSION this session is not open, or no longer: open another one under a new number";
@@ -180,7 +180,7 @@ impl Sessions {
         execute(reply);
         session.note(stamp.seq, &reply[start..]);
         self.bytes = self.bytes - before + session.bytes;
-        while self.bytes > TOTAL_BYTES && self.open.len() > 1 {
+        while self.bytes > MAX_TOTAL_BYTES && self.open.len() > 1 {
             self.close_oldest();
         }
         Applied::New
@@ -239,7 +239,7 @@ impl Session {
     fn note(&mut self, seq: u64, answer: &[u8]) {
         let slot = match answer {
             b"+OK\r\n" => CommandSlot::Ok,
-            long if long.len() > ANSWER_BYTES => CommandSlot::Long,
+            long if long.len() > MAX_ANSWER_BYTES => CommandSlot::Long,
             other => CommandSlot::Answered(other.into()),
         };
         let others = self.bytes;
@@ -249,7 +249,7 @@ impl Session {
             self.window.push_back(CommandSlot::Open);
         }
         self.window[place] = slot;
-        if others > SESSION_BYTES {
+        if others > MAX_SESSION_BYTES {
             self.forget_below(seq);
         }
     }

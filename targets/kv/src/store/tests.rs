@@ -114,7 +114,7 @@ fn every_operation_does_what_redis_does() {
 }
 
 #[test]
-fn a_stamped_command_takes_effect_once_in_whatever_order_copies_come() {
+fn a_stamped_command_takes_effect_once_despite_reordered_duplicates() {
     let mut store = Store::default();
     assert_eq!(open(&mut store, 7, None), ":1\r\n");
     assert_eq!(open(&mut store, 7, None), ":1\r\n", "it is open already");
@@ -151,7 +151,7 @@ fn a_stamped_command_takes_effect_once_in_whatever_order_copies_come() {
 }
 
 #[test]
-fn sessions_are_bounded_and_one_that_is_gone_is_never_mistaken() {
+fn sessions_are_bounded_and_evicted_ones_are_recognized() {
     let mut store = Store::default();
     assert!(add(&mut store, stamp(1, 1, 0)).starts_with("-NOSESSION "));
     open(&mut store, 1, None);
@@ -199,7 +199,7 @@ fn a_reopened_session_refuses_only_stamps_that_name_an_earlier_generation() {
 }
 
 #[test]
-fn answers_kept_take_bounded_memory() {
+fn cached_replies_take_bounded_memory() {
     let mut store = Store::default();
     let long = vec![b'x'; 1 << 20];
     plain(&mut store, set(b"long", &long));
@@ -221,7 +221,7 @@ fn answers_kept_take_bounded_memory() {
 }
 
 #[test]
-fn a_snapshot_stays_as_it_was_while_the_store_goes_on() {
+fn a_snapshot_is_unaffected_by_later_writes() {
     let mut store = Store::default();
     for number in 0..20_000_u32 {
         let name = number.to_string();
@@ -308,7 +308,7 @@ fn perform(store: &mut Store, (kind, name, session, seq, below): (u8, u8, u64, u
 
 proptest! {
     #[test]
-    fn a_restored_store_cannot_be_told_from_the_one_it_was_taken_of(
+    fn a_restored_store_behaves_like_the_original(
         before in proptest::collection::vec(operations(), 0..60),
         after in proptest::collection::vec(operations(), 0..60),
     ) {
@@ -329,7 +329,7 @@ proptest! {
     }
 
     #[test]
-    fn chunks_of_any_bytes_are_taken_without_panic(chunks: Vec<Vec<u8>>) {
+    fn restoring_arbitrary_chunks_does_not_panic(chunks: Vec<Vec<u8>>) {
         let mut restoring = Restoring::default();
         let _result = chunks.iter().try_for_each(|chunk| restoring.take(chunk));
     }

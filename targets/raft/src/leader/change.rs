@@ -14,7 +14,7 @@ use crate::state::{RaftState, RoleState};
 use crate::types::{LogIndex, ReplicaId, Term};
 
 /// The time without a reply after which a learner is abandoned.
-const PATIENCE: Duration = Duration::from_secs(10);
+const LEARNER_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Raft {
     /// Begins a change of the members.
@@ -131,7 +131,7 @@ impl Raft {
             });
             let reached = self
                 .env
-                .within("learner", PATIENCE, reached)
+                .within("learner", LEARNER_TIMEOUT, reached)
                 .await
                 .is_some();
             let mut state = self.state.borrow_mut();
@@ -141,7 +141,7 @@ impl Raft {
             else {
                 return false;
             };
-            if reached || self.env.now().since(progress.last_reply) >= PATIENCE {
+            if reached || self.env.now().since(progress.last_reply) >= LEARNER_TIMEOUT {
                 return reached;
             }
         }

@@ -137,7 +137,7 @@ impl LeaderState {
     /// Adds a request without an entry; returns whether that has made its batch large enough.
     pub(crate) fn add_request(&mut self, request: BatchedRequest) -> bool {
         self.next_requests.push(request);
-        self.next_requests.len() == self.least_batch()
+        self.next_requests.len() == self.min_batch_requests()
     }
 
     /// Adds a write. Returns whether that has made the batch large enough.

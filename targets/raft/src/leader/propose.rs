@@ -22,7 +22,7 @@ impl Raft {
                 .wait("requests", |()| {
                     let mut state = self.state.borrow_mut();
                     state.leader_state(term).is_none_or(|leading| {
-                        leading.next_requests.len() >= leading.least_batch()
+                        leading.next_requests.len() >= leading.min_batch_requests()
                             && leading.may_propose()
                     })
                 })
@@ -103,7 +103,7 @@ impl Raft {
 impl LeaderState {
     /// Returns the minimum number of requests for the next batch. A batch that is smaller than the one in flight waits,
     /// because it would cost every replica a flush and take the place of a larger batch.
-    pub(super) fn least_batch(&self) -> usize {
+    pub(super) fn min_batch_requests(&self) -> usize {
         self.in_flight
             .back()
             .map_or(1, |last| last.requests.len().max(1))

@@ -16,15 +16,15 @@ use crate::replica::Raft;
 use crate::types::{ReplicaId, Term};
 
 /// A shorter round trip is not worth a change of leader, and may be a pause by a CPU budget.
-const SLOW: Duration = Duration::from_millis(10);
+const SLOW_ROUND_TRIP: Duration = Duration::from_millis(10);
 /// The factor by which a follower must be faster in every measurement. The next two constants set the minimum duration
 /// and number of the measurements.
-const FACTOR: u32 = 4;
-const PATIENCE: Duration = Duration::from_millis(500);
-const MEASUREMENTS: u32 = 3;
+const MIN_SPEEDUP: u32 = 4;
+const MIN_MEASURING_TIME: Duration = Duration::from_millis(500);
+const MIN_MEASUREMENTS: u32 = 3;
 /// A leader is busy if it is awake for more than this share of the time, or if its pings queue behind entries that are
 /// sent faster than `HEALTHY_RATE` bytes per second. Its successor would be just as busy.
-const BUSY: f64 = 0.5;
+const MAX_AWAKE_SHARE: f64 = 0.5;
 const HEALTHY_RATE: f64 = 10e6;
 
 impl Raft {
@@ -35,7 +35,7 @@ impl Raft {
             .borrow_mut()
             .leader_state(term)?
             .take_fastest_quorum()
-            .filter(|took| *took > SLOW)?;
+            .filter(|took| *took > SLOW_ROUND_TRIP)?;
         let mut measured = 0;
         loop {
             let queued = self
@@ -48,14 +48,16 @@ impl Raft {
             // The followers' answers take the same path as the pings, plus the round trip that they measure.
             self.env.timeout("round trips", own / 2).await;
             let (theirs, follower) = fastest.get()?;
-            let threshold =
-                SLOW.max(theirs * FACTOR) + Duration::from_secs_f64(queued as f64 / HEALTHY_RATE);
+            let threshold = SLOW_ROUND_TRIP.max(theirs * MIN_SPEEDUP)
+                + Duration::from_secs_f64(queued as f64 / HEALTHY_RATE);
             let elapsed = self.env.now().since(began);
-            if own <= threshold || (self.env.cpu_times() - cpu).wanted() > elapsed.mul_f64(BUSY) {
+            if own <= threshold
+                || (self.env.cpu_times() - cpu).wanted() > elapsed.mul_f64(MAX_AWAKE_SHARE)
+            {
                 return None;
             }
             measured += 1;
-            if measured >= MEASUREMENTS && elapsed >= PATIENCE {
+            if measured >= MIN_MEASUREMENTS && elapsed >= MIN_MEASURING_TIME {
                 let label = "seconds of a round trip to a majority".to_owned();
                 let finding = Finding {
                     label,

@@ -10,7 +10,7 @@ use crate::types::{LogIndex, Term};
 /// The length of a batch's header: record prefix, kind, term, first index and count.
 const HEAD: usize = PREFIX + 1 + 8 + 8 + 4;
 /// The maximum capacity that a builder retains after an unusually large batch.
-const KEPT_ROOM: usize = 1 << 20;
+const MAX_RETAINED_CAPACITY: usize = 1 << 20;
 
 /// A run of consecutive entries of one term, in the form in which it is sent and stored.
 #[derive(Clone, PartialEq, Eq)]
@@ -176,7 +176,7 @@ impl BatchBuilder {
             count: self.count,
             bytes: Bytes::copy_from_slice(&self.bytes),
         };
-        if self.bytes.capacity() > KEPT_ROOM {
+        if self.bytes.capacity() > MAX_RETAINED_CAPACITY {
             *self = Self::default();
         } else {
             self.bytes.truncate(HEAD);
@@ -202,7 +202,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_batch_is_the_same_after_the_wire() {
+    fn a_batch_round_trips() {
         let sent = batch(3, 10, &["a", "", "ccc"]);
         let Some(Record::Entries(got)) = Record::take(&mut sent.bytes().clone()) else {
             panic!("not taken")

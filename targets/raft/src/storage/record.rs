@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn a_damaged_record_is_not_taken() {
+    fn rejects_a_damaged_record() {
         let good = HardState {
             term: Term(9),
             voted_for: None,

@@ -23,7 +23,7 @@ impl Recovered {
     pub(super) fn take(&mut self, record: Record, end: Lsn, budget: usize) {
         match record {
             Record::HardState(state) => self.hard_state = state,
-            Record::Start(start) => self.begin_anew(start, false),
+            Record::Start(start) => self.reset_log(start, false),
             Record::Entries(batch) => {
                 let follows = self.log.first_index()..=self.log.last().next();
                 if follows.contains(&batch.first()) {
@@ -33,7 +33,7 @@ impl Recovered {
                     // have been replaced.
                     let after = batch.first().previous();
                     let term = Term::default();
-                    self.begin_anew(LogStart { after, term }, true);
+                    self.reset_log(LogStart { after, term }, true);
                 }
                 self.log.append(batch, end);
                 self.log.shrink(end, budget);
@@ -41,7 +41,7 @@ impl Recovered {
         }
     }
 
-    fn begin_anew(&mut self, start: LogStart, is_start_term_unknown: bool) {
+    fn reset_log(&mut self, start: LogStart, is_start_term_unknown: bool) {
         self.log = Log::starting(start);
         self.is_start_term_unknown = is_start_term_unknown;
     }
@@ -64,14 +64,14 @@ impl Recovered {
                 first: self.log.first_index().0,
             });
         }
-        let mut continued = LogContinuation::AsItIs;
+        let mut continued = LogContinuation::Retained;
         if start.after == snapshot.after && self.is_start_term_unknown {
             self.log.set_start_term(snapshot.term);
         } else if self.log.term_at(snapshot.after) == Some(snapshot.term) {
             self.log.compact(snapshot.after);
         } else {
-            self.begin_anew(snapshot, false);
-            continued = LogContinuation::Anew;
+            self.reset_log(snapshot, false);
+            continued = LogContinuation::Reset;
         }
         self.is_start_term_unknown = false;
         Ok(continued)
@@ -82,9 +82,9 @@ impl Recovered {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LogContinuation {
     /// The recovered entries are kept.
-    AsItIs,
+    Retained,
     /// The recovered entries are discarded, and the log restarts after the snapshot.
-    Anew,
+    Reset,
 }
 
 #[cfg(test)]
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn the_start_of_a_log_may_be_gone() {
+    fn recovers_a_log_whose_first_entries_were_removed() {
         assert_eq!(
             replay(&[(1, 3, 4), (2, 5, 5)], (2, 1)),
             Ok((2, vec![1, 1, 2]))
@@ -156,7 +156,7 @@ mod tests {
         };
         found.take(Record::Start(start), Lsn(2), 0);
         found.take(Record::Entries(batch(3, 6, &[""])), Lsn(3), 0);
-        assert_eq!(found.continue_from(start), Ok(LogContinuation::AsItIs));
+        assert_eq!(found.continue_from(start), Ok(LogContinuation::Retained));
         assert_eq!((found.log.start(), found.log.last()), (start, LogIndex(6)));
     }
 }

@@ -18,11 +18,11 @@ const ATTEMPTS: usize = 1200;
 
 /// A file system on a small disk. Only this thread and its child processes see it, and both the disk and the file
 /// system disappear with them.
-struct Small {
+struct SmallDisk {
     place: PathBuf,
 }
 
-impl Drop for Small {
+impl Drop for SmallDisk {
     fn drop(&mut self) {
         // The directory cannot be removed while it is mounted.
         let _gone = umount2(&self.place, MntFlags::MNT_DETACH);
@@ -30,7 +30,7 @@ impl Drop for Small {
 }
 
 /// Makes the disk in `directory`.
-fn mount_small(directory: &Path) -> Result<Small, String> {
+fn mount_small(directory: &Path) -> Result<SmallDisk, String> {
     let (image, place) = (directory.join("disk"), directory.join("mounted"));
     fs::create_dir(&place).unwrap();
     let done = |output: std::io::Result<Output>| match output {
@@ -59,11 +59,11 @@ fn mount_small(directory: &Path) -> Result<Small, String> {
             .args([&image, &place])
             .output(),
     )?;
-    Ok(Small { place })
+    Ok(SmallDisk { place })
 }
 
 /// Fills the file system, and returns how much was written.
-fn take_all(path: &Path) -> usize {
+fn fill_disk(path: &Path) -> usize {
     let mut file = File::create(path).unwrap();
     let mut taken = 0;
     for piece in [vec![1; 64 << 10], vec![1; 512]] {
@@ -97,7 +97,7 @@ fn write_until_refused(group: &Group, mut key: u32) -> u32 {
 }
 
 /// Returns whether each replica reports a full disk.
-fn says_full(group: &Group) -> Vec<bool> {
+fn reports_full_disk(group: &Group) -> Vec<bool> {
     let of = |id| {
         let info = group.info(id);
         info.unwrap().contains("disk_full:1\r\n")
@@ -119,10 +119,13 @@ fn a_group_whose_disk_is_full_refuses_writes_and_forgets_none() {
     let other = small.place.join("somebody else's");
     let mut group = Group::start(directory, 3, &QUICK);
     write(&group, 0..100);
-    assert!(take_all(&other) > 1 << 20);
+    assert!(fill_disk(&other) > 1 << 20);
     let full = write_until_refused(&group, 100);
     expect_all(&group, 0..full);
-    assert!(says_full(&group).contains(&true), "whose disk it is");
+    assert!(
+        reports_full_disk(&group).contains(&true),
+        "whose disk it is"
+    );
 
     // A replica that starts on a full disk neither loses data nor exits.
     for id in group.ids() {
@@ -147,7 +150,7 @@ fn a_group_whose_disk_is_full_refuses_writes_and_forgets_none() {
     assert!(written, "there is room again");
     let room_everywhere = (0..ATTEMPTS).any(|_| {
         pause();
-        !says_full(&group).contains(&true)
+        !reports_full_disk(&group).contains(&true)
     });
     assert!(room_everywhere, "and everybody says so");
     write(&group, full..full + 100);

@@ -161,7 +161,7 @@ fn idle_replicas_hardly_use_the_cpu() {
 
 #[test]
 fn a_leader_without_a_majority_says_so() {
-    let mut group = start_with(3, slow::PATIENT);
+    let mut group = start_with(3, slow::LONG_TIMEOUT);
     write(&group, 0..10);
     let leader = group.leader();
     for id in group.ids() {

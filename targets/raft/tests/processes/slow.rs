@@ -14,7 +14,7 @@ use crate::group::{Options, STEADY, start_with};
 use crate::{ask_leader, expect_all, write};
 
 /// Options with durable logs and a timeout so long that only the test's own faults make a follower miss its leader.
-pub(crate) const PATIENT: Options = Options {
+pub(crate) const LONG_TIMEOUT: Options = Options {
     durability: Durability::Fsync,
     snapshot_bytes: 1 << 20,
     ..STEADY
@@ -22,9 +22,9 @@ pub(crate) const PATIENT: Options = Options {
 
 #[test]
 fn a_starved_follower_does_not_stand_for_election() {
-    let group = start_with(3, PATIENT);
+    let group = start_with(3, LONG_TIMEOUT);
     let slow = group.follower();
-    let stood = || told(&group.info(slow).unwrap(), "vote:");
+    let stood = || info_value(&group.info(slow).unwrap(), "vote:");
     let before = stood();
     // The follower runs for a twentieth of the time, over a period longer than its election timeout.
     for round in 0..70 {
@@ -42,7 +42,7 @@ fn a_starved_follower_does_not_stand_for_election() {
 
 #[test]
 fn a_leader_that_is_asked_to_stop_hands_over() {
-    let mut group = start_with(3, PATIENT);
+    let mut group = start_with(3, LONG_TIMEOUT);
     write(&group, 0..20);
     let old = group.leader();
     let before = pre_votes(&group);
@@ -73,7 +73,7 @@ fn a_stopped_follower_costs_its_leader_little_memory_and_catches_up() {
         3,
         Options {
             snapshot_bytes: 8 << 20,
-            ..PATIENT
+            ..LONG_TIMEOUT
         },
     );
     write(&group, 0..1);
@@ -110,19 +110,19 @@ fn a_stopped_follower_costs_its_leader_little_memory_and_catches_up() {
 
 fn field(group: &Group, id: usize, name: &str) -> u64 {
     let info = group.info(id);
-    let value = info.and_then(|info| told(&info, name)?.parse().ok());
+    let value = info.and_then(|info| info_value(&info, name)?.parse().ok());
     value.unwrap_or(0)
 }
 
 /// Returns the value that follows `name` in an `INFO` reply.
-fn told(info: &str, name: &str) -> Option<String> {
+fn info_value(info: &str, name: &str) -> Option<String> {
     let value = info.lines().find_map(|line| line.strip_prefix(name));
     value.map(str::to_owned)
 }
 
 /// Returns the number of pre-votes that each replica has started.
 fn pre_votes(group: &Group) -> BTreeMap<usize, Option<String>> {
-    let count = |id| (id, told(&group.info(id).unwrap(), "pre-vote:"));
+    let count = |id| (id, info_value(&group.info(id).unwrap(), "pre-vote:"));
     group.ids().into_iter().map(count).collect()
 }
 
@@ -172,10 +172,10 @@ impl Drop for Starved {
 }
 
 #[test]
-fn a_leader_at_five_per_cent_hands_over() {
+fn a_leader_with_five_per_cent_of_a_cpu_hands_over() {
     let options = Options {
         mitigation: true,
-        ..PATIENT
+        ..LONG_TIMEOUT
     };
     let group = start_with(3, options);
     write(&group, 0..10);

@@ -20,7 +20,7 @@ fn connect(group: &Group, generation: &str) -> Option<Client> {
 }
 
 #[test]
-fn what_is_sent_again_after_a_change_of_leader_is_done_once() {
+fn a_retry_after_a_change_of_leader_takes_effect_once() {
     let mut group = start(3);
     let mut first = group.connect_to_leader();
     let generation = first.ask(&["DF.SESSION", SESSION]).unwrap();

@@ -50,7 +50,7 @@ fn redis_cli_follows_to_the_leader() {
 }
 
 #[test]
-fn without_a_leader_the_cluster_is_down_but_still_there() {
+fn reports_cluster_down_and_keeps_its_layout_without_a_leader() {
     let mut group = start(3);
     let leader = group.leader();
     let [one, other] = [(leader + 1) % 3, (leader + 2) % 3];

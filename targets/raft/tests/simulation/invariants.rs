@@ -157,7 +157,9 @@ impl Invariants {
                 }
                 Place::Occupied(mut place) => {
                     let (known_before, known) = place.get_mut();
-                    let other = known.zip(content).is_some_and(|(known, other)| known != other);
+                    let other = known
+                        .zip(content)
+                        .is_some_and(|(known, other)| known != other);
                     if *known_before != before || other {
                         violation.get_or_insert(index);
                     }

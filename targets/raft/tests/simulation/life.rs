@@ -17,9 +17,9 @@ use crate::cluster::{CLIENTS, Cluster, Setup, is_healed};
 use crate::faults;
 use crate::observer::Observer;
 
-const FAULTY: Duration = Duration::from_millis(2500);
+const FAULT_DURATION: Duration = Duration::from_millis(2500);
 const SLICE: Duration = Duration::from_millis(50);
-const HEALING: Duration = Duration::from_secs(10);
+const HEALING_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) fn live(seed: u64, setup: &Setup, disks_lie: bool) -> Result<Life, String> {
     let sim = Sim::new(seed);
@@ -110,7 +110,7 @@ fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String
         RandomFaults::run(group, env, options, counts).await;
     });
     let mut backlogged = 0;
-    let end = sim.now() + FAULTY;
+    let end = sim.now() + FAULT_DURATION;
     while sim.now() < end {
         observer.run_for(SLICE)?;
         for (_, replica) in cluster.running() {
@@ -148,7 +148,7 @@ fn heal(cluster: &Cluster, observer: &mut Observer<'_>) -> Result<(), String> {
     // The running replicas continue without the others for a while, and those whose disks have failed exit.
     observer.run_for(Duration::from_secs(1))?;
     cluster.start_missing();
-    let end = cluster.sim.now() + HEALING;
+    let end = cluster.sim.now() + HEALING_TIMEOUT;
     while !is_healed(cluster) {
         if cluster.sim.now() >= end {
             return Err(format!(
@@ -178,7 +178,7 @@ fn read_everything(
         keys.await;
         read.set(Some(count.await));
     });
-    let end = cluster.sim.now() + HEALING;
+    let end = cluster.sim.now() + HEALING_TIMEOUT;
     while counter.get().is_none() && cluster.sim.now() < end {
         observer.run_for(SLICE)?;
     }

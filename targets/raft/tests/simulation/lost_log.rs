@@ -11,7 +11,7 @@ use crate::scene::Scene;
 const SECOND: Duration = Duration::from_secs(1);
 
 #[test]
-fn a_lagging_peer_refuses_it_and_it_can_be_replaced() -> Result<(), String> {
+fn a_wiped_member_is_refused_by_a_lagging_peer_and_can_be_replaced() -> Result<(), String> {
     for seed in 0..4 {
         let mut scene = Scene::new(
             seed,

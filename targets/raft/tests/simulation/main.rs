@@ -87,7 +87,7 @@ fn random_faults_break_no_promise() {
 }
 
 #[test]
-fn a_seed_is_a_run() {
+fn the_same_seed_gives_the_same_run() {
     let life = |seed| live(seed, &Setup::varied(seed), false).unwrap();
     let lives = || Vec::from_iter((0..12).map(life));
     let first = lives();

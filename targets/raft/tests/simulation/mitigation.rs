@@ -73,7 +73,7 @@ fn a_leader_with_a_slow_disk_hands_over() {
 }
 
 #[test]
-fn where_everybody_is_slow_leadership_does_not_go_round() {
+fn transfers_back_off_when_all_replicas_are_slow() {
     let setup = Setup {
         mitigation: true,
         ..Setup::of(3)

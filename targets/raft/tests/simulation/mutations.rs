@@ -255,7 +255,7 @@ fn a_stale_lease_is_caught() {
 }
 
 #[test]
-fn a_read_that_asks_nobody_is_caught() {
+fn a_read_without_a_quorum_is_caught() {
     for size in [3, 5, 7] {
         let setup = Setup::of(size);
         let violation = caught(
@@ -270,7 +270,7 @@ fn a_read_that_asks_nobody_is_caught() {
 
 /// A leak would add up over a long series of seeds.
 #[test]
-fn nothing_outlives_its_system() {
+fn replicas_are_freed_with_their_simulation() {
     for seed in 0..8 {
         let sim = Sim::new(seed);
         let setup = Setup {

@@ -45,7 +45,10 @@ impl<'a> Observer<'a> {
 
     fn check(&mut self, id: ReplicaId, raft: &Rc<Raft>) -> Result<(), String> {
         let (now, messages) = (State::of(raft), &mut *self.messages.borrow_mut());
-        let seen = self.seen.get(&id).filter(|(replica, _)| Rc::ptr_eq(replica, raft));
+        let seen = self
+            .seen
+            .get(&id)
+            .filter(|(replica, _)| Rc::ptr_eq(replica, raft));
         let before = seen.map(|(_, state)| *state);
         if before != Some(now) {
             if before.is_none() {

@@ -54,13 +54,15 @@ fn a_stale_lease() {
 }
 
 #[test]
-fn a_read_that_asks_nobody() {
+fn reading_without_a_quorum() {
     expect_found(Mutation::UncheckedRead);
 }
 
 #[test]
 fn restarting_in_an_earlier_term_than_the_snapshot() {
-    expect_found_among(Mutation::TermBehindSnapshot, |setup| setup.snapshot_bytes == 1);
+    expect_found_among(Mutation::TermBehindSnapshot, |setup| {
+        setup.snapshot_bytes == 1
+    });
 }
 
 #[test]

@@ -153,7 +153,7 @@ fn writes_are_refused_and_reads_served(full: impl Fn(ReplicaId, ReplicaId) -> bo
 }
 
 #[test]
-fn members_come_and_go_one_by_one() {
+fn members_are_added_and_removed_one_at_a_time() {
     let setup = Setup {
         spares: 2,
         snapshot_bytes: 2 << 10,
@@ -188,7 +188,7 @@ fn members_come_and_go_one_by_one() {
 }
 
 #[test]
-fn leadership_goes_to_whom_it_is_given() {
+fn leadership_is_transferred_to_the_requested_member() {
     for size in [3, 5, 7] {
         let mut scene = Scene::new(4, &Setup::of(size));
         let old = scene.wait_for_leader().unwrap();

@@ -150,7 +150,7 @@ impl Scene {
             bad,
             ends,
         };
-        assert_eq!(scene.spoilt(|_| {}), Ok(scene.all()));
+        assert_eq!(scene.open_corrupted(|_| {}), Ok(scene.all()));
         assert!(scene.active() > 1, "there are several segments");
         scene
     }
@@ -159,7 +159,7 @@ impl Scene {
         self.ends.len()
     }
 
-    fn spoilt(&self, spoil: impl FnOnce(&Path)) -> Result<usize, DamageKind> {
+    fn open_corrupted(&self, spoil: impl FnOnce(&Path)) -> Result<usize, DamageKind> {
         copy(self.good.path(), self.bad.path());
         spoil(self.bad.path());
         open(self.bad.path(), self.shape)
@@ -170,7 +170,7 @@ impl Scene {
         segment: u64,
         change: impl FnOnce(&mut Vec<u8>),
     ) -> Result<usize, DamageKind> {
-        self.spoilt(|directory| {
+        self.open_corrupted(|directory| {
             let path = directory.join(file(segment));
             let mut bytes = fs::read(&path).unwrap();
             change(&mut bytes);
@@ -253,7 +253,7 @@ fn every_flipped_bit_is_refused_or_harmless() {
 fn a_missing_or_shortened_segment_is_refused() {
     let scene = Scene::new(SMALL);
     for segment in 1..=scene.active() {
-        let missing = scene.spoilt(|directory| {
+        let missing = scene.open_corrupted(|directory| {
             fs::remove_file(directory.join(file(segment))).unwrap();
         });
         let name = file(segment);
@@ -282,7 +282,7 @@ fn a_missing_or_shortened_segment_is_refused() {
     }
     // All segments from a certain one on are missing.
     let scene = Scene::new(LARGE);
-    let missing = scene.spoilt(|directory| {
+    let missing = scene.open_corrupted(|directory| {
         for name in segments(directory) {
             if name >= file(3) {
                 fs::remove_file(directory.join(name)).unwrap();

@@ -336,7 +336,7 @@ fn run(seed: u64) -> Rc<RefCell<Known>> {
 }
 
 #[test]
-fn lives_end_but_nothing_durable_is_lost() {
+fn crashes_lose_no_durable_record() {
     let seeds = match number("DEPFAST_SEED") {
         Some(seed) => seed..seed + 1,
         None => 0..number("DEPFAST_SEEDS").unwrap_or(400),

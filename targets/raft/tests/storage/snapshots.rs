@@ -175,7 +175,7 @@ fn a_full_disk_costs_only_the_new_snapshot() {
 }
 
 #[test]
-fn damage_is_found_and_placed() {
+fn damage_is_reported_with_its_location() {
     let directory = tempfile::tempdir().unwrap();
     let options = real::Options::new(directory.path());
     real::run(options.clone(), |env| async move {

@@ -154,7 +154,7 @@ fn a_full_disk_refuses_new_entries_and_loses_none() {
 }
 
 #[test]
-fn an_error_of_the_disk_is_final() {
+fn a_disk_error_is_fatal() {
     let sim = Sim::new(1);
     let world = sim.clone();
     sim.start(NODE, |env| async move {

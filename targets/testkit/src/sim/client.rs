@@ -230,7 +230,8 @@ impl Client {
     /// have taken effect.
     async fn send_pending(&self, stream: &Stream, session: &mut SimSession) -> SimOutcome {
         let pending = session.pending.expect("the caller has set it");
-        let [seq, key, value] = [session.seq, pending.key, pending.value].map(|number| number.to_string());
+        let [seq, key, value] =
+            [session.seq, pending.key, pending.value].map(|number| number.to_string());
         let words = ["DF.DO", &seq, &seq, "SET", &key, &value];
         let answer = self.request(stream, &words).await;
         if matches!(answer, SimOutcome::Ok) {

@@ -172,7 +172,9 @@ impl<S: Setup> SimCluster<S> {
     pub fn running(&self) -> Vec<(NodeId, Rc<S::Replica>)> {
         let running = self.running.borrow();
         let running = running.iter();
-        running.map(|(id, replica)| (*id, Rc::clone(replica))).collect()
+        running
+            .map(|(id, replica)| (*id, Rc::clone(replica)))
+            .collect()
     }
 
     /// Checks each running replica. It allocates nothing, so it can be called after every step.

@@ -13,9 +13,9 @@ use super::{Setup, SimCluster, ask};
 /// The key that all sessions increment.
 const COUNTER: &str = "counter";
 /// The maximum number of unanswered commands in a session.
-const UNDER_WAY: usize = 3;
+const MAX_IN_FLIGHT: usize = 3;
 /// The number of requests that are sent on one connection.
-const AT_ONE: usize = 20;
+const REQUESTS_PER_CONNECTION: usize = 20;
 
 /// The sessions of a run.
 pub type Sessions = Vec<Rc<RefCell<Session>>>;
@@ -106,7 +106,7 @@ impl Session {
         let next = self.increments.len() as u64 + 1;
         let open = self.increments.range(self.below..).filter(is_open);
         let first_open = open.clone().next().map_or(next, |(seq, _)| *seq);
-        let is_full = open.count() >= UNDER_WAY;
+        let is_full = open.count() >= MAX_IN_FLIGHT;
         // Acknowledgements lag behind, so that duplicates get the cached replies.
         let lag = rng.below(0..6);
         self.below = self.below.max(first_open.saturating_sub(lag));
@@ -190,7 +190,7 @@ impl<S: Setup> Connection<S> {
             self.think().await;
             let id = self.cluster.pick_server(&mut self.rng);
             if let Ok(stream) = self.cluster.connect(id) {
-                let _gives_up = self.talk(&stream).await;
+                let _gives_up = self.send_commands(&stream).await;
             }
         }
     }
@@ -202,7 +202,7 @@ impl<S: Setup> Connection<S> {
     }
 
     /// Sends a limited number of commands on a connection, and stops early if a reply does not arrive.
-    async fn talk(&mut self, stream: &Stream) -> Option<()> {
+    async fn send_commands(&mut self, stream: &Stream) -> Option<()> {
         let id = self.session.borrow().number;
         let generation = self
             .session
@@ -218,7 +218,7 @@ impl<S: Setup> Connection<S> {
             .attach(id, &opened)
             .then_some(())?;
         let mut cursor = 0;
-        for _ in 0..AT_ONE {
+        for _ in 0..REQUESTS_PER_CONNECTION {
             if self.session.borrow().number != id {
                 break;
             }

@@ -26,11 +26,11 @@ pub(super) enum AfterRequest {
 }
 
 /// The number of arguments that can be held without allocating.
-const FEW: usize = 8;
+const MAX_INLINE_ARGS: usize = 8;
 
 /// Serves one request, which has at least its name.
 pub(super) fn serve(connection: &Rc<Connection>, request: &Request<'_>) -> AfterRequest {
-    let mut few = [&[][..]; FEW];
+    let mut few = [&[][..]; MAX_INLINE_ARGS];
     let many: Vec<_>;
     let count = request.arg_count();
     let args: Args<'_> = match few.get_mut(..count) {
@@ -103,7 +103,7 @@ fn check(args: Args<'_>, front: &FrontEnd) -> Result<&'static CommandInfo, Strin
     if longest <= limits.key_bytes.min(limits.value_bytes) {
         return Ok(spec);
     }
-    for place in spec.key_places(args.len()) {
+    for place in spec.key_positions(args.len()) {
         within("key", args[place], limits.key_bytes)?;
     }
     for arg in &args[1..] {

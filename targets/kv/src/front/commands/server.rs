@@ -107,7 +107,7 @@ fn get_keys(command: &[&[u8]], ticket: Ticket) {
     let Some(spec) = spec.filter(|spec| spec.takes(command.len())) else {
         return ticket.fail("ERR Invalid command specified");
     };
-    let places: Vec<_> = spec.key_places(command.len()).collect();
+    let places: Vec<_> = spec.key_positions(command.len()).collect();
     if places.is_empty() {
         return ticket.fail("ERR The command has no key arguments");
     }

@@ -43,7 +43,7 @@ impl CommandInfo {
     }
 
     /// Returns the positions of the keys among `count` arguments.
-    pub(super) fn key_places(&self, count: usize) -> impl Iterator<Item = usize> + use<> {
+    pub(super) fn key_positions(&self, count: usize) -> impl Iterator<Item = usize> + use<> {
         let (first, last, step) = self.keys;
         let end = if last < 0 {
             count.saturating_sub(last.unsigned_abs() as usize - 1)
@@ -171,9 +171,12 @@ mod tests {
     }
 
     #[test]
-    fn keys_are_where_redis_has_them() {
+    fn key_positions_match_redis() {
         let places = |name: &str, count| -> Vec<usize> {
-            find(name.as_bytes()).unwrap().key_places(count).collect()
+            find(name.as_bytes())
+                .unwrap()
+                .key_positions(count)
+                .collect()
         };
         assert_eq!(places("SET", 3), [1]);
         assert_eq!(places("MSET", 5), [1, 3]);

@@ -6,7 +6,7 @@ use crate::storage::wal::{Extent, Piece};
 use crate::types::LogIndex;
 
 /// The largest gap in bytes between records that are still fetched with one read.
-const GAP: u64 = 4096;
+const MAX_READ_GAP: u64 = 4096;
 
 /// The result of looking up consecutive entries, which depends on where they are stored.
 #[derive(Debug, PartialEq, Eq)]
@@ -63,7 +63,10 @@ impl Log {
                 last: slot.last,
             };
             if let (Some(first), Some(last)) = (pieces.first(), pieces.last()) {
-                let far = last.end().gap(piece.start).is_none_or(|gap| gap > GAP);
+                let far = last
+                    .end()
+                    .gap(piece.start)
+                    .is_none_or(|gap| gap > MAX_READ_GAP);
                 if far || piece.end().0 - first.start.0 > bytes as u64 {
                     break;
                 }

@@ -105,7 +105,7 @@ fn a_log_is_compacted_within_batches_and_between_them() {
 }
 
 #[test]
-fn what_a_batch_adds_is_found() {
+fn finds_the_first_missing_entry_of_a_batch() {
     let log = log();
     assert_eq!(log.missing(&batch(2, 4, 5)), None);
     assert_eq!(
@@ -118,7 +118,7 @@ fn what_a_batch_adds_is_found() {
 }
 
 #[test]
-fn what_follows_is_bounded_but_never_nothing() {
+fn a_slice_is_bounded_but_has_at_least_one_batch() {
     let mut log = log();
     for budget in [usize::MAX, 0] {
         log.shrink(Lsn(u64::MAX), budget);
@@ -131,7 +131,7 @@ fn what_follows_is_bounded_but_never_nothing() {
 }
 
 #[test]
-fn only_what_is_durable_leaves_memory() {
+fn evicts_only_durable_batches() {
     let mut log = log();
     let second = log.slots[1].end;
     log.shrink(second, 0);

@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn records_are_read_at_their_places_only() {
+    fn records_decode_only_at_their_own_offsets() {
         let meta = SnapshotMeta {
             index: LogIndex(7),
             term: Term(2),

@@ -9,7 +9,7 @@ use super::{Current, NAME, SnapshotLocation, SnapshotMeta};
 use crate::storage::record;
 
 /// The size of the first read of a record, which is enough for most chunks.
-const GUESS: usize = 64 << 10;
+const INITIAL_READ_BYTES: usize = 64 << 10;
 
 /// A reader that can start at any chunk of a snapshot.
 pub struct SnapshotReader(Current);
@@ -68,10 +68,13 @@ pub(super) async fn read_meta(content: &SnapshotLocation) -> io::Result<(Snapsho
 async fn read(content: &SnapshotLocation, offset: u64) -> io::Result<(SnapshotRecord, u64)> {
     let bytes = match content {
         SnapshotLocation::File(file) => {
-            let mut bytes = file.read(offset, GUESS).wait("read snapshot").await?;
+            let mut bytes = file
+                .read(offset, INITIAL_READ_BYTES)
+                .wait("read snapshot")
+                .await?;
             let length = record::length(&bytes).filter(|length| *length >= HEAD);
             let length = length.ok_or_else(|| damaged(offset))?;
-            if length > GUESS {
+            if length > INITIAL_READ_BYTES {
                 bytes = file.read(offset, length).wait("read snapshot").await?;
             }
             bytes.slice(..length.min(bytes.len()))

@@ -10,7 +10,7 @@ use super::format::SnapshotRecord;
 use super::{Current, NAME, SnapshotLocation, SnapshotMeta, Snapshots};
 
 /// The number of bytes written between flushes, which limits how long they can delay the log's own flushes.
-const FLUSHED_AT_ONCE: u64 = 1 << 20;
+const BYTES_PER_FLUSH: u64 = 1 << 20;
 
 /// A snapshot that is being written, or received.
 pub struct SnapshotWriter {
@@ -60,7 +60,7 @@ impl SnapshotWriter {
     ///
     /// Fails on a disk error. If the disk is [full](crate::storage::is_full), nothing is lost but this snapshot.
     pub async fn write(&mut self, chunk: Bytes) -> io::Result<()> {
-        let flush = if self.offset() - self.flushed >= FLUSHED_AT_ONCE {
+        let flush = if self.offset() - self.flushed >= BYTES_PER_FLUSH {
             Flush::Data
         } else {
             Flush::No

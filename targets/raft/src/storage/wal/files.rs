@@ -16,9 +16,9 @@ use crate::storage::is_full;
 /// The number of segments that are kept for reuse, which is as many as one snapshot frees. A flush into a reused file
 /// writes only the records. A new file takes about twice as much, in zeros or in the file system's journal (see
 /// `examples/preallocation.rs`).
-const SPARES: u64 = 4;
+const MAX_SPARE_SEGMENTS: u64 = 4;
 /// The maximum number of files that are kept open for reading.
-const READERS: usize = 4;
+const MAX_OPEN_READERS: usize = 4;
 
 pub(super) struct Files {
     env: Env,
@@ -187,7 +187,7 @@ impl Files {
         // A new segment repeats the term and the vote, but that counts only once a frame in it is durable.
         let needed = self.released.get().min(durable.segment());
         self.needed.set(self.needed.get().max(needed));
-        self.needed.get() - self.oldest.get() > SPARES
+        self.needed.get() - self.oldest.get() > MAX_SPARE_SEGMENTS
     }
 
     /// Removes the oldest spare segment.
@@ -217,7 +217,7 @@ impl Files {
         let file = Rc::new(opened?);
         let mut readers = self.readers.borrow_mut();
         readers.push_back((number, Rc::clone(&file)));
-        if readers.len() > READERS {
+        if readers.len() > MAX_OPEN_READERS {
             readers.pop_front();
         }
         Ok(Some(file))

@@ -150,7 +150,7 @@ impl Wal {
             durable_bytes: Cell::new(recovered.log.bytes()),
             space: ValueEvent::new(env, DiskSpace::Enough),
         });
-        if continued == LogContinuation::Anew {
+        if continued == LogContinuation::Reset {
             let end = wal.put(snapshot.encode());
             recovered.log.settle(end);
         }
@@ -300,7 +300,7 @@ impl Wal {
     }
 
     /// Whether the log is stored on disk, so that durable entries can be read back.
-    pub const fn keeps(&self) -> bool {
+    pub const fn is_persistent(&self) -> bool {
         self.files.is_some()
     }
 }

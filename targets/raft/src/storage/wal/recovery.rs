@@ -233,7 +233,7 @@ mod tests {
     use crate::types::Term;
 
     #[test]
-    fn records_of_another_frame_are_not_taken() {
+    fn rejects_the_records_of_another_frame() {
         let state = |term| HardState {
             term: Term(term),
             voted_for: None,

@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_header_is_that_of_its_segment() {
+    fn a_header_is_valid_only_for_its_own_segment() {
         let header = SegmentHeader {
             salt: 123,
             length: 16 << 20,
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn names_follow_the_numbers() {
+    fn segment_names_match_their_numbers() {
         assert_eq!(number(&name(12)), Some(12));
         for other in ["12.log", "0000000000.log", "snapshot", "000000001x.log"] {
             assert_eq!(number(other), None, "{other}");

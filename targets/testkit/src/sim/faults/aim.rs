@@ -13,7 +13,7 @@ use crate::sim::cluster::Setup;
 use crate::sim::draw::any_magnitude;
 
 /// Every trap is first armed within this time after the faults begin.
-const FIRST_TRAPS: Duration = Duration::from_millis(1000);
+const MAX_FIRST_TRAP_DELAY: Duration = Duration::from_millis(1000);
 
 /// Moments of one kind in a protocol.
 pub struct Moments {
@@ -27,7 +27,7 @@ impl<S: Setup> RandomFaults<S> {
     pub(super) fn set_traps(self: &Rc<Self>) {
         for label in &self.mix.labels {
             for node in &self.cluster.ids {
-                self.set_trap(*node, label, FIRST_TRAPS);
+                self.set_trap(*node, label, MAX_FIRST_TRAP_DELAY);
             }
         }
         // The faults end with their node, and the system is not kept alive by its own observer.

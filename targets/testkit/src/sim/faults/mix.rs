@@ -17,7 +17,7 @@ pub(super) struct Mix {
     pub(super) kinds: Weighted<FaultKind>,
     pub(super) pause: Range<Duration>,
     /// No further randomly timed fault starts while this many faults are active.
-    pub(super) at_once: u64,
+    pub(super) max_active: u64,
     /// How long a fault lasts.
     pub(super) lengths: Weighted<Range<Duration>>,
     /// The probabilities that a fault hits the previous victim and, failing that, a leader.
@@ -62,7 +62,7 @@ impl Mix {
         let mix = Self {
             kinds: Weighted::new(rng, &kinds),
             pause: pause / 20..pause,
-            at_once: rng.below(1..5),
+            max_active: rng.below(1..5),
             lengths: Weighted::new(rng, &lengths),
             same_victim: pick(rng, &[0.0, 0.3, 0.8]),
             leading_victim: pick(rng, &[0.0, 0.5, 1.0]),
@@ -101,7 +101,7 @@ impl Mix {
         Self {
             kinds: Weighted::new(rng, &kinds),
             pause: Duration::from_millis(50)..Duration::from_millis(400),
-            at_once: 1,
+            max_active: 1,
             same_victim: 0.0,
             leading_victim: 0.0,
             labels: Vec::new(),

@@ -96,7 +96,7 @@ impl<S: Setup> RandomFaults<S> {
         loop {
             let pause = faults.rng().duration(&faults.mix.pause);
             faults.env.timeout("next fault", pause).await;
-            if faults.active.get() < faults.mix.at_once {
+            if faults.active.get() < faults.mix.max_active {
                 let kind = faults.mix.kinds.draw(&mut faults.rng());
                 faults.inject(kind, faults.victim());
             }
@@ -150,7 +150,9 @@ impl<S: Setup> RandomFaults<S> {
     /// One of the replicas that believe that they lead, or are pilots.
     fn leader(&self, except: Option<NodeId>) -> Option<NodeId> {
         let mut leaders = self.cluster.statuses();
-        leaders.retain(|status| !matches!(status.role, ReplicaRole::Follower | ReplicaRole::Candidate));
+        leaders.retain(|status| {
+            !matches!(status.role, ReplicaRole::Follower | ReplicaRole::Candidate)
+        });
         leaders.retain(|status| Some(status.id) != except);
         let leaders: Vec<_> = leaders.iter().map(|status| status.id).collect();
         (!leaders.is_empty()).then(|| pick(&mut self.rng(), &leaders))
