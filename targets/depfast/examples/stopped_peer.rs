@@ -1,12 +1,12 @@
-//! What a leader's memory does while one of its two peers is stopped (SIGSTOP) under full load.
+//! Measures a leader's memory while one of its two peers is stopped (SIGSTOP) under full load.
 //!
 //! ```text
 //! cargo run --release -p depfast --example stopped_peer -- 600
 //! ```
 //!
-//! runs each of two ways to broadcast for 600 seconds. `dropping` drops what the stopped peer no longer needs, `keeping`
-//! lets it queue up to the limit. The bound is stated and checked: the queue's limit, and 24 MiB for everything else that
-//! is bounded (4096 open calls with their closures, what is ready to be written, what the allocator keeps).
+//! This runs each of two broadcast modes for 600 seconds. `dropping` drops the messages that the stopped peer no longer
+//! needs, and `keeping` queues them up to the limit. Memory is checked against a bound: the queue's limit, plus 24 MiB
+//! for 4096 pending calls with their closures, the write buffer and the memory that the allocator retains.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -22,44 +22,44 @@ use depfast::{
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-/// Tells a process that it is a peer: its id, and all addresses.
+/// The environment variable that makes a process a peer. It holds the peer's ID and all addresses.
 const PEER: &str = "STOPPED_PEER";
 const LEADER: NodeId = NodeId(1);
 const STOPPED: NodeId = NodeId(3);
-const QUEUE: usize = 8 << 20;
-const REST: u64 = 24 << 20;
-const MESSAGE: usize = 4 << 10;
+const QUEUE_BYTES: usize = 8 << 20;
+const OTHER_MEMORY_BYTES: u64 = 24 << 20;
+const MESSAGE_BYTES: usize = 4 << 10;
 /// Broadcasts in flight.
 const CLIENTS: usize = 64;
 
-/// How broadcasts treat a peer that does not take them.
+/// How broadcasts treat a peer that does not read them.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Mode {
-    /// What it no longer needs is dropped.
+    /// Messages that the peer no longer needs are dropped.
     Dropping,
     /// Everything queues up to the limit, as for a protocol that needs its messages in order.
     Keeping,
 }
 
-/// When to end: whatever comes first.
+/// The limits of a run, which ends when either is reached.
 #[derive(Clone, Copy)]
 pub(crate) struct Limit {
-    /// So much time has passed.
+    /// The maximum duration.
     pub(crate) time: Duration,
-    /// So many bytes were broadcast.
+    /// The maximum number of bytes to broadcast.
     pub(crate) offered: u64,
 }
 
-/// What happened.
+/// The results of a run.
 #[derive(Debug)]
 pub(crate) struct Report {
     /// Broadcasts that a quorum acknowledged while the peer was stopped.
     pub(crate) broadcasts: u64,
-    /// Bytes that the stopped peer was to be sent.
+    /// The number of bytes that were addressed to the stopped peer.
     pub(crate) offered: u64,
-    /// Memory of the leader before the peer was stopped, and the most while it was.
+    /// The leader's memory before the peer was stopped.
     pub(crate) before: u64,
-    /// See `before`.
+    /// The leader's peak memory while the peer was stopped.
     pub(crate) most: u64,
     /// Why calls to the stopped peer failed, and how many did.
     pub(crate) errors: BTreeMap<String, u64>,
@@ -69,7 +69,7 @@ pub(crate) struct Report {
 
 impl Report {
     /// The memory that the stopped peer may cost.
-    pub(crate) const BOUND: u64 = QUEUE as u64 + REST;
+    pub(crate) const BOUND: u64 = QUEUE_BYTES as u64 + OTHER_MEMORY_BYTES;
 
     /// Whether memory stayed under the bound.
     pub(crate) fn is_bounded(&self) -> bool {
@@ -77,7 +77,7 @@ impl Report {
     }
 }
 
-/// Takes calls and says no more than that.
+/// A service that only acknowledges each call.
 struct Acknowledge;
 
 impl Service for Acknowledge {
@@ -110,15 +110,15 @@ async fn join(env: &Env, me: NodeId, addresses: &[String]) -> Rpc {
         me,
         listen: own[&me].clone(),
         peers,
-        queue_bytes: QUEUE,
+        queue_bytes: QUEUE_BYTES,
     };
     let rpc = Rpc::join(env, endpoint).await.expect("the address is free");
     rpc.serve(Rc::new(Acknowledge));
     rpc
 }
 
-/// Is a peer, if the environment says so, until it is killed.
-pub(crate) fn be_peer_if_told() {
+/// Runs as a peer until the process is killed, if the environment variable asks for that.
+pub(crate) fn become_peer_if_asked() {
     let Ok(told) = std::env::var(PEER) else {
         return;
     };
@@ -174,7 +174,7 @@ async fn lead(env: Env, mode: Mode, limit: Limit, addresses: &[String], stopped:
     loop {
         env.timeout("sample", Duration::from_millis(100)).await;
         most = most.max(env.resident_memory());
-        let offered = (load.broadcasts.get() - done_before) * MESSAGE as u64;
+        let offered = (load.broadcasts.get() - done_before) * MESSAGE_BYTES as u64;
         if offered >= limit.offered || env.now() - start >= limit.time {
             break;
         }
@@ -192,7 +192,7 @@ async fn lead(env: Env, mode: Mode, limit: Limit, addresses: &[String], stopped:
     }
     Report {
         broadcasts,
-        offered: broadcasts * MESSAGE as u64,
+        offered: broadcasts * MESSAGE_BYTES as u64,
         before,
         most,
         errors: load.errors.take(),
@@ -219,8 +219,8 @@ struct Load {
 impl Load {
     async fn drive(self: Rc<Self>, env: &Env, rpc: &Rpc, mode: Mode) {
         while !self.over.get() {
-            // Each has memory of its own, as the batches of a protocol have.
-            let body = [Bytes::from(vec![7; MESSAGE])];
+            // Each message has its own allocation, like the batches of a real protocol.
+            let body = [Bytes::from(vec![7; MESSAGE_BYTES])];
             let quorum = QuorumEvent::majority(env, 3);
             quorum.vote(LEADER, Verdict::Accept);
             let load = Rc::clone(&self);
@@ -255,7 +255,7 @@ impl Load {
 }
 
 fn main() {
-    be_peer_if_told();
+    become_peer_if_asked();
     let seconds = std::env::args()
         .nth(1)
         .map_or(Ok(10), |seconds| seconds.parse());

@@ -11,11 +11,11 @@ use stopped_peer::{Limit, Mode, Report};
 #[test]
 #[ignore = "not a test: the process that the other tests start as their peer"]
 fn peer_process() {
-    stopped_peer::be_peer_if_told();
+    stopped_peer::become_peer_if_asked();
 }
 
 fn run(mode: Mode) -> Report {
-    // Four times what would fit, so that it would show if anything were kept.
+    // Four times the bound is sent, so that retained messages would be noticed.
     let limit = Limit {
         time: Duration::from_secs(60),
         offered: 4 * Report::BOUND,

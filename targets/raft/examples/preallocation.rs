@@ -1,4 +1,4 @@
-//! What it costs to flush a log into space that was prepared in different ways.
+//! Measures the cost of flushing a log with different kinds of preallocation.
 //!
 //! ```text
 //! cargo run --release -p depfast-raft --example preallocation -- DIRECTORY [BATCH_BYTES [FLUSHES]]
@@ -6,8 +6,8 @@
 //!
 //! Writes batches one after the other into a file in DIRECTORY, each followed by one `fdatasync`: into a file that
 //! grows, into one whose space was allocated (`fallocate`), into one where zeros are written ahead, and into one that
-//! was written before (a segment that is used again). The ways take turns, so that a busy machine slows all alike.
-//! What is written is counted at the block device, so DIRECTORY should have one for itself.
+//! was written before (a segment that is used again). The methods take turns, so that a busy machine slows all alike.
+//! Written bytes are counted at the block device, so DIRECTORY should have one for itself.
 
 use std::error::Error;
 use std::io;
@@ -24,21 +24,21 @@ const ROUNDS: u32 = 5;
 const AHEAD: usize = 128 << 10;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Way {
+enum Method {
     Grown,
     Allocated,
     ZerosAhead,
     Reused,
 }
 
-const WAYS: [(Way, &str); 4] = [
-    (Way::Grown, "growing file"),
-    (Way::Allocated, "allocated"),
-    (Way::ZerosAhead, "allocated, zeros ahead"),
-    (Way::Reused, "used again"),
+const METHODS: [(Method, &str); 4] = [
+    (Method::Grown, "growing file"),
+    (Method::Allocated, "allocated"),
+    (Method::ZerosAhead, "allocated, zeros ahead"),
+    (Method::Reused, "used again"),
 ];
 
-/// What all flushes in one way have cost.
+/// The total cost of the flushes with one method.
 #[derive(Clone, Copy, Default)]
 struct Cost {
     time: Duration,
@@ -58,7 +58,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let costs = real::run(options, move |env| compare(env, path, batch, flushes))??;
     println!("{flushes} flushes of {batch} bytes, {ROUNDS} times in turns, in {directory}");
     let base = costs[3].time.as_secs_f64();
-    for ((_, name), cost) in WAYS.iter().zip(&costs) {
+    for ((_, name), cost) in METHODS.iter().zip(&costs) {
         let count = f64::from(ROUNDS) * flushes as f64;
         println!(
             "{name:24} {:8.1} us a flush, {:5.2} x used again, {:5.2} x the bytes",
@@ -78,10 +78,10 @@ async fn compare(
 ) -> io::Result<[Cost; 4]> {
     let mut costs = [Cost::default(); 4];
     for _ in 0..ROUNDS {
-        for ((way, _), cost) in WAYS.iter().zip(&mut costs) {
-            let file = prepare(&env, *way, batch * flushes).await?;
+        for ((method, _), cost) in METHODS.iter().zip(&mut costs) {
+            let file = prepare(&env, *method, batch * flushes).await?;
             let (start, bytes) = (env.now(), bytes_written(&directory)?);
-            flush_all(&file, *way, batch, flushes).await?;
+            flush_all(&file, *method, batch, flushes).await?;
             cost.time += env.now() - start;
             cost.bytes += bytes_written(&directory)? - bytes;
         }
@@ -90,28 +90,28 @@ async fn compare(
     Ok(costs)
 }
 
-async fn prepare(env: &Env, way: Way, size: usize) -> io::Result<File> {
+async fn prepare(env: &Env, method: Method, size: usize) -> io::Result<File> {
     env.disk().remove("preallocation").wait("remove").await?;
     let file = env.disk().open("preallocation").wait("open").await?;
-    if way != Way::Grown {
+    if method != Method::Grown {
         let size = (size + AHEAD) as u64;
         file.allocate(size).wait("allocate").await?;
     }
-    if way == Way::Reused {
+    if method == Method::Reused {
         let old = vec![Bytes::from(vec![1; size + AHEAD])];
         file.write(0, old, Flush::Data).wait("write").await?;
     }
     Ok(file)
 }
 
-async fn flush_all(file: &File, way: Way, batch: usize, flushes: usize) -> io::Result<()> {
+async fn flush_all(file: &File, method: Method, batch: usize, flushes: usize) -> io::Result<()> {
     let (batch, zeros) = (Bytes::from(vec![7; batch]), Bytes::from(vec![0; AHEAD]));
     let mut ahead = 0;
     for number in 0..flushes {
         let start = number * batch.len();
         let end = start + batch.len();
         let mut parts = vec![batch.clone()];
-        if way == Way::ZerosAhead && end > ahead {
+        if method == Method::ZerosAhead && end > ahead {
             parts.push(zeros.clone());
             ahead = end + zeros.len();
         }
@@ -122,7 +122,8 @@ async fn flush_all(file: &File, way: Way, batch: usize, flushes: usize) -> io::R
     Ok(())
 }
 
-/// What was written so far to the block device that holds `directory`, by anybody, the file system's journal included.
+/// Returns the bytes written so far to the block device that holds `directory`, by all processes and the file system's
+/// journal.
 fn bytes_written(directory: &Path) -> io::Result<u64> {
     let device = std::fs::metadata(directory)?.dev();
     let (major, minor) = (stat::major(device), stat::minor(device));

@@ -6,25 +6,26 @@ use crate::Malformed;
 use crate::line::{self, Parsed};
 
 /// The longest line of a reply (a status or an error).
-const LINE_BYTES: usize = 64 << 10;
+const MAX_LINE_BYTES: usize = 64 << 10;
 
-/// The longest value of a reply, as Redis has it.
-const BULK_BYTES: usize = 512 << 20;
+/// The maximum length of a value in a reply, which is the same as in Redis.
+const MAX_BULK_BYTES: usize = 512 << 20;
 
-/// The most elements of a reply, in all of its arrays together: enough to list each slot of a cluster with its members.
-const ARRAY_ELEMENTS: usize = 1 << 18;
+/// The maximum number of elements in a reply, in all of its arrays together: enough to list each slot of a cluster with
+/// its members.
+const MAX_ARRAY_ELEMENTS: usize = 1 << 18;
 
 /// The longest reply that is an array. Without a limit, a client would keep whatever a broken server sends.
-const ARRAY_BYTES: usize = 64 << 20;
+const MAX_ARRAY_BYTES: usize = 64 << 20;
 
-const DEPTH: usize = 16;
+const MAX_DEPTH: usize = 16;
 
-/// What a server answered, lent from the bytes it was read from.
+/// A server's reply, which borrows from the input buffer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Reply<'b> {
     /// A status such as `OK`.
     Simple(&'b [u8]),
-    /// An error, with its kind in front: `ERR …`, `MOVED …`; [`ErrorReply::read`] tells which.
+    /// An error, with its kind in front: `ERR …`, `MOVED …`; [`ErrorReply::read`] classifies it.
     Error(&'b [u8]),
     /// A signed integer, such as `:42`.
     Integer(i64),
@@ -36,23 +37,24 @@ pub enum Reply<'b> {
     Array(Vec<Reply<'b>>),
 }
 
-/// The reply that `input` starts with and the bytes it takes; `None` while it is not all there.
+/// Parses the reply at the start of `input`. Returns it with its length in bytes, or `None` if it is incomplete.
 ///
 /// # Errors
-/// What can never become a reply.
+///
+/// Fails if the input is not the start of a valid reply.
 pub fn parse_reply(input: &[u8]) -> Result<Option<(Reply<'_>, usize)>, Malformed> {
     // An array is measured first, so that nothing is built for one that is too long.
     if input.starts_with(b"*") {
         extent(input)?;
     }
-    parse_at(input, 0, DEPTH)
+    parse_at(input, 0, MAX_DEPTH)
 }
 
 fn parse_at(input: &[u8], at: usize, depth: usize) -> Parsed<Reply<'_>> {
     let Some(kind) = input.get(at) else {
         return Ok(None);
     };
-    let text = || line::text(input, at + 1, LINE_BYTES);
+    let text = || line::text(input, at + 1, MAX_LINE_BYTES);
     let reply = match kind {
         b'+' => text()?.map(|(text, end)| (Reply::Simple(text), end)),
         b'-' => text()?.map(|(text, end)| (Reply::Error(text), end)),
@@ -86,7 +88,7 @@ fn parse_array(input: &[u8], at: usize, depth: usize) -> Parsed<Reply<'_>> {
     Ok(Some((Reply::Array(elements), at)))
 }
 
-/// The bulk string that starts at `at`; its value is `None` when there is none.
+/// Parses the bulk string at `at`. The value of a null string is `None`.
 fn bulk(input: &[u8], at: usize) -> Parsed<Option<&[u8]>> {
     let Some((length, start)) = line::number(input, at + 1, Malformed::BulkLength)? else {
         return Ok(None);
@@ -94,7 +96,7 @@ fn bulk(input: &[u8], at: usize) -> Parsed<Option<&[u8]>> {
     let Ok(length) = usize::try_from(length) else {
         return Ok(Some((None, start)));
     };
-    if length > BULK_BYTES {
+    if length > MAX_BULK_BYTES {
         return Err(Malformed::BulkLength);
     }
     let end = start + length;
@@ -108,17 +110,18 @@ fn bulk(input: &[u8], at: usize) -> Parsed<Option<&[u8]>> {
 /// Where a reply ends, and whether it is an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Scanned<'b> {
-    /// Bytes it takes; what follows is the next reply.
+    /// The length of the reply in bytes. The next reply starts there.
     pub length: usize,
-    /// The text of an error reply, without its `-`; [`ErrorReply::read`] tells which.
+    /// The text of an error reply, without its `-`; [`ErrorReply::read`] classifies it.
     pub error: Option<&'b [u8]>,
 }
 
-/// The extent of the reply that `input` starts with, without looking into its values; `None` while it is not all
-/// there. An error inside an array is not reported.
+/// Finds the end of the reply at the start of `input`, without parsing its values. Returns `None` if it is incomplete.
+/// An error inside an array is not reported.
 ///
 /// # Errors
-/// What can never become a reply.
+///
+/// Fails if the input is not the start of a valid reply.
 pub fn scan_reply(input: &[u8]) -> Result<Option<Scanned<'_>>, Malformed> {
     let plain = |length| {
         Some(Scanned {
@@ -130,7 +133,7 @@ pub fn scan_reply(input: &[u8]) -> Result<Option<Scanned<'_>>, Malformed> {
         None => Ok(None),
         Some(b'+') if input.starts_with(b"+OK\r\n") => Ok(plain(5)),
         Some(b'-') => Ok(
-            line::text(input, 1, LINE_BYTES)?.map(|(text, length)| Scanned {
+            line::text(input, 1, MAX_LINE_BYTES)?.map(|(text, length)| Scanned {
                 length,
                 error: Some(text),
             }),
@@ -141,7 +144,7 @@ pub fn scan_reply(input: &[u8]) -> Result<Option<Scanned<'_>>, Malformed> {
 
 fn extent(input: &[u8]) -> Result<Option<usize>, Malformed> {
     let length = walk(input)?;
-    match input.starts_with(b"*") && length.unwrap_or(input.len()) > ARRAY_BYTES {
+    match input.starts_with(b"*") && length.unwrap_or(input.len()) > MAX_ARRAY_BYTES {
         true => Err(Malformed::ArrayLength),
         false => Ok(length),
     }
@@ -151,14 +154,14 @@ fn extent(input: &[u8]) -> Result<Option<usize>, Malformed> {
 fn walk(input: &[u8]) -> Result<Option<usize>, Malformed> {
     let mut at = 0;
     let mut missing = 1_usize;
-    let mut allowed = ARRAY_ELEMENTS;
+    let mut allowed = MAX_ARRAY_ELEMENTS;
     while missing > 0 {
         missing -= 1;
         let Some(kind) = input.get(at) else {
             return Ok(None);
         };
         let step = match kind {
-            b'+' | b'-' => line::text(input, at + 1, LINE_BYTES)?.map(|(_, end)| end),
+            b'+' | b'-' => line::text(input, at + 1, MAX_LINE_BYTES)?.map(|(_, end)| end),
             b':' => line::number(input, at + 1, Malformed::Integer)?.map(|(_, end)| end),
             b'$' => bulk(input, at)?.map(|(_, end)| end),
             b'*' => match line::number(input, at + 1, Malformed::ArrayLength)? {
@@ -180,14 +183,14 @@ fn walk(input: &[u8]) -> Result<Option<usize>, Malformed> {
     Ok(Some(at))
 }
 
-/// What kind of error a server answered, lent from its text.
+/// A classified error reply, which borrows from the error's text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ErrorReply<'b> {
     /// Another member serves this key; `address` is `host:port`.
     Moved {
         /// The hash slot of the key.
         slot: u16,
-        /// Where to go, as the server wrote it.
+        /// The address to redirect to, as the server wrote it.
         address: &'b str,
     },
     /// The cluster cannot serve writes now (no leader).
@@ -223,7 +226,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn errors_are_told_apart() {
+    fn classifies_error_replies() {
         assert_eq!(
             ErrorReply::read(b"MOVED 3999 127.0.0.1:6381"),
             ErrorReply::Moved {
@@ -244,15 +247,18 @@ mod tests {
     }
 
     #[test]
-    fn an_array_cannot_go_on_for_ever() {
+    fn rejects_oversized_arrays() {
         let mut long = b"*2\r\n$100000000\r\n".to_vec();
         assert_eq!(scan_reply(&long), Ok(None));
-        long.resize(ARRAY_BYTES + 1, b'x');
+        long.resize(MAX_ARRAY_BYTES + 1, b'x');
         for endless in [&b"*2000000000\r\n"[..], b"*200000\r\n*200000\r\n", &long] {
             assert_eq!(scan_reply(endless), Err(Malformed::ArrayLength));
             assert_eq!(parse_reply(endless), Err(Malformed::ArrayLength));
         }
-        let most = format!("*{ARRAY_ELEMENTS}\r\n{}", ":1\r\n".repeat(ARRAY_ELEMENTS));
+        let most = format!(
+            "*{MAX_ARRAY_ELEMENTS}\r\n{}",
+            ":1\r\n".repeat(MAX_ARRAY_ELEMENTS)
+        );
         let (_, length) = parse_reply(most.as_bytes()).unwrap().unwrap();
         assert_eq!(length, most.len());
     }

@@ -1,9 +1,9 @@
-//! What a pilot concludes from the answers to its proposal.
+//! The rules by which a pilot evaluates the votes on its proposal.
 
 use super::types::{Index, Quorums};
 
-/// The dependency for the regular path: of all dependencies answered, the proposer's own included, the `f + 1`-th in
-/// ascending order; `None` with fewer answers.
+/// Returns the dependency for the regular path, which is the `f + 1`-th smallest among the votes, including the
+/// proposer's own. Returns `None` if there are fewer votes.
 ///
 /// Of two conflicting entries each has `f + 1` replicas that voted for it. Whichever entry a common voter saw second got
 /// a dependency that covers the first, so at most `f` answers miss a conflicting entry that is committed.
@@ -13,7 +13,7 @@ pub fn final_dependency(quorums: Quorums, answered: &[Index]) -> Option<Index> {
     answered.get(quorums.faults()).copied()
 }
 
-/// Whether so many saw a dependency that no later view of its role can begin before it.
+/// Whether enough replicas saw a dependency that no later view of its role can begin before it.
 pub const fn majority_saw(quorums: Quorums, saw: usize) -> bool {
     saw >= quorums.majority()
 }
@@ -24,7 +24,7 @@ mod tests {
 
     /// The proposer's own dependency is the least.
     #[test]
-    fn what_follows_from_more_answers_follows_from_a_majority_of_them() {
+    fn a_dependency_from_more_votes_also_follows_from_a_majority() {
         for members in [3, 5, 7] {
             let quorums = Quorums::new(members);
             for number in 0..3_usize.pow(members as u32 - 1) {
@@ -45,7 +45,7 @@ mod tests {
     }
 
     #[test]
-    fn the_final_dependency_is_the_f_plus_first() {
+    fn the_final_dependency_has_rank_f_plus_one() {
         let deps = |numbers: &[u64]| numbers.iter().copied().map(Index).collect::<Vec<_>>();
         let of = |members, numbers: &[u64]| final_dependency(Quorums::new(members), &deps(numbers));
         assert_eq!(of(3, &[0, 4]), Some(Index(4)));

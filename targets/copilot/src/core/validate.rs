@@ -76,18 +76,18 @@ pub struct Doubt {
     pub(super) known_voters: Vec<ReplicaId>,
 }
 
-/// What one replica knows of the entries that conflict with a proposal.
+/// One replica's report of the entries that conflict with a proposal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Conflicts {
-    /// Whether one of them is committed.
+    /// Whether a conflicting entry is committed.
     pub committed: bool,
-    /// Those whose decision the replica does not know.
+    /// The conflicting entries whose decision the replica does not know.
     pub undecided: Vec<Index>,
-    /// The replicas that have proposed them.
+    /// The replicas that have proposed the conflicting entries.
     pub proposers: Vec<ReplicaId>,
 }
 
-/// What follows from the answers to a validation.
+/// The result of a validation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Resolution {
     /// This choice is safe.
@@ -116,7 +116,7 @@ impl Acceptor {
         Ok(self.conflicts(role, index, dep))
     }
 
-    /// What conflicts with a proposal at an index that this replica has not executed.
+    /// Returns the entries that conflict with a proposal at an index that this replica has not executed.
     pub fn conflicts(&self, role: PilotRole, index: Index, dep: Index) -> Conflicts {
         let other = &self.logs[role.other()];
         let mut found = Conflicts {
@@ -125,7 +125,8 @@ impl Acceptor {
         };
         for later in dep.max(other.base()).until(other.known()) {
             let entry = other.get(later);
-            let Some(entry) = entry.filter(|it| it.recorded_dep().is_some_and(|dep| dep < index))
+            let Some(entry) =
+                entry.filter(|entry| entry.recorded_dep().is_some_and(|dep| dep < index))
             else {
                 continue;
             };
@@ -155,17 +156,20 @@ impl Acceptor {
     ) -> Resolution {
         let own = self.conflicts(role, index, doubt.proposal.dep);
         let answers = answers.iter().map(|(_, conflicts)| conflicts);
-        let is_refuted = own.committed || answers.clone().any(|it| it.committed);
+        let is_refuted = own.committed || answers.clone().any(|answer| answer.committed);
         let is_fifth =
             |id| !doubt.known_voters.contains(id) || self.mutates(Mutation::AnyProposerIsRival);
-        let has_rival = answers.clone().flat_map(|it| &it.proposers).any(is_fifth);
+        let has_rival = answers
+            .clone()
+            .flat_map(|answer| &answer.proposers)
+            .any(is_fifth);
         if (is_refuted && !self.mutates(Mutation::IgnoreCommittedConflicts))
             || (has_rival && !self.mutates(Mutation::IgnoreRivals))
         {
             return Resolution::Chosen(Choice::NOOP);
         }
         let has_majority = answers.len() >= self.quorums.majority();
-        let mut pending = Vec::from_iter(answers.flat_map(|it| &it.undecided).copied());
+        let mut pending = Vec::from_iter(answers.flat_map(|answer| &answer.undecided).copied());
         pending.retain(|index| !self.is_decided(role.other(), *index));
         if has_majority && (pending.is_empty() || self.mutates(Mutation::IgnoreUndecidedConflicts))
         {

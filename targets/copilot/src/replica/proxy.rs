@@ -27,15 +27,15 @@ use crate::machine::{STAMPED, StateMachine};
 use crate::message::SUBMIT;
 use crate::mutation::Mutation;
 
-/// The most undecided entries of a pilot: half a second of them, and more than a slow pilot has.
-const UNDECIDED: u64 = 1 << 10;
+/// The maximum number of a pilot's undecided entries. This is half a second's worth, and more than a slow pilot has.
+const MAX_UNDECIDED_ENTRIES: u64 = 1 << 10;
 /// The limit on the bytes of a pilot's undecided entries.
-const UNDECIDED_BYTES: usize = 64 << 20;
-/// The most commands without an answer. More are refused.
-const UNDER_WAY: u64 = WINDOW / 2;
+const MAX_UNDECIDED_BYTES: usize = 64 << 20;
+/// The maximum number of unanswered commands. More are refused.
+const MAX_IN_FLIGHT_COMMANDS: u64 = WINDOW / 2;
 /// The limit on the bytes of those commands, which are kept so that they can be sent again.
-const UNDER_WAY_BYTES: usize = 128 << 20;
-/// The longest pause between two repetitions, in retry times.
+const MAX_IN_FLIGHT_BYTES: usize = 128 << 20;
+/// The longest pause between two repetitions, as a multiple of the retry interval.
 const MAX_BACKOFF: u64 = 16;
 /// The size up to which repeated groups are joined into one message.
 const MAX_REPEATED_BYTES: usize = 64 << 10;
@@ -45,7 +45,7 @@ pub(crate) struct Proxy {
     client: ClientId,
     /// The number of the oldest command that is not answered.
     pub(super) low: u64,
-    /// The requests from there on; `None` if one is answered.
+    /// The requests from `low` on, with `None` for each answered one.
     waiting: VecDeque<Option<ProxyRequest>>,
     /// No crash can undo the execution of the commands below this number.
     pub(super) acked: u64,
@@ -205,7 +205,9 @@ impl Copilot {
     pub(crate) fn order(&self, request: ProxyRequest, write: impl FnOnce(&mut BytesMut)) {
         let mut state = self.state.borrow_mut();
         let proxy = &mut state.proxy;
-        if proxy.waiting.len() as u64 >= UNDER_WAY || proxy.sent_bytes >= UNDER_WAY_BYTES {
+        if proxy.waiting.len() as u64 >= MAX_IN_FLIGHT_COMMANDS
+            || proxy.sent_bytes >= MAX_IN_FLIGHT_BYTES
+        {
             let (ProxyRequest::Write(ticket) | ProxyRequest::Read(_, ticket)) = request;
             drop(state);
             ticket.refuse(Refusal::Busy);
@@ -240,7 +242,7 @@ impl Copilot {
     }
 
     fn submit_gathered(&self, state: &mut CopilotState) {
-        // First, because a plain read may follow a write of a session on the same connection.
+        // Session commands go first, because a plain read may follow a write of a session on the same connection.
         self.submit_stamped(state);
         let proxy = &mut state.proxy;
         if proxy.gathered.count() == 0 {
@@ -354,7 +356,7 @@ impl Copilot {
         }
     }
 
-    /// Proposes what is not executed of a batch whose entry became a no-op.
+    /// Proposes the unexecuted groups of a batch whose entry became a no-op.
     pub(crate) fn propose_again(&self, state: &mut CopilotState, role: PilotRole, lost: &Batch) {
         for group in lost.groups() {
             if !state.machine.is_group_executed(&group) {
@@ -371,5 +373,5 @@ fn has_room(log: &Log) -> bool {
         let vote = entry.vote.as_ref();
         vote.map_or(0, |vote| vote.value.batch.bytes().len())
     };
-    open < UNDECIDED && log.open().map(size).sum::<usize>() < UNDECIDED_BYTES
+    open < MAX_UNDECIDED_ENTRIES && log.open().map(size).sum::<usize>() < MAX_UNDECIDED_BYTES
 }

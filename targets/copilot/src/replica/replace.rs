@@ -39,7 +39,7 @@ impl Copilot {
         }
         let promised = self.greatest_promises().await;
         if !self.mutates(Mutation::VoteBeforeCatchingUp) {
-            // One role after the other, so that the group keeps a pilot.
+            // The roles are handled one after the other, so that the group keeps a pilot.
             for role in PilotRole::BOTH {
                 self.outlive_view(role, promised[role]).await;
             }
@@ -70,7 +70,8 @@ impl Copilot {
             let answer = self
                 .ask_any(&[peer], method, ().encode(), self.timing.heartbeat, "views")
                 .await;
-            if let Some(Ok(answer)) = answer.and_then(|it| Result::<T, Rejection>::decode(it.body))
+            if let Some(Ok(answer)) =
+                answer.and_then(|answer| Result::<T, Rejection>::decode(answer.body))
             {
                 return answer;
             }

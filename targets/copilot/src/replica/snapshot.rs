@@ -5,7 +5,7 @@ use std::time::Duration;
 use depfast::{Instant, Responder};
 
 use super::Copilot;
-use super::ask::PATIENCE;
+use super::ask::REQUEST_TIMEOUT;
 use super::header::SnapshotHeader;
 use crate::core::ReplicaId;
 use crate::message::{SnapshotPiece, SnapshotRequest};
@@ -28,7 +28,7 @@ impl OutgoingSnapshot {
     pub(super) fn is_expired(&self, now: Instant) -> bool {
         now.since(self.last_request)
             >= if self.piece.is_last {
-                PATIENCE
+                REQUEST_TIMEOUT
             } else {
                 RESUME_WITHIN
             }
@@ -67,7 +67,7 @@ impl Copilot {
         let mut state = self.state.borrow_mut();
         let (now, piece_bytes) = (self.env.now(), self.sizes.piece_bytes);
         let sending = state.snapshots.get_mut(&from);
-        let piece = match sending.filter(|it| it.request.attempt == request.attempt) {
+        let piece = match sending.filter(|snapshot| snapshot.request.attempt == request.attempt) {
             Some(sending) => {
                 if request.piece == sending.request.piece + 1 {
                     sending.advance(piece_bytes);

@@ -29,7 +29,7 @@ pub(super) struct Source {
 }
 
 impl Copilot {
-    /// The one of these peers that answers first.
+    /// Returns the peer that answers first.
     pub(super) async fn fastest_of(&self, peers: &[ReplicaId]) -> Option<Source> {
         // No log has this index, so the answer is small, but it waits for the same things as decisions do.
         let probe = Learn {
@@ -88,7 +88,9 @@ impl Copilot {
                 return false;
             };
             let current = self.fastest_of(&[source.peer]).await;
-            if current.is_none_or(|it| it.round_trip < SLOW.max(best.round_trip * MIN_SPEEDUP)) {
+            if current
+                .is_none_or(|current| current.round_trip < SLOW.max(best.round_trip * MIN_SPEEDUP))
+            {
                 return false;
             }
         }

@@ -29,7 +29,7 @@ const QUEUE_BYTES: usize = 8 << 20;
 const UNREADABLE: &str = "the log file begins with a state that this version cannot read";
 
 impl Copilot {
-    /// Recovers a replica from its disk and has it take part in its group from then on.
+    /// Recovers a replica from its disk, and starts it as a member of its group.
     ///
     /// # Errors
     ///
@@ -37,14 +37,17 @@ impl Copilot {
     pub async fn start(env: &Env, config: &Config) -> io::Result<Rc<Self>> {
         let (wal, recovered) = Wal::open(env, config.durability, config.log_bytes).await?;
         let members: Vec<ReplicaId> = config.members.keys().copied().collect();
-        let mut core =
-            Acceptor::new(config.id, &members, wal.keeps()).with_fast_quorum(config.fast_quorum);
+        let mut core = Acceptor::new(config.id, &members, wal.is_persistent())
+            .with_fast_quorum(config.fast_quorum);
         #[cfg(feature = "mutations")]
         core.set_mutation(config.mutation);
         // A restarted replica has no role, because it does not know what it proposed last.
-        let is_new = recovered.is_nothing();
+        let is_new = recovered.is_blank();
         let is_three_of_five = core.quorums().needs_validation();
-        let logged = recovered.roster.as_ref().map(|it| it.is_three_of_five);
+        let logged = recovered
+            .roster
+            .as_ref()
+            .map(|roster| roster.is_three_of_five);
         // A used log without a roster is older than the setting.
         let logged = logged.unwrap_or(is_new && is_three_of_five);
         if logged != is_three_of_five {
@@ -157,14 +160,15 @@ impl Copilot {
         }
     }
 
-    /// Suspends the coroutine until the replica cannot go on; it must then be dropped or its process ended.
+    /// Waits for a fatal error and returns it. The caller must then drop the replica or end its process.
     pub async fn failed(&self) -> Rc<io::Error> {
         let failure = self.wal.failure();
         failure.wait("failure", Option::is_some).await;
         failure.with(|error| error.clone().expect("waited for it"))
     }
 
-    /// Whether all that was logged is durable. Of what is not, others know one proposal at most. For tests.
+    /// Whether all logged records are durable. Of the records that are not, peers know one proposal at most. This is
+    /// meant for tests.
     pub fn is_durable(&self) -> bool {
         self.wal.is_durable()
     }
@@ -186,7 +190,7 @@ impl Copilot {
         self.wal.compactions()
     }
 
-    /// Shows the protocol state and the machine.
+    /// Calls `look` with the protocol state and the state machine.
     pub fn inspect<R>(&self, look: impl FnOnce(&Acceptor, &StateMachine) -> R) -> R {
         let state = self.state.borrow();
         look(&state.core, &state.machine)
@@ -262,7 +266,7 @@ impl Replica for Copilot {
                 None => kv::ReplicaRole::Learner,
             },
             leader: Some(pilot.pilot),
-            // Grows with each change of either role, so that clients know what is old.
+            // This sum grows with each view change of either role, so that clients can recognize outdated information.
             term: PilotRole::BOTH
                 .map(|role| state.core.view_state(role).current.number)
                 .iter()

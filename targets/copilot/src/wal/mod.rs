@@ -36,24 +36,25 @@ pub(crate) use recovery::Recovered;
 const NAME: &str = "copilot.log";
 /// The pause before a write to a full disk is repeated.
 const FULL_DISK_PAUSE: Duration = Duration::from_millis(100);
-/// What can be done about a damaged log.
+/// The advice that is printed for a damaged log.
 const REMEDY: &str = "restore `copilot.log` from a copy made after it stopped, or empty the data directory and start the \
                       replica with `--replace`; the others go on without it as long as they are a majority";
 
-/// A point in the life of the log: everything appended before it is durable when the log is flushed up to there.
+/// A log sequence number. When the log is flushed up to it, everything appended before it is durable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Lsn(u64);
 
 /// The log file of one replica.
 pub(crate) struct Wal {
     env: Env,
-    /// Absent if nothing is to be kept.
+    /// This is `None` for an in-memory replica.
     current: RefCell<Option<Rc<LogFile>>>,
     queue: RefCell<BytesMut>,
     /// The frame for which the disk had no space, and its end. It precedes the queue.
     refused: RefCell<Option<(Bytes, Lsn)>>,
     progress: WalProgress<Lsn>,
-    /// Up to where records were flushed. After a snapshot was installed, this is ahead of what counts as durable.
+    /// The position up to which records were flushed. After a snapshot was installed, this is ahead of what counts as
+    /// durable.
     flushed_to: Cell<Lsn>,
     /// Whether the last frame needs a proof.
     needs_proof: Cell<bool>,
@@ -70,29 +71,32 @@ impl Deref for Wal {
 }
 
 impl Wal {
-    /// Opens the log file and reads what it says, up to a torn end. It is worth replacing when what follows its state is
-    /// longer than that, and than `log_bytes`.
+    /// Opens the log file and reads it, ignoring a torn end. A compaction is due when the records after the checkpoint
+    /// are larger than both the checkpoint and `log_bytes`.
     ///
     /// # Errors
     ///
-    /// The disk fails, or the file is damaged: then the error holds a [`Damage`].
+    /// Fails on a disk error. If the file is damaged, the error holds a [`Damage`].
     pub(crate) async fn open(
         env: &Env,
         durability: Durability,
         log_bytes: u64,
     ) -> io::Result<(Rc<Self>, Recovered)> {
-        let (mut recovered, mut begun_with) = (Recovered::default(), 0);
+        let (mut recovered, mut initial_length) = (Recovered::default(), 0);
         let mut current = None;
         let mut idle_end = Sidecar::in_memory(env);
         if durability == Durability::Fsync {
             idle_end = Sidecar::open(env, "copilot.end").await?;
             let found = recovery::read(env).await;
-            let found = found
-                .and_then(|found| found.map(|it| it.check_reaches(idle_end.get())).transpose());
+            let found = found.and_then(|found| {
+                found
+                    .map(|scanned| scanned.check_reaches(idle_end.get()))
+                    .transpose()
+            });
             let file = match found.map_err(|error| Damage::explain(error, REMEDY))? {
                 Some(found) => {
                     file::remove_unfinished(env).await?;
-                    (recovered, begun_with) = (found.recovered, found.state_end);
+                    (recovered, initial_length) = (found.recovered, found.state_end);
                     if !found.is_proven {
                         found.file.append(Bytes::new(), "prove log").await?;
                     }
@@ -100,7 +104,7 @@ impl Wal {
                 }
                 None => {
                     let file = LogFile::begin(env, log_bytes).await?;
-                    file::give_name(env).await?;
+                    file::rename_into_place(env).await?;
                     file
                 }
             };
@@ -114,7 +118,7 @@ impl Wal {
             progress: WalProgress::new(env, Lsn::default()),
             flushed_to: Cell::default(),
             needs_proof: Cell::default(),
-            compaction: Compaction::new(env, log_bytes, begun_with),
+            compaction: Compaction::new(env, log_bytes, initial_length),
         });
         let (flusher, prover) = (Rc::clone(&wal), Rc::clone(&wal));
         env.spawn(async move {
@@ -140,8 +144,8 @@ impl Wal {
         Ok((wal, recovered))
     }
 
-    /// Whether anything is kept.
-    pub(crate) fn keeps(&self) -> bool {
+    /// Whether the log is stored on disk.
+    pub(crate) fn is_persistent(&self) -> bool {
         self.current.borrow().is_some()
     }
 
@@ -180,7 +184,7 @@ impl Wal {
     }
 
     fn append_parts(&self, parts: impl IntoIterator<Item = FramePart>) {
-        if !self.keeps() {
+        if !self.is_persistent() {
             return;
         }
         let mut queue = self.queue.borrow_mut();
@@ -195,7 +199,7 @@ impl Wal {
     }
 
     async fn flush(&self) -> io::Result<()> {
-        // A vote gives a pilot the ball. Its proposal is to share this flush.
+        // Voting makes it a pilot's turn to propose. Yielding lets its proposal share this flush.
         self.env.yield_now().await;
         if self.compaction.is_written() {
             return self.switch().await;
@@ -215,7 +219,7 @@ impl Wal {
             }
             Err(error) => return Err(error),
         }
-        self.compaction.consider(file.end());
+        self.compaction.schedule_if_due(file.end());
         Ok(())
     }
 

@@ -1,4 +1,4 @@
-//! Damage on a real disk is refused, with its place; a torn end is not damage.
+//! Tests on a real disk that damage is rejected with its location, and that a torn last write is accepted.
 
 use std::io;
 use std::time::Duration;
@@ -9,14 +9,14 @@ use depfast::disk::frame::{HEAD, aligned};
 use depfast::{Env, File, real};
 use kv::wal::FIRST;
 
-use super::file::{HEADER, LogFile, give_name};
+use super::file::{HEADER, LogFile, rename_into_place};
 use super::piece::{self, FramePart};
 use super::{Damage, DamageKind, NAME, Wal, recovery};
 use crate::batch::{BatchBuilder, BatchCommand, ClientId};
 use crate::config::Durability;
 use crate::core::{Index, PilotRole, Record, ReplicaId, Value, View, Vote};
 
-/// By how much the smallest files grow.
+/// The smallest step by which a file is extended.
 const STEP: u64 = 64 << 10;
 const FRAMES: usize = 4;
 
@@ -25,7 +25,7 @@ fn on_disk<F: Future<Output = ()> + 'static>(test: impl FnOnce(Env) -> F + 'stat
     real::run(real::Options::new(directory.path()), test).unwrap();
 }
 
-/// A record with an operation of so many bytes.
+/// Returns a record whose operation has `bytes` bytes.
 fn record(index: usize, bytes: usize) -> Record {
     let mut batch = BatchBuilder::default();
     batch.push(BatchCommand {
@@ -68,7 +68,7 @@ async fn open(env: &Env) -> File {
     env.disk().open(NAME).wait("open").await.unwrap()
 }
 
-/// What the log file holds.
+/// Returns the contents of the log file.
 async fn content(env: &Env) -> Bytes {
     open(env).await.read(0, 1 << 20).wait("read").await.unwrap()
 }
@@ -101,7 +101,8 @@ fn no_header() -> Result<(usize, bool), DamageKind> {
     Err(DamageKind::Header { file })
 }
 
-/// Writes frames of one record each; gives where they end and what the file holds when the last one is proven.
+/// Writes frames of one record each. Returns their end offsets, and the file's contents after the last frame was
+/// proven.
 async fn written(env: &Env) -> (Vec<u64>, Vec<u8>) {
     let (wal, _) = Wal::open(env, Durability::Fsync, 0).await.unwrap();
     let file = wal.current.borrow().clone().unwrap();
@@ -173,7 +174,7 @@ fn a_file_that_was_cut_is_refused() {
     });
 }
 
-/// Wherever a frame ends before the place of a cut that leaves a length that a file may have.
+/// Truncation to a valid file length is detected, wherever the last remaining frame ends.
 #[test]
 fn a_file_cut_between_frames_is_refused() {
     on_disk(|env| async move {
@@ -184,7 +185,7 @@ fn a_file_cut_between_frames_is_refused() {
             file.append(body_of(record(1, room)), "test").await.unwrap();
             assert_eq!(file.end(), STEP - gap as u64);
             file.append(body_of(record(2, 5)), "test").await.unwrap();
-            give_name(&env).await.unwrap();
+            rename_into_place(&env).await.unwrap();
             let content = content(&env).await;
             assert_eq!(content.len() as u64, 2 * STEP, "{gap}");
             assert_eq!(read(&env, &content).await, Ok((2, false)), "{gap}");
@@ -205,7 +206,7 @@ fn a_torn_last_frame_is_forgotten_and_written_over() {
         let end = file.end();
         file.append(body_of(record(2, 300)), "test").await.unwrap();
         let last = aligned(end)..file.end();
-        give_name(&env).await.unwrap();
+        rename_into_place(&env).await.unwrap();
         let good = content(&env).await;
         for place in last {
             let mut torn = good.to_vec();
@@ -255,7 +256,7 @@ fn an_idle_log_whose_end_was_erased_is_refused() {
 fn a_start_removes_an_unfinished_compaction() {
     on_disk(|env| async move {
         LogFile::begin(&env, 0).await.unwrap();
-        give_name(&env).await.unwrap();
+        rename_into_place(&env).await.unwrap();
         LogFile::begin(&env, 0).await.unwrap();
         Wal::open(&env, Durability::Fsync, 0).await.unwrap();
         assert_eq!(env.disk().list().wait("list").await.unwrap(), [NAME]);
@@ -263,13 +264,13 @@ fn a_start_removes_an_unfinished_compaction() {
 }
 
 #[test]
-fn another_file_is_no_log() {
+fn rejects_a_file_that_is_not_a_log() {
     on_disk(|env| async move {
         assert_eq!(read(&env, &[1; 100]).await, no_header());
         let file = LogFile::begin(&env, 0).await.unwrap();
         let body = Bytes::from_static(b"\xff\xff\xff\xff");
         file.append(body, "test").await.unwrap();
-        give_name(&env).await.unwrap();
+        rename_into_place(&env).await.unwrap();
         let opened = Wal::open(&env, Durability::Fsync, 0).await;
         let damage: Damage = opened.err().unwrap().downcast().unwrap();
         let Damage { what, remedy } = &damage;

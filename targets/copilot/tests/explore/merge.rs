@@ -8,16 +8,16 @@ use depfast::Rng;
 use depfast_copilot::batch::{Batch, BatchBuilder, ClientId, GroupBuilder};
 use depfast_copilot::core::*;
 
-/// What the executor does with entries that an entry need not wait for.
+/// The executor's treatment of eliminated dependencies.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Elimination {
-    /// They keep their place and are executed later.
-    Permits,
-    /// They are taken for executed: a flaw.
-    Advances,
+    /// The entries keep their place and are executed later.
+    ExecuteLater,
+    /// The entries are treated as executed, which is a planted flaw.
+    MarkExecuted,
 }
 
-/// Decided logs: what was proposed, and what became of it.
+/// The proposals and the decisions of both logs.
 struct Logs {
     entries: Vec<(PilotRole, Index, Value, Commit)>,
 }
@@ -31,8 +31,7 @@ fn batch(number: u64) -> Batch {
 }
 
 impl Logs {
-    /// Logs in which every command is in one log or in both, with dependencies of which one of any two covers the
-    /// other's entry.
+    /// Generates logs in which every command is in one log or in both, and no two entries conflict.
     fn random(rng: &mut Rng) -> Self {
         let mut below = |end: u64| rng.below(0..end);
         let lengths = [1 + below(6), 1 + below(6)];
@@ -85,20 +84,20 @@ impl Logs {
         Self { entries }
     }
 
-    /// Replicas that learn of everything, each in an order of its own, and now and then take over what another one has
-    /// executed. Gives the commands in the order in which each executes them.
+    /// Runs replicas that learn everything in different orders, and occasionally install each other's state. Returns
+    /// the order in which each executes the commands.
     fn execute(&self, rng: &mut Rng, elimination: Elimination, takeover: Takeover) -> Lives {
         let mut replicas: Vec<_> = (0..REPLICAS).map(|_| Life::new(self)).collect();
         let mut crossed = false;
         while replicas.iter().any(|replica| !replica.unknown.is_empty()) {
-            let one = rng.below(0..REPLICAS) as usize;
-            replicas[one].learn(self, rng, elimination);
+            let learner = rng.below(0..REPLICAS) as usize;
+            replicas[learner].learn(self, rng, elimination);
             if takeover == Takeover::Never || rng.below(0..8) > 0 {
                 continue;
             }
             let other = rng.below(0..REPLICAS) as usize;
             let theirs = replicas[other].clone();
-            crossed |= replicas[one].take_over(&theirs, takeover);
+            crossed |= replicas[learner].take_over(&theirs, takeover);
         }
         Lives {
             orders: replicas.into_iter().map(|replica| replica.order).collect(),
@@ -109,27 +108,27 @@ impl Logs {
 
 const REPLICAS: u64 = 4;
 
-/// How a replica takes over what another one has executed.
+/// The way in which a replica installs another replica's state.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Takeover {
     Never,
-    /// With the state of the one that made more changes.
-    Rightly,
-    /// With the other one's state, whatever it contains: a flaw.
-    Blindly,
+    /// The state with more changes is kept.
+    KeepNewerState,
+    /// The other replica's state is always adopted, which is a planted flaw.
+    AlwaysAdopt,
 }
 
 struct Lives {
     orders: Vec<Vec<u64>>,
-    /// Whether there were two of which each was further in one log.
+    /// Whether two replicas were ever each ahead in one log.
     crossed: bool,
 }
 
-/// What one replica knows and has done.
+/// The state and the execution history of one replica.
 #[derive(Clone)]
 struct Life {
     core: Acceptor,
-    /// Which proposals and decisions it has not learnt of.
+    /// The proposals and decisions that the replica has not learned yet.
     unknown: Vec<usize>,
     order: Vec<u64>,
     done: BTreeSet<u64>,
@@ -162,14 +161,14 @@ impl Life {
         self.execute(elimination);
     }
 
-    /// Whether each of the two was further in one log.
+    /// Installs another replica's state. Returns whether each of the two was ahead in one log.
     fn take_over(&mut self, theirs: &Self, takeover: Takeover) -> bool {
         let executed = |life: &Self| PerPilot::new(|role| life.core.log(role).executed());
         let (own, others) = (executed(self), executed(theirs));
         if !self.core.install(&others, theirs.core.greatest_dep()) {
             return false;
         }
-        if takeover == Takeover::Blindly || theirs.order.len() > self.order.len() {
+        if takeover == Takeover::AlwaysAdopt || theirs.order.len() > self.order.len() {
             self.order.clone_from(&theirs.order);
             self.done.clone_from(&theirs.done);
         }
@@ -193,7 +192,7 @@ impl Life {
                 .expect("it is ready")
                 .choice
                 .clone();
-            if elimination == Elimination::Advances && role == PilotRole::Copilot {
+            if elimination == Elimination::MarkExecuted && role == PilotRole::Copilot {
                 while core.log(PilotRole::Pilot).executed() < choice.dep {
                     core.executed(
                         PilotRole::Pilot,
@@ -201,7 +200,7 @@ impl Life {
                     );
                 }
             }
-            if elimination == Elimination::Advances && role == PilotRole::Pilot {
+            if elimination == Elimination::MarkExecuted && role == PilotRole::Pilot {
                 let next = core.log(PilotRole::Copilot).executed().next();
                 if core.decision(PilotRole::Copilot, next).is_none() && next <= choice.dep {
                     core.executed(PilotRole::Copilot, next);
@@ -219,7 +218,7 @@ impl Life {
     }
 }
 
-/// What happens with a seed: whether two replicas execute differently, and whether two were ahead of each other.
+/// Runs one seed. Returns whether two replicas executed differently, and whether two were each ahead in one log.
 fn outcome(seed: u64, elimination: Elimination, takeover: Takeover) -> (bool, bool) {
     let mut rng = Rng::new(seed);
     let logs = Logs::random(&mut rng);
@@ -233,7 +232,7 @@ const SEEDS: u64 = 20_000;
 #[test]
 fn replicas_execute_alike_in_whatever_order_they_learn() {
     for seed in 0..SEEDS {
-        let (differ, _) = outcome(seed, Elimination::Permits, Takeover::Never);
+        let (differ, _) = outcome(seed, Elimination::ExecuteLater, Takeover::Never);
         assert!(!differ, "seed {seed}");
     }
 }
@@ -242,7 +241,7 @@ fn replicas_execute_alike_in_whatever_order_they_learn() {
 fn replicas_that_are_ahead_of_each_other_agree() {
     let mut met = 0;
     for seed in 0..SEEDS {
-        let (differ, crossed) = outcome(seed, Elimination::Permits, Takeover::Rightly);
+        let (differ, crossed) = outcome(seed, Elimination::ExecuteLater, Takeover::KeepNewerState);
         assert!(!differ, "seed {seed}");
         met += usize::from(crossed);
     }
@@ -251,10 +250,12 @@ fn replicas_that_are_ahead_of_each_other_agree() {
 
 #[test]
 fn taking_eliminated_entries_for_executed_is_caught() {
-    assert!((0..SEEDS).any(|seed| outcome(seed, Elimination::Advances, Takeover::Never).0));
+    assert!((0..SEEDS).any(|seed| outcome(seed, Elimination::MarkExecuted, Takeover::Never).0));
 }
 
 #[test]
 fn taking_over_a_state_that_lacks_own_changes_is_caught() {
-    assert!((0..SEEDS).any(|seed| outcome(seed, Elimination::Permits, Takeover::Blindly).0));
+    assert!(
+        (0..SEEDS).any(|seed| outcome(seed, Elimination::ExecuteLater, Takeover::AlwaysAdopt).0)
+    );
 }

@@ -1,4 +1,4 @@
-//! What somebody left behind who is alone, or gone.
+//! Tests of the requests that an isolated or failed replica leaves behind.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -12,8 +12,8 @@ use testkit::reply::command;
 
 use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
 
-/// Asks for one write after the other, whether they are answered or not.
-fn ask_on_and_on(scene: &Scene, stream: Stream) {
+/// Sends writes continuously, whether or not they are answered.
+fn write_forever(scene: &Scene, stream: Stream) {
     let env = scene.sim.env();
     scene.sim.env().spawn(async move {
         for number in 0u64.. {
@@ -26,7 +26,7 @@ fn ask_on_and_on(scene: &Scene, stream: Stream) {
     });
 }
 
-/// The decided entries of the pilot's log that have nothing in them.
+/// Returns the number of no-ops that were decided in the pilot's log.
 fn noops(scene: &Scene) -> usize {
     scene.replica(FOLLOWER).inspect(|core, _| {
         let decided = Index::ZERO.until(core.log(PilotRole::Pilot).committed());
@@ -37,15 +37,15 @@ fn noops(scene: &Scene) -> usize {
     })
 }
 
-/// A pilot that nobody hears proposes in vain. Once it is deposed it leaves those proposals alone: nobody has seen them, and
-/// to have them decided would only be in its successor's way.
+/// An isolated pilot's proposals reach no replica. Once deposed, it does not recover them, because that would only
+/// hinder its successor.
 #[test]
 fn what_a_pilot_proposed_alone_is_left_alone() {
     let scene = Scene::new(3);
     scene.sim.partition(&[PILOT]);
     for _ in 0..40 {
         let stream = scene.cluster.connect(PILOT).unwrap();
-        ask_on_and_on(&scene, stream);
+        write_forever(&scene, stream);
     }
     scene.run(Duration::from_secs(240));
     assert_eq!(scene.role(FOLLOWER), kv::ReplicaRole::Pilot);
@@ -66,8 +66,8 @@ fn what_a_pilot_proposed_alone_is_left_alone() {
     scene.check();
 }
 
-/// Somebody who speaks as the follower.
-fn in_its_place() -> Endpoint {
+/// Returns an endpoint with which the test stands in for the follower.
+fn follower_endpoint() -> Endpoint {
     let peers = [PILOT, COPILOT].map(|id| (id, format!("{id}:7000")));
     Endpoint {
         me: FOLLOWER,
@@ -77,15 +77,15 @@ fn in_its_place() -> Endpoint {
     }
 }
 
-/// Somebody asks for an entry that the pilot has not got to, and is gone. The pilot's next one is after it, and has to wait for all
-/// entries between them. Nobody but the pilot knows of any: its client asks nobody else.
+/// A replica prepares an entry beyond the end of the pilot's log, and fails. The pilot's next entry comes after it, and
+/// must wait for all entries in the gap. Only the pilot knows of them, because its client contacts no other replica.
 #[test]
-fn entries_that_somebody_only_asked_for_hold_up_nobody() {
+fn entries_that_were_only_prepared_do_not_block_the_pilot() {
     let scene = Scene::new(3);
     let envelope = scene.replica(FOLLOWER).roster().envelope(PILOT);
     scene.cluster.crash(FOLLOWER);
     scene.sim.start(FOLLOWER, move |env| async move {
-        let rpc = Rpc::join(&env, in_its_place()).await.unwrap();
+        let rpc = Rpc::join(&env, follower_endpoint()).await.unwrap();
         let asked = Prepare {
             role: PilotRole::Pilot,
             index: Index(9),
@@ -107,10 +107,10 @@ fn entries_that_somebody_only_asked_for_hold_up_nobody() {
     scene.check();
 }
 
-/// A copy of the first request for a snapshot arrives when the pilot has executed more: the asker has the head of the first
-/// moment, so the store must be of that moment, too.
+/// A duplicate of the first snapshot request arrives after the pilot has executed more. The requester has the original
+/// header, so the store must be from the same moment.
 #[test]
-fn a_snapshot_is_of_one_moment() {
+fn a_snapshot_stays_consistent_when_its_first_request_is_duplicated() {
     let scene = Scene::new(3);
     let write = |key: &str| {
         let written = scene.ask(PILOT, &["SET", key, "1"]);
@@ -122,7 +122,7 @@ fn a_snapshot_is_of_one_moment() {
     let pieces = Rc::new(RefCell::new(Vec::new()));
     let got = Rc::clone(&pieces);
     scene.sim.start(FOLLOWER, move |env| async move {
-        let rpc = Rpc::join(&env, in_its_place()).await.unwrap();
+        let rpc = Rpc::join(&env, follower_endpoint()).await.unwrap();
         let ask = |piece| {
             let request = SnapshotRequest { attempt: 7, piece };
             rpc.call(PILOT, SNAPSHOT, vec![envelope.encode(), request.encode()])

@@ -1,4 +1,4 @@
-//! Replicas that lack what the others have forgotten.
+//! Tests of replicas that lack entries which the others have truncated.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use testkit::reply::command;
 use crate::cluster::{Memory, Setup, describe, is_healed};
 use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, delayed, millis};
 
-/// Has one pilot propose commands, each in an entry of its own.
+/// Makes one pilot propose commands, each in an entry of its own.
 fn propose(scene: &Scene, stream: &Stream, numbers: Range<u64>) {
     for number in numbers {
         let (number, stream) = (number.to_string(), stream.clone());
@@ -24,8 +24,8 @@ fn propose(scene: &Scene, stream: &Stream, numbers: Range<u64>) {
     scene.sim.run_for(millis(10));
 }
 
-/// Up to where a replica has forgotten a log, and executed it.
-fn stands(scene: &Scene, id: ReplicaId, role: PilotRole) -> (Index, Index) {
+/// Returns the indexes up to which a replica has truncated and executed a log.
+fn log_positions(scene: &Scene, id: ReplicaId, role: PilotRole) -> (Index, Index) {
     scene
         .replica(id)
         .inspect(|core, _| (core.log(role).base(), core.log(role).executed()))
@@ -33,7 +33,7 @@ fn stands(scene: &Scene, id: ReplicaId, role: PilotRole) -> (Index, Index) {
 
 /// Each of two replicas is ahead in one log by more than it has kept, and nobody else is left.
 #[test]
-fn two_that_are_ahead_of_each_other_agree() {
+fn two_replicas_that_are_each_ahead_in_one_log_converge() {
     for durability in [Durability::Memory, Durability::Fsync] {
         let mut setup = Setup::new(3, durability, Memory::Short);
         // Pilots that hear no votes would otherwise wait for their turn, and gather commands meanwhile.
@@ -55,11 +55,11 @@ fn two_that_are_ahead_of_each_other_agree() {
         scene.sim.restore();
         scene.sim.cut(COPILOT, PILOT);
         scene.sim.cut(COPILOT, FOLLOWER);
-        let done = |id, role| stands(&scene, id, role).1 >= Index(40);
+        let done = |id, role| log_positions(&scene, id, role).1 >= Index(40);
         let both = || PilotRole::BOTH.into_iter().all(|role| done(COPILOT, role));
         let decided = scene.sim.run_until(millis(600), both);
         assert!(decided, "{}", describe(&scene.cluster));
-        // The others go on and do not wait for what the copilot told nobody.
+        // The others continue without waiting for the copilot's unannounced decisions.
         scene.sim.partition(&[COPILOT]);
         scene.sim.reset_links();
         propose(&scene, &to_pilot, 41..81);
@@ -69,8 +69,8 @@ fn two_that_are_ahead_of_each_other_agree() {
             (PILOT, COPILOT, PilotRole::Pilot),
             (COPILOT, PILOT, PilotRole::Copilot),
         ] {
-            let forgotten = stands(&scene, ahead, role).0;
-            let missing = stands(&scene, behind, role).1.next();
+            let forgotten = log_positions(&scene, ahead, role).0;
+            let missing = log_positions(&scene, behind, role).1.next();
             assert!(missing <= forgotten, "{role}: {}", describe(&scene.cluster));
         }
 

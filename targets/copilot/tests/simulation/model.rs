@@ -23,9 +23,9 @@ pub(crate) struct ModelLog {
     base: Index,
     /// Of the entries that the checkpoint covers, only decided ones remain.
     entries: BTreeMap<Index, Entry>,
-    /// What the replica had to report when it made each promise.
+    /// The report that the replica had to make with each promise.
     pub(crate) reports: BTreeMap<(Index, Ballot), PrepareReport>,
-    /// The least start that it could name when it promised each view.
+    /// The lowest start index that the replica could name when it promised each view.
     pub(crate) least_starts: BTreeMap<(u64, ReplicaId), Index>,
     /// The view with which the file begins, and how far the log was known when each view since then ended.
     first_view: View,
@@ -62,7 +62,7 @@ impl ModelLog {
                 .is_some_and(|entry| entry.commit.is_some())
     }
 
-    /// Whether something that was said of an entry in `view` is on the disk, unless a checkpoint or a later view has outdated it.
+    /// Whether an answer about an entry in `view` is on the disk, unless a checkpoint or a later view has outdated it.
     pub(crate) fn holds(
         &self,
         index: Index,
@@ -97,7 +97,7 @@ impl ModelLog {
             "{id} takes part in {ballot} at {index}, which it knows to be decided"
         );
         assert!(
-            entry.and_then(|it| it.promised) <= Some(ballot),
+            entry.and_then(|entry| entry.promised) <= Some(ballot),
             "promise: {id} takes part in {ballot} at {index} despite {entry:?}"
         );
         entry
@@ -180,7 +180,7 @@ impl Model {
             .admit(id, index, vote.ballot())
             .and_then(|entry| entry.vote.as_ref());
         assert!(
-            earlier.is_none_or(|it| it.value.origin != vote.value.origin),
+            earlier.is_none_or(|earlier| earlier.value.origin != vote.value.origin),
             "{id} votes twice on {role} {index}"
         );
         assert!(
@@ -278,8 +278,8 @@ impl Model {
             );
             let last = log.entries.keys().next_back().copied().unwrap_or_default();
             for index in real.executed().until(last.max(real.last())) {
-                let [held, flushed] =
-                    [real.get(index), log.entries.get(&index)].map(|it| it.unwrap_or(&nothing));
+                let [held, flushed] = [real.get(index), log.entries.get(&index)]
+                    .map(|entry| entry.unwrap_or(&nothing));
                 assert!(
                     held == flushed,
                     "durability: {id} has {held:?} at {role} {index}, but its disk has {flushed:?}"
@@ -297,7 +297,7 @@ impl Model {
 fn ballots(entry: &Entry) -> [Option<Ballot>; 3] {
     [
         entry.promised,
-        entry.accepted.as_ref().map(|it| it.0),
+        entry.accepted.as_ref().map(|accepted| accepted.0),
         entry.vote.as_ref().map(Vote::ballot),
     ]
 }

@@ -13,14 +13,14 @@ use testkit::sim::client_address;
 
 use crate::scene::{COPILOT, PILOT, Scene};
 
-/// Where the clients are.
+/// The node on which the clients run.
 pub(crate) const CLIENTS: NodeId = NodeId(900);
-/// Commands that a session has under way.
-const UNDER_WAY: usize = 8;
-/// A session asks something new at most this much later.
+/// The number of commands that a session has in flight.
+const MAX_IN_FLIGHT: usize = 8;
+/// The maximum think time before a session's next command.
 const THINK: Duration = Duration::from_micros(600);
-/// How often a connection looks whether there is something to send.
-const PACE: Duration = Duration::from_micros(200);
+/// The interval at which a connection polls for commands to send.
+const POLL_INTERVAL: Duration = Duration::from_micros(200);
 
 /// A session, and its connection to each pilot.
 pub(crate) struct Pair {
@@ -46,12 +46,12 @@ struct Connection {
 }
 
 impl Pair {
-    /// Begins to ask, without end.
+    /// Starts a session that sends commands forever.
     pub(crate) fn start(scene: &Scene, session: u64) -> Self {
-        Self::with_window(scene, session, UNDER_WAY)
+        Self::with_window(scene, session, MAX_IN_FLIGHT)
     }
 
-    /// The same, with at most `window` commands under way.
+    /// Like `start`, but with at most `window` commands in flight.
     pub(crate) fn with_window(scene: &Scene, session: u64, window: usize) -> Self {
         let env = scene.sim.env();
         let connections = [PILOT, COPILOT].map(|id| {
@@ -139,7 +139,7 @@ impl Connection {
                 let commands = commands.borrow();
                 cursor = commands.below.max(cursor);
                 let mut expected = self.expected.borrow_mut();
-                while cursor < commands.next && expected.len() < 2 * UNDER_WAY {
+                while cursor < commands.next && expected.len() < 2 * MAX_IN_FLIGHT {
                     let (number, below) = (cursor.to_string(), commands.below.to_string());
                     let key = format!("{session}-{cursor}");
                     let words = ["DF.DO", &number, &below, "SET", &key, "x"];
@@ -151,7 +151,7 @@ impl Connection {
             if !out.is_empty() && self.stream.write_all(&out).await.is_err() {
                 return;
             }
-            env.timeout("pace", PACE).await;
+            env.timeout("pace", POLL_INTERVAL).await;
         }
     }
 
@@ -159,7 +159,7 @@ impl Connection {
         let mut input = BytesMut::new();
         loop {
             while let Some((reply, length)) = parse_reply(&input).unwrap() {
-                // What the other pilot has answered and the client has acknowledged is stale here.
+                // A command that the other pilot has answered and the client has acknowledged is stale here.
                 let fine = match reply {
                     Reply::Simple(b"OK") => true,
                     Reply::Error(text) => text.starts_with(b"STALE"),

@@ -1,4 +1,4 @@
-//! I4: what was decided is what any recovery from now on would choose, also when all who know the decision are down.
+//! I4: every future recovery would choose the decided value, even if all replicas that know the decision are down.
 //!
 //! A wrong recovery needs a further coincidence before anybody carries it out. This check does not wait for that.
 
@@ -39,7 +39,8 @@ pub(crate) fn check(
             for reports in subsets(&all, quorums.majority()) {
                 let mut chosen: Choice = choose(quorums, &reports);
                 if let Some(doubt) = doubt(quorums, &reports) {
-                    let inspect = |id: ReplicaId| &replicas.iter().find(|it| it.0 == id).unwrap().1;
+                    let inspect =
+                        |id: ReplicaId| &replicas.iter().find(|replica| replica.0 == id).unwrap().1;
                     let conflicts = |id| {
                         inspect(id).inspect(|core, _| core.conflicts(role, *index, chosen.dep))
                     };
@@ -61,18 +62,19 @@ pub(crate) fn check(
     Ok(tried)
 }
 
-/// Up to where every majority of these replicas has a member that knows all decisions; `None` if they are no majority.
+/// Returns the index up to which every majority of these replicas has a member that knows all decisions, or `None` if
+/// they are fewer than a majority.
 fn known_to_every_majority(replicas: &Replicas, role: PilotRole, majority: usize) -> Option<Index> {
     let committed = |core: &Acceptor| core.log(role).committed();
     let all = replicas.iter();
     let mut all: Vec<_> = all
-        .map(|(_, it)| it.inspect(|core, _| committed(core)))
+        .map(|(_, replica)| replica.inspect(|core, _| committed(core)))
         .collect();
     all.sort_unstable();
     all.get(majority - 1).copied()
 }
 
-/// What the replicas that do not know the decision on an entry would tell a recovery.
+/// Returns the reports that a recovery would get from the replicas that do not know an entry's decision.
 fn reports(replicas: &Replicas, role: PilotRole, index: Index) -> Vec<(ReplicaId, PrepareReport)> {
     let report = |core: &Acceptor| {
         if core.is_decided(role, index) {
@@ -85,12 +87,12 @@ fn reports(replicas: &Replicas, role: PilotRole, index: Index) -> Vec<(ReplicaId
         })
     };
     let all = replicas.iter();
-    all.filter_map(|(id, it)| Some((*id, it.inspect(|core, _| report(core))?)))
+    all.filter_map(|(id, replica)| Some((*id, replica.inspect(|core, _| report(core))?)))
         .collect()
 }
 
-/// What a recovery must choose from the reports of a majority, stated apart from the replica's [`choose`].
-/// A fast commit may lack `spare` votes.
+/// Returns the choice that a recovery must make from the reports of a majority, computed independently of the replica's
+/// [`choose`]. A fast commit may lack `spare` votes.
 pub(crate) fn safe_choice(
     members: usize,
     spare: usize,
@@ -98,13 +100,13 @@ pub(crate) fn safe_choice(
 ) -> Choice {
     let votes = reports
         .iter()
-        .flat_map(|(_, it)| &it.vote)
-        .filter(|it| !it.is_placeholder());
+        .flat_map(|(_, report)| &report.vote)
+        .filter(|vote| !vote.is_placeholder());
     let latest = votes.clone().max_by_key(|vote| vote.value.origin);
     let accepted = reports
         .iter()
-        .flat_map(|(_, it)| &it.accepted)
-        .max_by_key(|it| it.0);
+        .flat_map(|(_, report)| &report.accepted)
+        .max_by_key(|accepted| accepted.0);
     match (accepted, latest) {
         (Some((ballot, choice)), _)
             if latest.is_none_or(|vote| ballot.view >= vote.value.origin) =>
@@ -114,7 +116,7 @@ pub(crate) fn safe_choice(
         (_, Some(vote)) => {
             let view = vote.value.origin;
             let agreeing = votes
-                .filter(|it| it.value.origin == view && it.dep == it.proposed)
+                .filter(|vote| vote.value.origin == view && vote.dep == vote.proposed)
                 .count();
             let has_pilot = reports.iter().any(|(id, _)| *id == view.pilot);
             let needed = if has_pilot {

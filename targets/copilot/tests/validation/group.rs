@@ -1,4 +1,4 @@
-//! Five replicas, what happens to them besides rounds, and the invariants of their decisions.
+//! Five replicas, their events other than rounds, and the invariants of their decisions.
 
 use std::collections::BTreeMap;
 
@@ -64,8 +64,13 @@ impl Group {
             "agreement: {place:?} is {known:?} and {commit:?}"
         );
         known.dep_seen = known.dep_seen.max(commit.dep_seen);
-        for (other, theirs) in self.decisions.iter().filter(|(it, _)| it.0 != place.0) {
-            let misses = |it: &Commit, index| it.choice.value.is_some() && it.choice.dep < index;
+        for (other, theirs) in self
+            .decisions
+            .iter()
+            .filter(|(other, _)| other.0 != place.0)
+        {
+            let misses =
+                |commit: &Commit, index| commit.choice.value.is_some() && commit.choice.dep < index;
             assert!(
                 !(misses(commit, other.1) && misses(theirs, place.1)),
                 "conflict: {place:?} and {other:?} are both committed"
@@ -87,7 +92,7 @@ impl Group {
         self.replicas[member].commit(place.0, place.1, self.decisions[&place].clone());
     }
 
-    /// Executes what is ready, with or without null-dependency elimination, and forgets it.
+    /// Executes and truncates the entries that are ready, with or without null-dependency elimination.
     pub(crate) fn truncate(&mut self, member: usize, eliminates: bool) {
         let replica = &mut self.replicas[member];
         while let Some((role, index)) = replica.next_ready(|_| eliminates) {
@@ -115,7 +120,7 @@ impl Group {
     /// Returns the state that a replica had, and leaves it with none.
     fn crash(&mut self, member: usize) -> Acceptor {
         self.roles[member] = None;
-        for round in self.rounds.iter_mut().filter(|it| it.owner == member) {
+        for round in self.rounds.iter_mut().filter(|round| round.owner == member) {
             round.is_over = true;
         }
         std::mem::replace(
@@ -145,7 +150,7 @@ impl Group {
         let promised = self
             .replicas
             .iter()
-            .map(|it| it.view_state(role).promised.0);
+            .map(|replica| replica.view_state(role).promised.0);
         let (number, pilot) = (promised.max()? + 1, id(*voters.first()?));
         let promise = |voter: &usize| {
             self.replicas[*voter]
@@ -198,7 +203,7 @@ impl Group {
     pub(crate) fn last_known(&self, role: PilotRole, members: &[usize]) -> Index {
         members
             .iter()
-            .map(|it| self.replicas[*it].log(role).known())
+            .map(|member| self.replicas[*member].log(role).known())
             .max()
             .unwrap()
     }

@@ -21,7 +21,7 @@ enum Phase {
 pub(crate) struct Round {
     pub(crate) owner: usize,
     pub(crate) place: Place,
-    /// Whether its owner has stopped listening.
+    /// Whether the round's owner has stopped listening.
     pub(crate) is_over: bool,
     ballot: Ballot,
     dep_view: View,
@@ -46,7 +46,7 @@ impl Group {
             saw_dep: 0,
         });
         self.deliver(round, &[owner]);
-        let refused = self.rounds.pop_if(|it| !it.answered[owner]);
+        let refused = self.rounds.pop_if(|round| !round.answered[owner]);
         refused.is_none().then_some(round)
     }
 
@@ -66,8 +66,8 @@ impl Group {
         let ballots = self
             .replicas
             .each_ref()
-            .map(|it| it.next_ballot(role, index));
-        let round = ballots.iter().map(|it| it.round).max()?;
+            .map(|replica| replica.next_ballot(role, index));
+        let round = ballots.iter().map(|ballot| ballot.round).max()?;
         self.start(
             owner,
             place,
@@ -134,7 +134,7 @@ impl Group {
         Ok(())
     }
 
-    /// Has the owner act on the answers so far, and returns the round that follows.
+    /// Makes the owner act on the answers so far, and returns the round that follows.
     pub(crate) fn conclude(&mut self, position: usize) -> Option<usize> {
         let round = self.rounds[position].clone();
         let Round {
@@ -145,7 +145,8 @@ impl Group {
         } = round;
         let replica = &self.replicas[owner];
         let quorums = replica.quorums();
-        let has_majority = round.answered.iter().filter(|it| **it).count() >= quorums.majority();
+        let has_majority =
+            round.answered.iter().filter(|answered| **answered).count() >= quorums.majority();
         let next = match round.phase {
             _ if round.is_over => return None,
             Phase::Validate(doubt, answers) => {

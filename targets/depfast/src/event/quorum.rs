@@ -15,7 +15,7 @@ use crate::id::NodeId;
 use crate::rpc::Call;
 use crate::trace::{Dependency, TracedCall, WaitsOn};
 
-/// What one member's answer means for the quorum.
+/// The way in which a member's answer counts in a quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// The member agrees.
@@ -54,7 +54,7 @@ struct Inner {
     members: RefCell<Vec<(NodeId, Option<Verdict>)>>,
     accepts: Cell<usize>,
     rejects: Cell<usize>,
-    /// Calls that may be given up.
+    /// The calls that can be abandoned after the decision.
     calls: RefCell<Vec<Call>>,
     /// All calls that were added while linking was on.
     traced: RefCell<Vec<TracedCall>>,
@@ -120,18 +120,19 @@ impl QuorumEvent {
         count.set(count.get() + 1);
         if self.decided().is_some() {
             self.0.waiters.wake_all();
-            self.let_go();
+            self.clean_up_calls();
         }
     }
 
-    /// What a member has answered so far.
+    /// Returns a member's verdict, if it has answered.
     pub fn verdict(&self, member: NodeId) -> Option<Verdict> {
         let members = self.0.members.borrow();
         let (_, verdict) = members.iter().find(|(known, _)| *known == member)?;
         *verdict
     }
 
-    /// Makes the answer to `call` count as `judge` says. A call that cannot be answered is a refusal, if `judge` agrees.
+    /// Counts the result of `call` with the verdict that `judge` returns. `judge` also decides how a failed call
+    /// counts.
     pub fn add(&self, call: RpcEvent, judge: impl FnOnce(&RpcResult) -> Verdict + 'static) {
         self.watch(&call, judge);
         drop(call);
@@ -153,26 +154,26 @@ impl QuorumEvent {
             self.0.traced.borrow_mut().push(traced.clone());
         }
         call.watch(move |result| quorum.vote(member, judge(result)));
-        self.let_go();
+        self.clean_up_calls();
     }
 
-    /// From the decision on, drops the added calls that have not left this node, because the peer or the way to it is
-    /// slow: a broadcast needs only a quorum. They fail with [`RpcError::NotNeeded`](crate::RpcError::NotNeeded), so that
-    /// a protocol whose messages have to arrive in order knows where the order is broken.
+    /// Once the quorum is decided, drops the added calls that are still queued on this node because of a slow peer or
+    /// link. They fail with [`RpcError::NotNeeded`](crate::RpcError::NotNeeded), so that a protocol that needs ordered
+    /// messages learns where the gap is.
     pub fn drop_unsent(&self) {
         self.0.drops_unsent.set(true);
-        self.let_go();
+        self.clean_up_calls();
     }
 
-    /// Frees what late answers hold, `after` the decision: calls that are still unanswered then fail with
-    /// [`RpcError::Released`](crate::RpcError::Released), so that neither their place nor their closures are kept.
+    /// Abandons the calls that are still unanswered when the time `after` has passed since the decision. They fail with
+    /// [`RpcError::Released`](crate::RpcError::Released), which frees their slots and their closures.
     pub fn release(&self, after: Duration) {
         self.0.release.set(Some(after));
-        self.let_go();
+        self.clean_up_calls();
     }
 
-    /// Does what is to be done about calls once the quorum is decided.
-    fn let_go(&self) {
+    /// Drops or releases the remaining calls as configured, if the quorum is decided.
+    fn clean_up_calls(&self) {
         let Inner { env, calls, .. } = &*self.0;
         let lets_go = self.0.drops_unsent.get() || self.0.release.get().is_some();
         if !lets_go || self.decided().is_none() || calls.borrow().is_empty() {
@@ -216,7 +217,7 @@ impl QuorumEvent {
             waiting.link(|| self.traced_calls());
             let on = || self.waits_on().to_string();
             let reached = self.0.env.within_default(label, on, self.reach()).await;
-            waiting.met(self.0.members.borrow().iter().map(|(member, _)| *member));
+            waiting.record_members(self.0.members.borrow().iter().map(|(member, _)| *member));
             if reached.is_none() {
                 return Outcome::Timeout;
             }

@@ -4,11 +4,11 @@ use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-/// The control groups that this process is in, with those around them: any of them may have a budget, now or later.
+/// The control groups of this process and their ancestors. Any of them may have a CPU quota, now or later.
 pub(super) struct Budgets(Vec<File>);
 
 impl Budgets {
-    /// Those of this process, as far as it can see them: in a sandbox perhaps none.
+    /// Opens the control groups that are visible to this process. In a sandbox there may be none.
     pub(super) fn of_this_process() -> Self {
         let read = |path| fs::read_to_string(path).unwrap_or_default();
         let groups = groups(&read("/proc/self/cgroup"), &read("/proc/self/mountinfo"));
@@ -16,17 +16,17 @@ impl Budgets {
             .iter()
             .filter_map(|group| File::open(group.join("cpu.stat")).ok());
         let mut budgets = Self(files.collect());
-        budgets.0.retain(|file| held_back(file).is_some());
+        budgets.0.retain(|file| throttled(file).is_some());
         budgets
     }
 
-    /// In how many periods this process, or all of its group together, used its budget up and had to wait for the next.
-    pub(super) fn held_back(&self) -> u64 {
-        self.0.iter().filter_map(held_back).sum()
+    /// Returns the total number of periods in which these control groups were throttled.
+    pub(super) fn throttled(&self) -> u64 {
+        self.0.iter().filter_map(throttled).sum()
     }
 }
 
-fn held_back(file: &File) -> Option<u64> {
+fn throttled(file: &File) -> Option<u64> {
     let mut text = [0; 1024];
     let length = file.read_at(&mut text, 0).ok()?;
     let text = std::str::from_utf8(&text[..length]).ok()?;
@@ -36,7 +36,8 @@ fn held_back(file: &File) -> Option<u64> {
     line?.parse().ok()
 }
 
-/// The directories of the groups that may limit the CPU, innermost first, from what the kernel tells of a process.
+/// Returns the directories of the control groups that may limit the CPU, innermost first, given the process's `cgroup`
+/// and `mountinfo` files.
 fn groups(own: &str, mounts: &str) -> Vec<PathBuf> {
     let paths = own.lines().filter_map(|line| {
         let (controllers, path) = line.split_once(':')?.1.split_once(':')?;
@@ -56,7 +57,7 @@ fn groups(own: &str, mounts: &str) -> Vec<PathBuf> {
                 "cgroup2" => !is_v1,
                 _ => false,
             });
-        // What a container has mounted may begin at its own group.
+        // In a container, the mount may be rooted at the container's own control group.
         let inside =
             mount.and_then(|mount| Some((mount.point, path.strip_prefix(mount.root).ok()?)));
         if let Some((point, inside)) = inside {
@@ -122,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_within_reach_is_left_out() {
+    fn skips_unreachable_control_groups() {
         assert!(found("0::/../elsewhere\n", "").is_empty());
         assert!(found("no line\n", "nor this").is_empty());
     }

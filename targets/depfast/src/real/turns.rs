@@ -10,22 +10,22 @@ use std::time::{Duration, Instant};
 
 use super::budget::Budgets;
 
-/// How often the worker looks whether it was held back.
-const LOOK: Duration = Duration::from_millis(10);
-/// From the beginning of one turn to that of the next, for a worker that is held back: at first, and at most.
-const FIRST: Duration = Duration::from_micros(100);
-const MOST: Duration = Duration::from_micros(500);
-/// One part in so many is taken off at each look that finds it was not held back: half of it in half a minute. Sooner, and the
-/// worker would find out every second that it still has too little.
+/// The interval at which the worker checks whether it was throttled.
+const CHECK_INTERVAL: Duration = Duration::from_millis(10);
+/// The initial and the maximum interval between the starts of two turns of a throttled worker.
+const INITIAL_TURN_INTERVAL: Duration = Duration::from_micros(100);
+const MAX_TURN_INTERVAL: Duration = Duration::from_micros(500);
+/// Each check without throttling shortens the interval by `1 / DECAY`, which halves it in half a minute. With a faster
+/// decay, the worker would be throttled again every second.
 const DECAY: u32 = 4096;
 
-/// The turns of a worker thread. Only that thread calls it; it is shareable because the runtime's hooks have to be.
+/// The turns of a worker thread. Only that thread calls it; the type is `Sync` because the runtime's hooks require it.
 pub(super) struct Turns(Mutex<TurnState>);
 
 struct TurnState {
     budgets: Budgets,
-    held_back: u64,
-    looked: Instant,
+    throttled: u64,
+    last_check: Instant,
     began: Instant,
     interval: TurnInterval,
 }
@@ -34,20 +34,20 @@ impl Turns {
     pub(super) fn new(budgets: Budgets) -> Self {
         let now = Instant::now();
         Self(Mutex::new(TurnState {
-            held_back: budgets.held_back(),
+            throttled: budgets.throttled(),
             budgets,
-            looked: now,
+            last_check: now,
             began: now,
             interval: TurnInterval::default(),
         }))
     }
 
-    /// The worker has something to do again.
+    /// Records the start of a turn, when the worker wakes up.
     pub(super) fn begin(&self) {
         self.with(|state| state.began = Instant::now());
     }
 
-    /// The worker has done what there was, and sleeps before it looks for more if it is short of CPU.
+    /// Ends a turn. A throttled worker sleeps before it looks for more work.
     pub(super) fn end(&self) {
         let rest = self.with(TurnState::end);
         if !rest.is_zero() {
@@ -63,16 +63,16 @@ impl Turns {
 impl TurnState {
     fn end(&mut self) -> Duration {
         let now = Instant::now();
-        if now - self.looked >= LOOK {
-            self.looked = now;
-            let before = std::mem::replace(&mut self.held_back, self.budgets.held_back());
-            self.interval.adapt(self.held_back > before);
+        if now - self.last_check >= CHECK_INTERVAL {
+            self.last_check = now;
+            let before = std::mem::replace(&mut self.throttled, self.budgets.throttled());
+            self.interval.adapt(self.throttled > before);
         }
         self.interval.0.saturating_sub(now - self.began)
     }
 }
 
-/// The least time from the beginning of one turn to that of the next; zero for a worker that is not held back.
+/// The minimum time between the starts of two turns, which is zero for a worker that is not throttled.
 #[derive(Default)]
 struct TurnInterval(Duration);
 
@@ -80,8 +80,8 @@ impl TurnInterval {
     fn adapt(&mut self, was_held_back: bool) {
         let less = self.0 * (DECAY - 1) / DECAY;
         self.0 = match was_held_back {
-            true => (self.0 * 2).clamp(FIRST, MOST),
-            false if less < FIRST / 2 => Duration::ZERO,
+            true => (self.0 * 2).clamp(INITIAL_TURN_INTERVAL, MAX_TURN_INTERVAL),
+            false if less < INITIAL_TURN_INTERVAL / 2 => Duration::ZERO,
             false => less,
         };
     }
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn turns_move_apart_while_held_back_and_together_again_after() {
+    fn turn_interval_grows_while_throttled_and_decays_afterwards() {
         let mut interval = TurnInterval::default();
         interval.adapt(false);
         assert_eq!(interval.0, Duration::ZERO);

@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 
-use super::pending::PER_PEER;
+use super::pending::MAX_CALLS_PER_PEER;
 use super::{CAST, Responder, Rpc, Service};
 use crate::env::{Env, LocalFuture};
 use crate::id::NodeId;
@@ -21,14 +21,14 @@ pub struct Handler {
 }
 
 impl Handler {
-    /// `name` is that of the method in traces.
+    /// Creates a handler. `name` identifies the method in traces.
     pub fn new<T: Wire>(name: &'static str, answer: impl Future<Output = T> + 'static) -> Self {
         let answer = Box::pin(async move { answer.await.encode() });
         Self { name, answer }
     }
 }
 
-/// Serves each call for which `read` gives a handler.
+/// Serves each call for which `read` returns a handler.
 pub fn serve(rpc: &Rpc, read: impl Fn(NodeId, u8, &mut Bytes) -> Option<Handler> + 'static) {
     rpc.serve(Rc::new(Dispatcher {
         env: rpc.0.env.clone(),
@@ -42,13 +42,14 @@ struct Dispatcher<R> {
     env: Env,
     me: NodeId,
     read: R,
-    /// The coroutines of each caller. They are limited, because they would pile up behind a slow disk.
+    /// The number of running coroutines for each caller. They are limited, because they would pile up behind a slow
+    /// disk.
     running: Rc<RefCell<BTreeMap<NodeId, usize>>>,
 }
 
 impl<R: Fn(NodeId, u8, &mut Bytes) -> Option<Handler>> Service for Dispatcher<R> {
     fn handle(&self, from: NodeId, method: u8, mut body: Bytes, respond: Responder) {
-        if self.running.borrow().get(&from) == Some(&PER_PEER) {
+        if self.running.borrow().get(&from) == Some(&MAX_CALLS_PER_PEER) {
             return;
         }
         let Some(Handler { name, answer }) = (self.read)(from, method, &mut body) else {

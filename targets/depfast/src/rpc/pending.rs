@@ -6,8 +6,9 @@ use crate::env::FrameId;
 use crate::event::{Completion, RpcResult};
 use crate::id::NodeId;
 
-/// More unanswered calls than this and the oldest is given up: a stopped peer must not cost memory.
-pub(super) const PER_PEER: usize = 4096;
+/// The maximum number of unanswered calls to one peer. Beyond it the oldest is abandoned, so that a stopped peer costs
+/// bounded memory.
+pub(super) const MAX_CALLS_PER_PEER: usize = 4096;
 
 #[derive(Default)]
 pub(super) struct PendingCalls {
@@ -21,16 +22,16 @@ pub(super) struct Unanswered {
 }
 
 impl PendingCalls {
-    /// Numbers calls from a number that no earlier life of the node began near: an answer that a peer owed that life would
-    /// else be taken for one to a call of this life.
-    pub(super) fn of_life(random: u64) -> Self {
+    /// Starts the call IDs at a random number. Otherwise a late answer to a call from before a restart could be
+    /// mistaken for the answer to a new call.
+    pub(super) fn with_random_start(random: u64) -> Self {
         Self {
             last_id: random >> 1,
             calls: BTreeMap::new(),
         }
     }
 
-    /// Opens a call; also returns the one that has to be given up for it.
+    /// Registers a call. Also returns the ID of an older call that must be abandoned to stay within `limit`, if any.
     pub(super) fn open(
         &mut self,
         peer: NodeId,
@@ -52,7 +53,7 @@ impl PendingCalls {
         (self.last_id, completion, surplus)
     }
 
-    /// Notes by which name the transport knows a call.
+    /// Records the ID of the frame that carries a call.
     pub(super) fn sent(&mut self, peer: NodeId, id: u64, frame_id: FrameId) {
         if let Some(call) = self
             .calls
@@ -81,7 +82,7 @@ impl PendingCalls {
         calls.into_values().map(|call| call.completion).collect()
     }
 
-    /// All calls to all peers.
+    /// Removes and returns the pending calls to all peers.
     pub(super) fn drain_all(&mut self) -> Vec<Completion<RpcResult>> {
         let calls = std::mem::take(&mut self.calls).into_values().flatten();
         calls.map(|(_, call)| call.completion).collect()
@@ -96,14 +97,14 @@ mod tests {
     fn the_oldest_call_to_a_silent_peer_is_given_up() {
         let mut pending = PendingCalls::default();
         let silent = NodeId(2);
-        for _ in 0..PER_PEER {
-            assert!(pending.open(silent, PER_PEER).2.is_none());
+        for _ in 0..MAX_CALLS_PER_PEER {
+            assert!(pending.open(silent, MAX_CALLS_PER_PEER).2.is_none());
         }
-        assert!(pending.open(NodeId(3), PER_PEER).2.is_none());
-        let (_, _, surplus) = pending.open(silent, PER_PEER);
+        assert!(pending.open(NodeId(3), MAX_CALLS_PER_PEER).2.is_none());
+        let (_, _, surplus) = pending.open(silent, MAX_CALLS_PER_PEER);
         assert_eq!(surplus, Some(1));
         assert!(pending.close(silent, 1).is_some());
         assert!(pending.close(silent, 1).is_none());
-        assert_eq!(pending.drain(silent).len(), PER_PEER);
+        assert_eq!(pending.drain(silent).len(), MAX_CALLS_PER_PEER);
     }
 }

@@ -12,7 +12,7 @@ fn set_linking(nodes: &[Env], linking: Recording) {
     }
 }
 
-/// By way of JSON, as the records of several processes come together.
+/// Merges the nodes' records through JSON, as those of separate processes would be merged.
 fn merged(nodes: &[Env]) -> Links {
     let mut links = Links::default();
     for env in nodes {
@@ -24,7 +24,7 @@ fn merged(nodes: &[Env]) -> Links {
 
 fn callees(wait: &LinkedWait) -> Vec<(NodeId, bool)> {
     let calls = wait.calls.iter();
-    calls.map(|it| (it.id.callee, it.answered)).collect()
+    calls.map(|call| (call.id.callee, call.answered)).collect()
 }
 
 #[test]

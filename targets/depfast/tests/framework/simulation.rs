@@ -1,4 +1,4 @@
-//! The simulated world: what it loses, and that it is the same again for the same seed.
+//! Tests of the simulation's losses of messages and data, and of its determinism.
 
 use std::cell::RefCell;
 use std::io::ErrorKind;
@@ -43,10 +43,10 @@ fn bad_link() -> Link {
 }
 
 #[test]
-fn a_seed_is_a_run() {
-    let one = calls_over(bad_link(), 5);
-    assert_eq!(one, calls_over(bad_link(), 5));
-    assert_ne!(one, calls_over(bad_link(), 6));
+fn the_same_seed_gives_the_same_run() {
+    let first_run = calls_over(bad_link(), 5);
+    assert_eq!(first_run, calls_over(bad_link(), 5));
+    assert_ne!(first_run, calls_over(bad_link(), 6));
 }
 
 #[test]
@@ -95,7 +95,8 @@ fn a_crash_keeps_what_was_flushed_and_tears_the_rest() {
     assert!((0..40).any(|seed| !after_crash(seed, DiskFault::IgnoresFlush).starts_with(b"kept")));
 }
 
-/// Writes a large record without flushing and renames its file, loses power at some moment, and says what there is then.
+/// Writes a large record without flushing and renames its file, loses power at some moment, and returns the file names
+/// and the data that remain.
 fn torn(seed: u64) -> (Vec<String>, Bytes) {
     let sim = Sim::new(seed);
     sim.start(ONE, |env| async move {
@@ -118,7 +119,7 @@ fn torn(seed: u64) -> (Vec<String>, Bytes) {
 }
 
 #[test]
-fn a_crash_leaves_holes_in_large_writes_and_changes_of_names_happen_or_not() {
+fn a_crash_tears_large_writes_but_renames_are_atomic() {
     let outcomes: Vec<_> = (0..100).map(torn).collect();
     let any = |found: &dyn Fn(&[String], &[u8]) -> bool| {
         outcomes
@@ -132,7 +133,7 @@ fn a_crash_leaves_holes_in_large_writes_and_changes_of_names_happen_or_not() {
 }
 
 #[test]
-fn a_full_disk_takes_what_needs_no_space() {
+fn a_full_disk_accepts_writes_that_need_no_space() {
     let sim = Sim::new(1);
     let world = sim.clone();
     let results = run_on(&sim, ONE, |env| async move {
@@ -184,7 +185,7 @@ impl Service for LateEcho {
 }
 
 #[test]
-fn an_answer_owed_to_an_earlier_life_is_not_taken() {
+fn ignores_answers_to_calls_from_before_a_restart() {
     let sim = Sim::new(1);
     sim.start(TWO, |env| async move {
         let member = join(&env, TWO, &[ONE]).await;
@@ -194,7 +195,7 @@ fn an_answer_owed_to_an_earlier_life_is_not_taken() {
     let answers = Rc::new(RefCell::new(Vec::new()));
     for question in ["of the first life", "of the second life"] {
         let noted = Rc::clone(&answers);
-        // Starting a node ends its life before.
+        // Starting a running node ends its previous run.
         sim.start(ONE, move |env| async move {
             let rpc = join(&env, ONE, &[TWO]).await;
             let call = rpc.call(TWO, 1, vec![Bytes::from(question)]);

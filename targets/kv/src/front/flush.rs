@@ -8,7 +8,8 @@ use depfast::{Env, ValueEvent};
 use super::Connection;
 
 pub(super) struct Flusher {
-    /// A connection's own coroutine keeps it until everything is sent; it holds this.
+    /// The references are weak because a connection holds the flusher. Its own coroutine keeps it alive until
+    /// everything is sent.
     waiting: RefCell<Vec<Weak<Connection>>>,
     any: ValueEvent<bool>,
 }
@@ -35,7 +36,7 @@ impl Flusher {
             self.any.wait("answers", |any| *any).await;
             std::mem::swap(&mut batch, &mut self.waiting.borrow_mut());
             self.any.set(false);
-            for connection in batch.drain(..).filter_map(|one| one.upgrade()) {
+            for connection in batch.drain(..).filter_map(|weak| weak.upgrade()) {
                 connection.flush();
             }
         }

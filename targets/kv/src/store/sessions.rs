@@ -23,16 +23,16 @@ use resp::encode;
 use super::Applied;
 use crate::command::{SessionId, Stamp};
 
-/// Commands that a session remembers; older ones are forgotten as if they had been acknowledged.
+/// The number of commands that a session remembers. Older ones are evicted as if they had been acknowledged.
 pub const WINDOW: u64 = 1024;
-/// Bytes of answers that a session keeps besides the last one; older ones are forgotten.
-const SESSION_BYTES: usize = 2 << 20;
-/// A longer answer is not kept; a copy of its command is refused.
-const ANSWER_BYTES: usize = 2 << 20;
-/// Sessions that may be open; the one that was not used for the most commands is closed for a further one.
+/// The maximum bytes of replies that a session keeps besides the last one. Older replies are evicted.
+const MAX_SESSION_BYTES: usize = 2 << 20;
+/// The maximum length of a cached reply. If a reply is longer, duplicates of its command are refused.
+const MAX_ANSWER_BYTES: usize = 2 << 20;
+/// The maximum number of open sessions. Opening another one closes the least recently used.
 pub const MAX_SESSIONS: usize = 10_000;
-/// Bytes of answers that all sessions keep together; beyond, sessions are closed, those unused for longest first.
-const TOTAL_BYTES: usize = 64 << 20;
+/// The maximum bytes of replies in all sessions together. Beyond it, the least recently used sessions are closed.
+const MAX_TOTAL_BYTES: usize = 64 << 20;
 
 const GONE: &str =
     "NOSESSION this session is not open, or no longer: open another one under a new number";
@@ -42,28 +42,28 @@ const STALE: &str =
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Sessions {
     pub(super) max_open: usize,
-    /// Their order differs from replica to replica, so nothing may depend on it.
+    /// The iteration order differs from replica to replica, so nothing may depend on it.
     pub(super) open: HashMap<SessionId, Rc<Session>, RandomState>,
-    /// Counts the commands of all sessions: the time by which sessions age.
+    /// A logical clock that counts the commands of all sessions, and determines their age.
     pub(super) clock: u64,
-    /// Bytes of answers kept.
+    /// The total size of the cached replies in bytes.
     pub(super) bytes: usize,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Session {
-    /// The clock when it was opened: tells two sessions of the same number apart.
+    /// The logical time at which the session was opened, which distinguishes sessions with the same ID.
     pub(super) generation: u64,
-    /// The clock when it was last used.
+    /// The logical time at which the session was last used.
     pub(super) used: u64,
-    /// Where the window begins.
+    /// The first sequence number of the window.
     pub(super) below: u64,
     pub(super) window: VecDeque<CommandSlot>,
-    /// Bytes of answers kept.
+    /// The total size of the cached replies in bytes.
     pub(super) bytes: usize,
 }
 
-/// What is known of one command.
+/// The state of one command in a session's window.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) enum CommandSlot {
     /// The command has not been executed.
@@ -73,7 +73,7 @@ pub(super) enum CommandSlot {
     Ok,
     /// The command was executed, and this was its reply.
     Answered(Box<[u8]>),
-    /// It has; the answer was too long to keep.
+    /// The command was executed, but its reply was too long to keep.
     Long,
 }
 
@@ -83,9 +83,9 @@ pub(super) enum SessionCheck<'a> {
     New,
     /// The command was executed, and this was its reply.
     Copy(&'a [u8]),
-    /// Its session is not open.
+    /// The command's session is not open.
     Gone,
-    /// Its client has the answer, or was taken to have it.
+    /// The client has acknowledged the reply, or the command was evicted as if it had.
     Stale,
 }
 
@@ -117,7 +117,7 @@ impl Sessions {
         self.open.len()
     }
 
-    /// Opens a session or finds it open; gives its generation.
+    /// Opens a session unless it is already open, and returns its generation.
     pub(super) fn open(
         &mut self,
         id: SessionId,
@@ -180,13 +180,13 @@ impl Sessions {
         execute(reply);
         session.note(stamp.seq, &reply[start..]);
         self.bytes = self.bytes - before + session.bytes;
-        while self.bytes > TOTAL_BYTES && self.open.len() > 1 {
+        while self.bytes > MAX_TOTAL_BYTES && self.open.len() > 1 {
             self.close_oldest();
         }
         Applied::New
     }
 
-    /// Closes the session that was not used for the longest time.
+    /// Closes the least recently used session.
     fn close_oldest(&mut self) {
         let oldest = self
             .open
@@ -239,7 +239,7 @@ impl Session {
     fn note(&mut self, seq: u64, answer: &[u8]) {
         let slot = match answer {
             b"+OK\r\n" => CommandSlot::Ok,
-            long if long.len() > ANSWER_BYTES => CommandSlot::Long,
+            long if long.len() > MAX_ANSWER_BYTES => CommandSlot::Long,
             other => CommandSlot::Answered(other.into()),
         };
         let others = self.bytes;
@@ -249,7 +249,7 @@ impl Session {
             self.window.push_back(CommandSlot::Open);
         }
         self.window[place] = slot;
-        if others > SESSION_BYTES {
+        if others > MAX_SESSION_BYTES {
             self.forget_below(seq);
         }
     }

@@ -11,8 +11,8 @@ use crate::state::RaftState;
 use crate::storage::Lsn;
 use crate::types::Term;
 
-/// Batches in flight at the same time. Beyond that, requests join one larger batch, which costs less per request. Two keep
-/// disk and network busy while the next requests arrive.
+/// The maximum number of batches in flight. Beyond that, requests join one larger batch, which costs less per request.
+/// Two keep disk and network busy while the next requests arrive.
 const WINDOW: usize = 2;
 
 impl Raft {
@@ -22,7 +22,7 @@ impl Raft {
                 .wait("requests", |()| {
                     let mut state = self.state.borrow_mut();
                     state.leader_state(term).is_none_or(|leading| {
-                        leading.next_requests.len() >= leading.least_batch()
+                        leading.next_requests.len() >= leading.min_batch_requests()
                             && leading.may_propose()
                     })
                 })
@@ -101,9 +101,9 @@ impl Raft {
 }
 
 impl LeaderState {
-    /// How many requests the next batch needs. A smaller one than that in flight waits for it: it would cost every replica a
-    /// flush, and take the place of a larger one.
-    pub(super) fn least_batch(&self) -> usize {
+    /// Returns the minimum number of requests for the next batch. A batch that is smaller than the one in flight waits,
+    /// because it would cost every replica a flush and take the place of a larger batch.
+    pub(super) fn min_batch_requests(&self) -> usize {
         self.in_flight
             .back()
             .map_or(1, |last| last.requests.len().max(1))

@@ -1,4 +1,4 @@
-//! Disks that are full: a real file system on a disk of its own, real processes.
+//! Tests of full disks, with real processes and a real file system on a separate disk.
 
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write};
@@ -13,23 +13,24 @@ use testkit::process::{Group, pause};
 use crate::{QUICK, ask_leader, expect_all, write};
 
 const DISK_BYTES: u64 = 24 << 20;
-/// Nothing here takes nearly as long.
+/// The limit on retries, which is far more than any step needs.
 const ATTEMPTS: usize = 1200;
 
-/// A file system on a small disk, for this thread and the processes it starts only: both are gone with them.
-struct Small {
+/// A file system on a small disk. Only this thread and its child processes see it, and both the disk and the file
+/// system disappear with them.
+struct SmallDisk {
     place: PathBuf,
 }
 
-impl Drop for Small {
+impl Drop for SmallDisk {
     fn drop(&mut self) {
-        // So that the directory can be removed.
+        // The directory cannot be removed while it is mounted.
         let _gone = umount2(&self.place, MntFlags::MNT_DETACH);
     }
 }
 
 /// Makes the disk in `directory`.
-fn mount_small(directory: &Path) -> Result<Small, String> {
+fn mount_small(directory: &Path) -> Result<SmallDisk, String> {
     let (image, place) = (directory.join("disk"), directory.join("mounted"));
     fs::create_dir(&place).unwrap();
     let done = |output: std::io::Result<Output>| match output {
@@ -58,11 +59,11 @@ fn mount_small(directory: &Path) -> Result<Small, String> {
             .args([&image, &place])
             .output(),
     )?;
-    Ok(Small { place })
+    Ok(SmallDisk { place })
 }
 
-/// Takes all the room there is; says how much that was.
-fn take_all(path: &Path) -> usize {
+/// Fills the file system, and returns how much was written.
+fn fill_disk(path: &Path) -> usize {
     let mut file = File::create(path).unwrap();
     let mut taken = 0;
     for piece in [vec![1; 64 << 10], vec![1; 512]] {
@@ -80,7 +81,7 @@ fn take_all(path: &Path) -> usize {
     taken
 }
 
-/// Writes from `key` on until that is refused; returns the first key that was.
+/// Writes consecutive keys from `key` on, and returns the first one that is refused.
 fn write_until_refused(group: &Group, mut key: u32) -> u32 {
     let mut client = None;
     loop {
@@ -95,8 +96,8 @@ fn write_until_refused(group: &Group, mut key: u32) -> u32 {
     }
 }
 
-/// What each replica tells of its own disk.
-fn says_full(group: &Group) -> Vec<bool> {
+/// Returns whether each replica reports a full disk.
+fn reports_full_disk(group: &Group) -> Vec<bool> {
     let of = |id| {
         let info = group.info(id);
         info.unwrap().contains("disk_full:1\r\n")
@@ -118,12 +119,15 @@ fn a_group_whose_disk_is_full_refuses_writes_and_forgets_none() {
     let other = small.place.join("somebody else's");
     let mut group = Group::start(directory, 3, &QUICK);
     write(&group, 0..100);
-    assert!(take_all(&other) > 1 << 20);
+    assert!(fill_disk(&other) > 1 << 20);
     let full = write_until_refused(&group, 100);
     expect_all(&group, 0..full);
-    assert!(says_full(&group).contains(&true), "whose disk it is");
+    assert!(
+        reports_full_disk(&group).contains(&true),
+        "whose disk it is"
+    );
 
-    // Nobody forgets anything or gives up because the disk is full when it starts.
+    // A replica that starts on a full disk neither loses data nor exits.
     for id in group.ids() {
         group.kill(id);
         group.start_replica(id);
@@ -146,7 +150,7 @@ fn a_group_whose_disk_is_full_refuses_writes_and_forgets_none() {
     assert!(written, "there is room again");
     let room_everywhere = (0..ATTEMPTS).any(|_| {
         pause();
-        !says_full(&group).contains(&true)
+        !reports_full_disk(&group).contains(&true)
     });
     assert!(room_everywhere, "and everybody says so");
     write(&group, full..full + 100);
