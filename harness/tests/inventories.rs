@@ -82,7 +82,7 @@ fn variables_become_fields() {
     let first = node(spec, "s1");
     assert_eq!(first.destination(), "10.0.0.1");
     assert_eq!(first.login.port.unwrap().get(), 2222);
-    // The inner group's goes before the outer one's.
+    // The inner group's variable overrides the outer group's.
     assert_eq!(first.login.user.as_deref(), Some("bench"));
     let identity = std::env::home_dir().unwrap().join(".ssh/bench");
     assert_eq!(first.login.identity, Some(identity));
@@ -128,7 +128,7 @@ fn results_know_the_nodes_not_the_inventory() {
     assert_eq!(again.spec, experiment.spec);
 }
 
-/// Nobody's machines are asked for anything because somebody starts an example as it is.
+/// Running an unedited example must not contact anyone's machines.
 #[test]
 fn the_example_for_the_playbook_can_be_shown_but_not_used() {
     let example = concat!(
@@ -168,7 +168,7 @@ targets: [{depfast-raft: {}}]
     );
 }
 
-/// An inventory and what Ansible makes of it.
+/// An inventory and Ansible's interpretation of it.
 #[derive(Deserialize)]
 struct Case {
     what: String,
@@ -189,7 +189,7 @@ fn machines_are_reached_as_ansible_reaches_them() {
     }
 }
 
-/// Role, name, account, host, port and key.
+/// Formats a node's role, name, account, host, port and key.
 fn reached(node: &SshNode) -> String {
     let role = match node.roles.first().unwrap() {
         SshRole::Server => "server",
@@ -308,7 +308,7 @@ clients: {hosts: {ip-172-31-5-21.eu-central-1.compute.internal: }}";
     assert_eq!(node(spec, cloud).destination(), cloud);
     assert_eq!(node(spec, "fd00--1").destination(), "fd00::1");
     assert_eq!(node(spec, "10.0.0.3").destination(), "10.0.0.3");
-    // A variable that is empty says nothing.
+    // An empty variable is treated as unset.
     let empty = "servers: {hosts: {'fd00::1': {ansible_host: ''}}}\nclients: {hosts: {c1: }}";
     let experiment = self::experiment(empty, "inventory.yml");
     assert_eq!(node(ssh(&experiment), "fd00--1").destination(), "fd00::1");
@@ -324,7 +324,7 @@ fn files_are_where_the_inventory_says_from_everywhere() {
         "{file: ./inventory.yml, programs: {aarch64: other/depbench}}",
     );
     let experiment = load(&folder.path().join("experiment.yaml")).unwrap();
-    // What a run keeps is read from another folder, when it goes on.
+    // A resumed run reads its saved experiment from another folder.
     let kept = from_text("runs/x/experiment.yaml", experiment.resolved()).unwrap();
     for experiment in [experiment, kept] {
         let spec = ssh(&experiment);

@@ -1,4 +1,4 @@
-//! Whether the worker measures what is so: loads on a server whose delays are known.
+//! Checks the worker's accuracy by running loads against a server with known delays.
 
 mod delay_server;
 
@@ -16,13 +16,13 @@ use crate::load::{InFlight, LoadRequest, OperationOutcome, Recorder, Reporter};
 use crate::report::ReportSender;
 use crate::{DriverKind, LoadError, LoadJob, LoadReport, Workload, clock, run_worker};
 
-/// Each has its own connection. With the server's delays they carry some 6,000 requests a second.
+/// Each client has its own connection. With the server's delays, they can send about 6,000 requests a second.
 const CLIENTS: NonZeroU32 = NonZeroU32::new(400).expect("400 is not zero");
 
-/// What a load on the server showed.
+/// The result of a load against the server with known delays.
 #[derive(Debug, Default)]
 pub struct KnownDelays {
-    /// What the worker reported.
+    /// The latencies that the worker reported.
     pub measured: Latency,
     /// The delays that the server drew for its answers.
     pub drawn: Latency,
@@ -30,10 +30,10 @@ pub struct KnownDelays {
     pub memory: Vec<u64>,
 }
 
-/// Makes a load for so long, at a rate or in a closed loop. The server stands still for `stall` in the middle of it.
+/// Runs a load for `length`, at `rate` or else in a closed loop. Halfway through, the server pauses for `stall`.
 ///
 /// # Errors
-/// When the system refuses sockets.
+/// Fails if a socket cannot be created.
 pub fn load_known_delays(
     rate: Option<Rate>,
     length: Span,
@@ -78,8 +78,8 @@ fn resident_bytes() -> Option<u64> {
     Some(line.split_whitespace().next()?.parse::<u64>().ok()? << 10)
 }
 
-/// The CPU time in seconds that it takes to record a request at this rate: reading the clock, counting it, and its part of
-/// the report of each second. The clock is read once for the answers that arrive `together`.
+/// Returns the CPU time, in seconds, of recording one request at `rate`. This covers reading the clock, counting the request, and
+/// its share of each second's report. The clock is read once per `together` responses.
 pub fn recording_cost(rate: Rate, together: u32) -> f64 {
     const SECONDS: u64 = 20;
     let job = LoadJob::new(
@@ -98,7 +98,7 @@ pub fn recording_cost(rate: Rate, together: u32) -> f64 {
             std::hint::black_box(clock::now());
         }
         let sent = start + Duration::from_nanos(number * distance);
-        // Scattered over as many buckets as real latencies.
+        // Spread the latencies over as many histogram buckets as real ones use.
         let now = sent + Duration::from_micros(100 + number * 7919 % 4096);
         recorder.advance(now);
         recorder.record(
@@ -121,7 +121,7 @@ pub fn recording_cost(rate: Rate, together: u32) -> f64 {
 mod tests {
     use super::*;
 
-    /// Lower bounds only: a busy machine makes everything later.
+    /// Only lower bounds are checked, because a busy machine increases every latency.
     #[test]
     fn delays_and_a_stall_are_not_measured_too_short() {
         let found = load_known_delays(

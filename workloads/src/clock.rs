@@ -5,7 +5,7 @@ use std::time::Duration;
 use nix::time::{ClockId, clock_gettime};
 use vocab::time::Monotonic;
 
-/// Now, by the monotonic clock.
+/// Reads the monotonic clock.
 pub(crate) fn now() -> Monotonic {
     Monotonic::from_nanos(read(ClockId::CLOCK_MONOTONIC).as_nanos() as u64)
 }

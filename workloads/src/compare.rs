@@ -1,5 +1,5 @@
-//! Whether the worker is fast enough to measure with: redis-benchmark and the worker take turns on the same server,
-//! with the same connections, on the same CPUs.
+//! Checks that the worker is fast enough by comparing it with redis-benchmark. The two take turns on the same server, with the
+//! same number of connections and on the same CPUs.
 
 mod redis_server;
 
@@ -32,29 +32,29 @@ use redis_server::RedisServer;
 const SERVER_CPU: usize = 0;
 const LOAD_CPU: usize = 1;
 
-/// What to compare.
+/// The parameters of a comparison.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ComparisonPlan {
-    /// Connections (`redis-benchmark -c`).
+    /// The number of connections (`redis-benchmark -c`).
     pub connections: NonZeroU32,
-    /// Requests in flight on each (`redis-benchmark -P`).
+    /// The number of requests in flight on each connection (`redis-benchmark -P`).
     pub pipeline: NonZeroU32,
-    /// How often each takes its turn.
+    /// The number of turns that each load generator gets.
     pub rounds: NonZeroU32,
-    /// How long one turn of the worker is; redis-benchmark gets requests for about as long.
+    /// The duration of one turn of the worker. redis-benchmark is given enough requests to run for about as long.
     pub turn: Duration,
 }
 
 /// Throughputs in requests a second, turn by turn.
 #[derive(Debug, Clone, PartialEq)]
 pub struct GeneratorComparison {
-    /// What was compared.
+    /// The parameters of the comparison.
     pub plan: ComparisonPlan,
     /// The request rates of the worker.
     pub worker: Vec<f64>,
     /// The request rates of redis-benchmark.
     pub redis_benchmark: Vec<f64>,
-    /// Requests per second of their own CPU time: of the worker, and of redis-benchmark.
+    /// The requests per second of CPU time, first for the worker and then for redis-benchmark.
     pub per_core: [Vec<f64>; 2],
 }
 
@@ -64,7 +64,7 @@ impl GeneratorComparison {
         self.per_core.each_ref().map(|turns| median(turns))
     }
 
-    /// The worker's median throughput by that of redis-benchmark.
+    /// Returns the worker's median throughput divided by that of redis-benchmark.
     pub fn ratio(&self) -> f64 {
         median(&self.worker) / median(&self.redis_benchmark)
     }
@@ -98,10 +98,10 @@ impl fmt::Display for GeneratorComparison {
     }
 }
 
-/// Why there is no comparison.
+/// An error that prevented the comparison.
 #[derive(Debug, thiserror::Error)]
 pub enum CompareError {
-    /// A program could not be started or did not do what it should.
+    /// A program could not be started, or it failed.
     #[error(
         "{program}: {source}; both come with the package redis (Debian: redis-server, redis-tools)"
     )]
@@ -111,7 +111,7 @@ pub enum CompareError {
         /// The underlying I/O error.
         source: io::Error,
     },
-    /// There are no two CPUs to put server and load on.
+    /// The server and the load could not be pinned to two separate CPUs.
     #[error("server and load need CPUs {SERVER_CPU} and {LOAD_CPU} for themselves: {0}")]
     Cpus(nix::errno::Errno),
     /// The worker failed.
@@ -119,10 +119,10 @@ pub enum CompareError {
     Load(#[from] LoadError),
 }
 
-/// Starts a redis-server of its own and has both load it in turn.
+/// Starts a redis-server and runs both load generators against it in turn.
 ///
 /// # Errors
-/// When the programs are not installed, or the machine has only one CPU.
+/// Fails if the programs are not installed, or the machine has only one CPU.
 pub fn compare_with_redis_benchmark(
     plan: ComparisonPlan,
 ) -> Result<GeneratorComparison, CompareError> {
@@ -156,7 +156,7 @@ pub fn compare_with_redis_benchmark(
     Ok(comparison)
 }
 
-/// Does `work` on a thread that, with all it starts, stays on `cpu`.
+/// Runs `work` on a thread that is pinned to `cpu`, as is everything that the thread starts.
 fn on_cpu<T: Send>(cpu: usize, work: impl FnOnce() -> T + Send) -> Result<T, CompareError> {
     std::thread::scope(|scope| {
         let pinned = scope.spawn(move || {
@@ -192,7 +192,7 @@ fn run_redis_benchmark(plan: ComparisonPlan, server: SocketAddr, requests: u64) 
         })
 }
 
-/// Requests per second, and per second of CPU time.
+/// Runs the worker, and returns its requests per second of elapsed time and per second of CPU time.
 fn run_ours(plan: ComparisonPlan, server: SocketAddr) -> Result<(f64, f64), LoadError> {
     let workload = Workload {
         clients: plan.connections.saturating_mul(plan.pipeline),

@@ -2,13 +2,13 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// How a client of etcd shows who it is, and checks who its servers are. By default neither, over plain connections.
+/// The authentication and TLS settings of an etcd client. The default is a plain connection without authentication.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Credentials {
-    /// Encrypts connections.
+    /// The TLS settings, if connections are encrypted.
     pub tls: Option<Tls>,
-    /// In whose name requests are sent.
+    /// The user to authenticate as.
     pub user: Option<User>,
 }
 
@@ -16,9 +16,9 @@ pub struct Credentials {
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Tls {
-    /// Whoever has signed the certificates of the servers.
+    /// The certificate of the authority that signed the servers' certificates.
     pub authority: String,
-    /// The name in those certificates, if the address of a server is not.
+    /// The name in the servers' certificates, if they do not contain the servers' addresses.
     pub server_name: Option<String>,
     /// The client's own certificate and its key.
     pub identity: Option<(String, String)>,

@@ -1,4 +1,4 @@
-//! What every protocol provides. Nothing here has a default, so a new driver that leaves something out does not compile.
+//! The interface of a driver. It has no defaults, so an incomplete driver does not compile.
 
 use std::net::SocketAddr;
 use std::rc::Rc;
@@ -13,10 +13,10 @@ use crate::load::{Found, Recorder, Reporter};
 pub(crate) trait Driver {
     fn capabilities(&self) -> Capabilities;
 
-    /// Makes the load of `job` until it is over, and returns what was recorded.
+    /// Runs the load of `job` to completion and returns its recorder.
     fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError>;
 
-    /// A client that reads the sampled keys after the load.
+    /// Creates a client that reads the sampled keys after the load.
     fn reader<'s>(
         &self,
         servers: &'s [SocketAddr],
@@ -24,14 +24,14 @@ pub(crate) trait Driver {
     ) -> Result<Box<dyn ReadOne + 's>, LoadError>;
 }
 
-/// What the rest of depbench must know about a driver.
+/// The features that a driver supports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Capabilities {
-    /// Whether a `command` target may name it.
+    /// Whether a `command` target may use the driver.
     pub in_files: bool,
-    /// Whether `depbench load` can use it, which knows only the addresses of the servers.
+    /// Whether the driver works with `depbench load`, which knows only the addresses of the servers.
     pub by_hand: bool,
-    /// The URL schemes that choose it in `depbench load`, each with the port that its clients assume.
+    /// The URL schemes that select the driver in `depbench load`, each with its default port.
     pub url_schemes: &'static [(&'static str, Option<u16>)],
     /// Whether depbench decides when each request is sent.
     pub paces_requests: bool,
@@ -39,20 +39,20 @@ pub struct Capabilities {
     pub any_member_serves: bool,
     /// Whether several clients can have requests in flight on one connection.
     pub shares_connections: bool,
-    /// Whether it can get keys in their order.
+    /// Whether the driver supports range scans.
     pub scans: bool,
-    /// Whether it can write keys that were not created before the load.
+    /// Whether the driver can write keys that were not created before the load.
     pub inserts: bool,
     /// Whether a client is still answered after it has made a new connection.
     pub reconnects: bool,
 }
 
-/// Reads one value after the other over whatever connection works.
+/// A client that reads one value at a time from any reachable member.
 pub(crate) trait ReadOne {
     /// The member that is asked next.
     fn server(&mut self) -> SocketAddr;
 
-    /// The write that the value of `key` comes from, if there is a value; takes `limit` at most, and after a failure
-    /// goes on to another member.
+    /// Reads `key` within `limit`, and returns the write that produced its value, if it has one. After a failure, the reader
+    /// switches to another member.
     fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<Found>, String>;
 }

@@ -1,4 +1,4 @@
-//! The protocols, one folder each. A new one is a folder beside the others, and its lines in this file.
+//! The drivers, with one folder per protocol. To add a driver, create its folder and list it in this file.
 
 #[macro_use]
 mod kinds;
@@ -53,7 +53,7 @@ drivers! {
     "none" => None(none::NoDriver),
 }
 
-/// What the `driver.rs` of every protocol needs.
+/// The imports that every protocol's `driver.rs` needs.
 mod prelude {
     pub(super) use std::net::SocketAddr;
     pub(super) use std::rc::Rc;

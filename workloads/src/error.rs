@@ -1,7 +1,7 @@
 use std::io;
 use std::net::SocketAddr;
 
-/// Why a load could not be made.
+/// An error that prevented a load from running.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
     /// None of the servers could be reached before the start.
@@ -9,30 +9,30 @@ pub enum LoadError {
     Unreachable {
         /// The servers that were tried.
         servers: Vec<SocketAddr>,
-        /// What went wrong with the last one, if anything did.
+        /// The error from the last server, if there was one.
         failure: Option<String>,
     },
-    /// The load was to go to the leader; holds what each server answered.
+    /// The load needs the leader, but none was found. This holds each server's response.
     #[error("none of the servers says that it leads: {0}")]
     NoLeader(String),
     /// Not all clients were served.
     #[error("{0}")]
     Unserved(String),
-    /// The program that was to make the load did not.
+    /// The external load program failed.
     #[error("{0}")]
     Program(String),
-    /// What the load needs could not be made on the servers.
+    /// The preparation of the load failed.
     #[error("{0}")]
     Unprepared(String),
-    /// The target speaks a protocol that is not known here.
+    /// depbench has no driver for the target's protocol.
     #[error(
         "depbench does not speak the protocol of this target: name a program that makes the load, as `workload.command`"
     )]
     NoDriver,
-    /// A job without servers.
+    /// The job lists no servers.
     #[error("the job names no server")]
     NoServers,
-    /// The system refused what every worker needs.
+    /// The operating system denied a resource that the worker needs.
     #[error("the load worker could not continue: {0}")]
     System(#[from] io::Error),
 }

@@ -1,4 +1,4 @@
-//! All connections on one thread around epoll, so that the load costs less than the server it measures.
+//! A single-threaded epoll loop for all connections, so that the load costs less than the server that it measures.
 //!
 //! `driver` is the loop. It is compiled for each kind of `client_group`.
 

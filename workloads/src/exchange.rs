@@ -1,4 +1,4 @@
-//! One request at a time, outside the load: to ask for a status, to create a table, to read values back.
+//! Sequential requests outside the load, for querying a status, creating a table or reading values back.
 
 use std::io;
 use std::net::SocketAddr;
@@ -10,10 +10,10 @@ use tokio::runtime::Runtime;
 
 use crate::pipelined::WireProtocol;
 
-/// In bytes. A longer message is taken for bytes of another protocol.
+/// The limit in bytes. A longer message is assumed to belong to another protocol.
 const LONGEST_MESSAGE: usize = 64 << 20;
 
-/// A connection on which each request waits for its answer. Callers bound it in time.
+/// A connection on which each request waits for its answer. Callers must apply a timeout.
 #[derive(Debug)]
 pub(crate) struct Exchange {
     stream: TcpStream,
@@ -44,7 +44,7 @@ impl Exchange {
         Ok((exchange, protocol))
     }
 
-    /// Sends `request`, and waits until `parse` finds a whole message: what it means, and its length.
+    /// Sends `request`, and reads until `parse` returns a complete message and its length.
     pub(crate) async fn ask<T>(
         &mut self,
         request: &[u8],
@@ -107,7 +107,7 @@ pub(crate) fn length_at(bytes: &[u8], offset: usize) -> io::Result<Option<usize>
     }
 }
 
-/// Fills in the four bytes at `at` with the number of bytes from `from` on, little-endian.
+/// Writes the length of `out[from..]` as a little-endian `u32` at offset `at`.
 pub(crate) fn set_length(out: &mut [u8], at: usize, from: usize) {
     let length = (out.len() - from) as u32;
     out[at..at + 4].copy_from_slice(&length.to_le_bytes());

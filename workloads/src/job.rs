@@ -13,11 +13,11 @@ use crate::drivers::depfast_cpp::CppBuild;
 use crate::drivers::{DriverKind, DriverSettings};
 use crate::spec::Workload;
 
-/// How long the intervals of a fault phase with windows are. Windows and their washouts are multiples of it.
+/// The reporting interval of a fault phase with windows. Windows and their washouts are multiples of it.
 pub const TICK: Span = Span::millis(100);
 
-/// How long a request may wait among windows of this length before it counts as not served: half a window. Windows of under two
-/// seconds are shorter than many requests that are served, so there it is five seconds.
+/// Returns how long a request may wait before it counts as unserved, which is normally half a window. Windows under two seconds
+/// are shorter than many successful requests, so their limit is five seconds.
 pub fn patience(window: Span) -> Duration {
     if window < Span::seconds(2) {
         Duration::from_secs(5)
@@ -32,16 +32,16 @@ pub fn patience(window: Span) -> Duration {
 pub struct LoadJob {
     /// The driver for the target's client protocol.
     pub driver: DriverKind,
-    /// What its driver must know.
+    /// The driver-specific settings.
     #[serde(default)]
     pub settings: DriverSettings,
-    /// Where the members of the target take requests of clients.
+    /// The client addresses of the target's members.
     pub servers: Vec<SocketAddr>,
     /// The load that the clients generate.
     pub workload: Workload,
-    /// Whether all connections go to the leader, and to the next one when it has changed. It matters to the drivers of
-    /// systems whose members all take requests, and to Redis with replicas; the others go there anyway. Where the protocol
-    /// does not tell who leads, it is the first of `servers`.
+    /// Whether all connections go to the leader and follow it when it changes. This matters for systems whose members all accept
+    /// requests, and for Redis with replicas. The other drivers always go to the leader. If the protocol does not identify the
+    /// leader, it is the first of `servers`.
     #[serde(default)]
     pub to_leader: bool,
     /// A file into which the controller writes the address of each new leader, for protocols that do not tell who leads.
@@ -50,10 +50,10 @@ pub struct LoadJob {
     /// The credentials of etcd clients; the sampled keys are read back without them.
     #[serde(default)]
     pub credentials: Credentials,
-    /// Where the client of [`DriverKind::Deptran`] is.
+    /// The build that provides the client of [`DriverKind::Deptran`].
     #[serde(default)]
     pub build: Option<CppBuild>,
-    /// Which worker of the trial gets it.
+    /// The worker that runs this job.
     #[serde(default)]
     pub worker: WorkerIndex,
     /// Makes keys, the mix of operations and Poisson arrivals repeatable.
@@ -61,15 +61,14 @@ pub struct LoadJob {
     /// The phases in their order, each in one or more segments; the load ends with the last.
     #[serde(rename = "cuts")]
     pub segments: Vec<PhaseSegment>,
-    /// Whether the load starts only when the worker gets the signal SIGUSR1, after it has reported that it is ready: so
-    /// several workers start together.
+    /// Whether the worker waits for SIGUSR1 after it reports that it is ready. This lets several workers start together.
     #[serde(default)]
     pub hold: bool,
     /// A fixed pause that clients make in addition to their think time, if they have one.
     #[serde(default)]
     pub rest: Option<Span>,
-    /// The length of the shortest window, if the fault phase consists of windows. Own clients then report that phase every
-    /// [`TICK`], and the signal SIGUSR2 ends it early.
+    /// The length of the shortest window, if the fault phase consists of windows. The built-in clients then report that phase
+    /// every [`TICK`], and the signal SIGUSR2 ends it early.
     #[serde(default)]
     pub windows: Option<Span>,
     /// Sends all requests to this key, to test the set-up. Reads, if the workload has any, alternate with writes.
@@ -86,7 +85,7 @@ impl LoadJob {
         }
     }
 
-    /// For the only worker of a load, which starts at once. Phases of no length are left out.
+    /// Creates a job for a single worker that starts immediately. Phases of zero length are omitted.
     pub fn new(
         driver: DriverKind,
         servers: Vec<SocketAddr>,
@@ -116,7 +115,7 @@ impl LoadJob {
     }
 }
 
-/// One of the workers of a load. They deal out the keys that are taken in turn.
+/// A worker's position among the workers of a load. Sequential keys are divided among them round-robin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WorkerIndex {
     /// The index of this worker, starting at 0.
@@ -132,18 +131,18 @@ impl Default for WorkerIndex {
 }
 
 impl WorkerIndex {
-    /// The number that it gets at its turn `turn`, from 0.
+    /// Returns the number that this worker gets in round `turn`, counting from 0.
     pub(crate) fn nth_number(self, turn: u64) -> u64 {
         turn * u64::from(self.count) + u64::from(self.index)
     }
 }
 
-/// A phase, or a part of one: intervals end with it.
+/// A phase or a part of one. No reporting interval crosses the end of a segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PhaseSegment {
     /// The phase that this stretch of time belongs to.
     pub phase: Phase,
-    /// How long it lasts.
+    /// The duration of the segment.
     pub length: Span,
 }

@@ -1,6 +1,6 @@
 use vocab::problem::{FieldPath, Problems};
 
-/// Refuses a text that is not a JSON pointer, and translates the notations of `JSONPath` and jq.
+/// Rejects a string that is not a JSON pointer, and suggests a translation from the notations of `JSONPath` and jq.
 pub fn check_json_pointer(text: &str, at: FieldPath, problems: &mut Problems) {
     if !text.is_empty() && !text.starts_with('/') {
         problems.add_with_help(

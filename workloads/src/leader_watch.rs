@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use crate::error::LoadError;
 use crate::job::LoadJob;
 
-/// How often the leader is asked whether it still is.
+/// The interval at which the leader's role is checked.
 const INTERVAL: Duration = Duration::from_millis(500);
 
 /// How long a member may take to answer.
@@ -22,20 +22,20 @@ pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_millis(300);
 /// How long it may take to find the first leader.
 const START_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Keeps track of which member leads, on a thread of its own: for systems that do not send clients on to it.
+/// Tracks the leader on a background thread, for systems that do not redirect clients to it.
 #[derive(Debug)]
 pub(crate) struct LeaderWatch {
     servers: Vec<SocketAddr>,
-    /// Its place among them, or a number beyond them while clients are to choose for themselves.
+    /// The leader's index in `servers`. It is out of range while clients should choose a server themselves.
     leader: Arc<AtomicUsize>,
-    /// The place of the last leader at which a request timed out, until the thread has acted on it.
+    /// The index of the last leader at which a request timed out, until the thread has acted on it.
     suspect: Arc<Mutex<Option<usize>>>,
-    /// The thread ends when it is dropped.
+    /// Dropping this sender stops the thread.
     _stop: Sender<()>,
 }
 
 impl LeaderWatch {
-    /// Starts one if the connections of `job` are all to go to the leader.
+    /// Starts a watch if all connections of `job` should go to the leader.
     pub(crate) fn if_wanted(
         job: &LoadJob,
         leads: impl AsyncFnMut(SocketAddr) -> io::Result<bool> + Send + 'static,
@@ -81,7 +81,7 @@ impl LeaderWatch {
         }
     }
 
-    /// The member that leads, or did last; `None` while an announced leader does not answer.
+    /// Returns the last known leader, or `None` while an announced leader is unresponsive.
     pub(crate) fn leader(&self) -> Option<SocketAddr> {
         self.servers
             .get(self.leader.load(Ordering::Relaxed))
@@ -89,7 +89,7 @@ impl LeaderWatch {
     }
 }
 
-/// The members, as the thread asks them.
+/// The members that the background thread polls.
 struct WatchedMembers<F> {
     servers: Vec<SocketAddr>,
     leads: F,
@@ -128,7 +128,7 @@ impl<F: AsyncFnMut(SocketAddr) -> io::Result<bool>> WatchedMembers<F> {
         }
     }
 
-    /// The first member from `first` on, in a circle, that says it leads, or else what each one answered.
+    /// Polls the members in turn, starting at `first`, and returns the first that claims to lead. The error lists each response.
     fn find(&mut self, first: usize) -> Result<usize, Vec<String>> {
         let (count, mut answers) = (self.servers.len(), Vec::new());
         for index in (first..first + count).map(|index| index % count) {

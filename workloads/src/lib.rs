@@ -1,16 +1,16 @@
-//! Load: what the experiment file says about it, and the worker that makes it.
+//! The workload settings of an experiment, and the worker that generates the load.
 //!
 //! - [`spec`]: the `workload` part of the experiment file;
-//! - [`job`]: what a worker gets; [`report`]: what it answers; [`run_worker`]: what it does in between;
-//! - `load`: what every driver shares: which requests, when, and what became of them;
-//! - `program`: load by somebody else's program, whose status lines are read;
-//! - `event_loop`: one thread around epoll; `pipelined`: its clients for protocols that answer in order;
+//! - [`job`]: a worker's input; [`report`]: its output; [`run_worker`]: its entry point;
+//! - `load`: the generation, pacing and recording of requests, which all drivers share;
+//! - `program`: load from an external program, whose status lines are parsed;
+//! - `event_loop`: a single-threaded epoll loop; `pipelined`: its clients for protocols that answer in order;
 //! - `task_loop`: clients as tasks on one thread, for protocols that come with an asynchronous library;
-//! - `driver`: what every protocol provides; `drivers`: the protocols on those two loops, and their list;
+//! - `driver`: the interface of a driver; `drivers`: the protocols on those two loops, and their list;
 //! - `exchange`: single requests outside the load;
-//! - `leader_watch`: where the leader is, for connections that are all to go there;
-//! - [`read_back`]: what the servers hold afterwards;
-//! - [`compare`]: whether the worker is fast enough to measure with; [`accuracy`]: whether it measures what is so.
+//! - `leader_watch`: tracking of the leader, for connections that should all go there;
+//! - [`read_back`]: reads of the stored values after the load;
+//! - [`compare`]: a check of the worker's speed; [`accuracy`]: a check of its accuracy.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 

@@ -1,4 +1,4 @@
-//! What every driver shares: which requests, when, and what became of them.
+//! The generation, pacing and recording of requests, which all drivers share.
 
 mod backoff;
 mod churn;

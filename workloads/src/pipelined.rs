@@ -1,8 +1,8 @@
-//! Requests in any protocol whose answers come in their order, such as the `SET` and `GET` that any Redis takes.
+//! Clients for protocols that reply in request order, such as Redis with `SET` and `GET`.
 //!
-//! A connection follows `-MOVED` with the requests after the one that was redirected; when it breaks, or its oldest
-//! request runs out of time, it goes to the server last known to lead, else to the next of the list. New connections,
-//! and those that were answered an error, have one request in flight until one succeeds.
+//! After `-MOVED`, later requests go to the new server. When a connection breaks or its oldest request times out, it moves to the
+//! last known leader, or else to the next server in the list. New connections, and those that received an error, have one request
+//! in flight until one succeeds.
 
 mod clients;
 mod pipeline;
@@ -23,7 +23,7 @@ use crate::job::LoadJob;
 use crate::leader_watch::LeaderWatch;
 use crate::load::{Recorder, Reporter};
 
-/// Makes the load of `job` until it is over.
+/// Runs the load of `job` to completion.
 pub(crate) fn run<P: WireProtocol>(
     job: &LoadJob,
     watch: Option<LeaderWatch>,

@@ -1,13 +1,13 @@
-//! Load by somebody else's program: it is started, its status lines are read, and it is stopped when the load is over.
+//! Load from an external program. The worker starts it, parses its status lines, and stops it when the load is over.
 //!
-//! - `spec`: the `command` part of the workload; `check`: what can be wrong with it; `placeholders`: what is
-//!   filled into it;
-//! - `status`: what status lines tell; `formats`: how those of each program are read; `names`, `ycsb_names`: what the name
-//!   of an operation means;
+//! - `spec`: the `command` part of the workload; `check`: its validation; `placeholders`: the values that are substituted into
+//!   it;
+//! - `status`: the data in status lines; `formats`: a parser for each program; `names`, `ycsb_names`: the classification of
+//!   operation names;
 //! - `histograms`: the distributions that a program writes to files;
-//! - `cadence`: how often lines come; `interval_builder`: makes intervals out of them;
+//! - `cadence`: the period of the lines; `interval_builder`: their aggregation into intervals;
 //! - `process`: a running program, line by line; `listener`: its status lines;
-//! - `drive`: all of it together.
+//! - `drive`: the main loop.
 
 mod cadence;
 mod check;

@@ -9,26 +9,26 @@ use crate::driver::ReadOne;
 use crate::drivers::{DriverKind, DriverSettings};
 use crate::load::Found;
 
-/// The values are read in the name of a client that no load has.
+/// The client id of the final reads, which no load uses.
 pub const FINAL_READER: u32 = u32::MAX;
 
-/// Between attempts, so that a cluster that is down is not flooded.
+/// The pause between attempts, so that a cluster that is down is not flooded.
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// What is to be read.
+/// The parameters for reading the sampled keys back.
 #[derive(Debug, Clone, Copy)]
 pub struct ReadBack<'s> {
     /// The driver for the target's client protocol.
     pub driver: DriverKind,
-    /// What its driver must know.
+    /// The driver-specific settings.
     pub settings: &'s DriverSettings,
-    /// Where the members of the target take requests of clients.
+    /// The client addresses of the target's members.
     pub servers: &'s [SocketAddr],
-    /// The keys from 0 on, as many as the load sampled.
+    /// The number of sampled keys. They are numbered from 0.
     pub sample_keys: u32,
-    /// Zero of the operations' time: when the load started.
+    /// The start of the load, to which the operations' times are relative.
     pub start: Monotonic,
-    /// How long all of it may take.
+    /// The timeout for reading all keys.
     pub timeout: Duration,
 }
 
@@ -40,22 +40,22 @@ pub struct ReadBack<'s> {
 pub struct ReadBackError {
     /// The number of the key.
     pub key: u64,
-    /// The time there was.
+    /// The timeout for reading all keys.
     pub timeout: Duration,
-    /// What went wrong with the last attempt.
+    /// The error of the last attempt.
     pub failure: String,
 }
 
-/// Reads the sampled keys once each, after a load or a restart of the servers: together with the operations of the
-/// load these reads tell whether acknowledged writes were lost. Blocks.
+/// Reads each sampled key once, after a load or a restart of the servers. Together with the load's operations, these reads show
+/// whether acknowledged writes were lost. This function blocks.
 ///
-/// Every key is asked for until a member answers; [`history::check`] judges.
+/// Each read is retried until a member answers. [`history::check`] then checks the result.
 ///
 /// # Errors
-/// When a key could not be read in time.
+/// Fails if a key could not be read in time.
 ///
 /// # Panics
-/// Without servers.
+/// Panics if there are no servers.
 pub fn read_back(wanted: ReadBack<'_>) -> Result<Vec<Operation>, ReadBackError> {
     if wanted.sample_keys == 0 {
         return Ok(Vec::new());

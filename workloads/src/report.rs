@@ -1,4 +1,4 @@
-//! What a worker answers.
+//! The reports that a worker emits.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -13,15 +13,16 @@ use vocab::time::{Monotonic, TrialTime, Wall};
 
 /// One line of JSON on the worker's standard output.
 ///
-/// In this order: `preloading`, `ready`, `started`, any number of the others, `done`; or `failed` at any point, as the last.
+/// The order is `preloading`, `ready`, `started`, any number of the others, and `done`. A `failed` report may end the sequence at
+/// any point.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LoadReport {
-    /// Keys are being written before the load; once a second.
+    /// The progress of the preload, which is reported once a second.
     Preloading {
         /// The number of keys whose writes were acknowledged.
         done: u64,
-        /// How many this worker writes.
+        /// The total number of keys that this worker preloads.
         of: u64,
     },
     /// The worker is connected and about to start.
@@ -29,21 +30,21 @@ pub enum LoadReport {
         /// How many of its connections are established.
         connected: u32,
     },
-    /// The load has started: zero of the trial's time.
+    /// The load has started, which defines time zero of the trial.
     Started {
         /// The time on the monotonic clock of the worker's machine.
         at: Monotonic,
         /// The same moment on that machine's wall clock.
         wall: Wall,
     },
-    /// A stretch of the load is over.
+    /// A reporting interval has ended.
     Interval(Interval),
     /// The fault phase ends earlier than planned, as the controller has asked.
     FaultPhaseEnds {
         /// The time since the load started.
         at: TrialTime,
     },
-    /// Something about a connection that a reader of the timeline wants to know.
+    /// A connection event for the timeline.
     Notice(LoadNotice),
     /// An operation on a sampled key ended; the last ones, after the load, read every sampled key once.
     Operation(Operation),
@@ -56,11 +57,11 @@ pub enum LoadReport {
     },
 }
 
-/// Gives the reports of a worker in this process on, instead of writing them.
+/// A writer that sends the reports of an in-process worker to a channel.
 pub struct ReportSender(pub Sender<LoadReport>);
 
 impl Write for ReportSender {
-    /// Takes one whole report, as a worker writes them.
+    /// Expects one complete report per call, which is how a worker writes them.
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         let report = serde_json::from_slice(line)?;
         self.0.send(report).map_err(|_| io::ErrorKind::BrokenPipe)?;
@@ -72,7 +73,7 @@ impl Write for ReportSender {
     }
 }
 
-/// After so long without any answer from a server, a driver that watches each one says so.
+/// A driver that monitors each server reports it as unresponsive after this long without a reply.
 pub const SILENCE: Duration = Duration::from_secs(3);
 
 /// Something that happened to the worker's connections.
@@ -82,11 +83,11 @@ pub struct LoadNotice {
     pub at: Monotonic,
     /// The category of the event.
     pub kind: NoticeKind,
-    /// Between whom, and why.
+    /// A description of the servers involved and the cause.
     pub detail: String,
 }
 
-/// What happened to a connection.
+/// The category of a notice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum NoticeKind {
@@ -94,7 +95,7 @@ pub enum NoticeKind {
     Redirected,
     /// A connection broke or could not be made; reported once a second at most.
     ConnectionLost,
-    /// A server answered an error; reported once a second at most, and not again while it stays the same.
+    /// A server returned an error; reported once a second at most, and not again while it stays the same.
     Refused,
     /// A server that was asked has answered nothing for [`SILENCE`]; reported again while that lasts.
     Unresponsive,
@@ -102,15 +103,15 @@ pub enum NoticeKind {
     OutOfSpace,
     /// The sampled keys could not all be read after the load: a lost write may go unnoticed.
     ReadBackFailed,
-    /// The worker itself used nearly all of its CPU: what it measured may be its own limit.
+    /// The worker used nearly all of its CPU, so it may have been the bottleneck.
     WorkerBusy,
     /// A load program writes latencies to a file that cannot be used.
     UnusedFile,
-    /// What the adapters add to a request, and the CPU time that they used; reported once, at the end.
+    /// The latency that the adapters add to a request, and their CPU time. It is reported once, at the end.
     AdapterCost,
     /// From this moment on, too many clients were being restarted for the load to count. It is reported when that has ended.
     ClientsMissing,
-    /// They were back, or the load ended.
+    /// Enough clients were running again, or the load ended.
     ClientsBack,
 }
 
@@ -119,28 +120,28 @@ pub enum NoticeKind {
 pub struct Unserved {
     /// The number of clients that were never served.
     pub clients: u32,
-    /// What one of them met with instead, and at which server.
+    /// The error that one of these clients got, and its server.
     pub reason: String,
 }
 
 impl Unserved {
-    /// In words, for a load of `all` clients.
+    /// Returns a description for a load of `all` clients.
     pub fn of(&self, all: NonZeroU32) -> String {
         let Unserved { clients, reason } = self;
         format!("{clients} of {all} clients were never served: {reason}")
     }
 }
 
-/// The whole load in numbers.
+/// The totals of a whole load.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct LoadTotals {
     /// Operations that succeeded.
     pub ok: u64,
-    /// Operations that did not, by why.
+    /// Operations that failed, by kind of error.
     pub errors: BTreeMap<ErrorKind, u64>,
-    /// Open loop: operations sent late.
+    /// In an open loop, operations sent late.
     pub late: u64,
-    /// Open loop: operations never sent.
+    /// In an open loop, operations never sent.
     pub dropped: u64,
     /// Operations that were still in flight when the load ended, or had only just begun to wait for a client; they count
     /// nowhere else.

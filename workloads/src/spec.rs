@@ -18,7 +18,7 @@ pub use self::mix::{Scans, ValueSizes, Ycsb};
 pub use self::timing::{Arrivals, Mode, RateChange};
 use crate::program::{self, CommandLoad};
 
-/// The longest value: more would measure the network's bandwidth, and some targets refuse it.
+/// Longer values would measure the network's bandwidth, and some targets reject them.
 const MAX_VALUE: Bytes = Bytes(1 << 20);
 
 /// A recorded value starts with 16 digits that tell which write it comes from.
@@ -173,7 +173,7 @@ impl Validate for Workload {
 }
 
 impl Workload {
-    /// Whether any of its requests reads.
+    /// Returns whether the workload includes any operation that reads.
     pub fn has_reads(&self) -> bool {
         self.spelt_out()
             .kinds()
@@ -181,7 +181,7 @@ impl Workload {
             .any(|kind| *kind != results::OpKind::Write)
     }
 
-    /// The fields that are set to what only depbench's own clients can do.
+    /// Returns the fields whose values only depbench's built-in clients support.
     pub fn own_clients_fields(&self) -> impl Iterator<Item = &'static str> {
         let fields = [
             ("insert", self.insert.is_some()),

@@ -1,4 +1,4 @@
-//! Each client as a task on one thread, for protocols that come with an asynchronous library.
+//! Runs each client as a task on one thread, for protocols that come with an asynchronous library.
 //!
 //! `driver` is the loop: it paces, times and records the calls of any [`TaskClient`].
 

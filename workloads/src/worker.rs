@@ -16,15 +16,15 @@ use crate::report::LoadReport;
 /// How long reading the sampled keys back may take: longer than an election.
 const READ_BACK_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Makes the load of `job` and writes what comes of it to `out`, one [`LoadReport`] a line, until the last phase is
-/// over or the reader of `out` is gone.
+/// Runs the load of `job` and writes one [`LoadReport`] per line to `out`, until the last phase is over or the reader of `out` is
+/// gone.
 ///
-/// Blocks; one thread makes the load, another one of low priority writes.
+/// This function blocks. One thread generates the load, and a low-priority thread writes the reports.
 ///
 /// # Errors
-/// What kept it from starting or going on; that was reported to `out`, too.
+/// Fails if the load cannot start or continue. The error is also reported to `out`.
 pub fn run_worker(job: &LoadJob, out: impl Write + Send + 'static) -> Result<(), LoadError> {
-    // Before there is another thread that could take them.
+    // Block the signals before any other thread exists that could receive them.
     if job.hold {
         start_signal().thread_block().map_err(io::Error::from)?;
     }

@@ -1,4 +1,4 @@
-//! The comparison with redis-benchmark runs; what it finds is not judged here.
+//! Tests that the comparison with redis-benchmark runs, without judging its result.
 
 use std::io::ErrorKind;
 use std::num::NonZeroU32;

@@ -1,4 +1,4 @@
-//! The etcd driver and the poll against a real etcd.
+//! Tests the etcd driver and the status query against a real etcd.
 
 #![expect(clippy::unwrap_used, reason = "what fails here fails the test")]
 
@@ -185,7 +185,7 @@ fn a_store_that_reaches_its_quota_is_told_by_its_member_and_by_the_load() {
 #[test]
 fn connections_can_be_encrypted() {
     let data = tempfile::tempdir().unwrap();
-    // Those that etcd makes itself are of a kind that few libraries know (P-521).
+    // etcd's auto-generated certificates use P-521, which few libraries support.
     let [certificate, key] = ["cert.pem", "key.pem"].map(|name| data.path().join(name));
     let made = Command::new("openssl")
         .args(["req", "-x509", "-nodes", "-subj", "/O=depbench"])
@@ -212,7 +212,7 @@ fn connections_can_be_encrypted() {
             identity: None,
         };
         LoadJob {
-            // That waits until the member leads.
+            // This makes the load wait until the member is the leader.
             to_leader: true,
             credentials: Credentials {
                 tls: Some(tls),
@@ -229,7 +229,7 @@ fn connections_can_be_encrypted() {
     assert!(result.is_err());
 }
 
-/// Has etcd do something over its JSON gateway.
+/// Sends a request to the authentication API of etcd's JSON gateway.
 fn post(server: SocketAddr, path: &str, body: &str) {
     let mut stream = TcpStream::connect(server).unwrap();
     let length = body.len();
@@ -306,7 +306,7 @@ fn all_kinds_of_operation_reach_a_preloaded_store() {
 #[test]
 fn one_client_takes_the_members_in_turn_and_skips_one_that_is_down() {
     let data = [(); 2].map(|()| tempfile::tempdir().unwrap());
-    // They are not one cluster, so each has only what was sent to it.
+    // The servers do not form a cluster, so each stores only the writes that it received.
     let [Some(one), Some(other)] = data.each_ref().map(|data| start_etcd(data.path(), &[])) else {
         return;
     };

@@ -35,7 +35,7 @@ fn start_redis(address: SocketAddr, more: &[&str]) -> Option<Server> {
     Server::start("redis-server", &args, address)
 }
 
-/// Sends one inline request; gives the first line of the reply.
+/// Sends one inline request and returns the first line of the reply.
 fn ask(server: SocketAddr, request: &str) -> String {
     let mut stream = TcpStream::connect(server).unwrap();
     stream
@@ -318,7 +318,7 @@ fn the_load_ends_when_its_reports_are_no_longer_read() {
     run_worker(&job, Closed).unwrap();
 }
 
-/// A counter of the server, by what stands in front of it in INFO.
+/// Returns the counter that follows `name` in the server's `INFO`.
 fn counter(server: SocketAddr, name: &str) -> u64 {
     let mut stream = TcpStream::connect(server).unwrap();
     stream.write_all(b"INFO all\r\nQUIT\r\n").unwrap();

@@ -20,7 +20,7 @@ use support::{Running, Server, job, run, run_while, sleep};
 use testkit::process::reserve_address;
 use vocab::units::{Bytes, Share, Span};
 
-/// Debian's, and what prints the log.
+/// The class path, with Debian's ZooKeeper and a logging backend.
 const CLASSES: &str = "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar";
 
 /// Starts an ensemble that follows a leader; `None`, with the reason printed, when ZooKeeper is not installed.
@@ -87,7 +87,7 @@ fn zookeeper_job(servers: &[Server], workload: Workload) -> LoadJob {
     job(DriverKind::Zookeeper, &addresses, workload)
 }
 
-/// A request that waits for half of these short phases counts as a timeout, which a busy machine brings about.
+/// A request that waits for half of these short phases counts as a timeout, which a busy machine can cause.
 fn none_failed(totals: &LoadTotals) -> bool {
     totals.errors.keys().all(|kind| *kind == ErrorKind::Timeout)
 }

@@ -1,4 +1,4 @@
-//! The agent alone, spoken to by hand: however the conversation ends, it undoes and ends.
+//! Tests the agent directly over its protocol. However the connection ends, the agent must undo its changes and exit.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -59,7 +59,7 @@ fn start(arguments: impl IntoIterator<Item = std::ffi::OsString>) -> Agent {
 }
 
 impl Agent {
-    /// An agent that is ready, with a process that would run for long.
+    /// Starts an agent that is ready and has a long-running process.
     async fn at_work(state: &TestState, lease: Span) -> Agent {
         let mut agent = start(options(state, lease).arguments());
         let hello = read_hello(&mut agent.stdout).await.unwrap();
@@ -101,7 +101,7 @@ impl Agent {
         }
     }
 
-    /// Waits for its end, whatever it still says; gives the exit code.
+    /// Discards the agent's remaining output, waits for it to exit, and returns the exit code.
     async fn end(mut self) -> i32 {
         let rest =
             async { while let Ok(Some(_)) = read_frame::<FromAgent>(&mut self.stdout).await {} };

@@ -1,4 +1,4 @@
-//! Members that end by themselves: under a fault that is a result, and before it the trial is tried again.
+//! Tests members that crash. A crash under a fault is a result, whereas a crash before the fault causes a retry.
 
 use std::fs;
 

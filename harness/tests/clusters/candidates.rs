@@ -37,7 +37,7 @@ fn twins_are_undone_when_the_controller_is_killed_and_go_on_until_it_is_decided(
     run.kill();
     lab.assert_clean_soon();
 
-    // What is left of a pair is measured again with its twin.
+    // The remaining trial of a pair is repeated together with its twin.
     let trials = lab.out().join("trials");
     fs::remove_dir_all(trials.join("depfast-raft,side=candidate/1")).unwrap();
     let ended = lab.resume().end();

@@ -1,4 +1,4 @@
-//! Whatever is killed, and however much at once: within the lease nothing of ours is left.
+//! Tests that everything is cleaned up within the lease, whichever processes are killed.
 
 use std::process::Command;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use crate::support::{
     PATIENCE, calls, helper, in_every_mode, node, order, small, spawn, wait_until,
 };
 
-/// Short, so that tests are.
+/// A short lease keeps the tests fast.
 const LEASE: Span = Span::seconds(6);
 
 /// Starts a busy server on `s1` and makes it slow.
@@ -77,7 +77,7 @@ fn send(signal: Signal, pid: i32) {
     kill(Pid::from_raw(pid), signal).unwrap();
 }
 
-/// Kills some processes of a cluster at once; nobody has to do anything about it.
+/// Kills some of a cluster's processes simultaneously, and checks that the clean-up needs no intervention.
 fn is_undone_after_killing(test: &str, victims: impl Fn(&Held) -> Vec<i32> + Sync) {
     in_every_mode(test, async |mode| {
         let state = TestState::new(test);
@@ -255,7 +255,7 @@ fn what_is_left_is_found() {
     let mut sleep = Command::new("sleep");
     sleep.arg("600").env("DEPBENCH_RUN", state.run().as_str());
     let left = Program::start(sleep, state.path());
-    // Between fork and exec it has the environment of this test.
+    // Between fork and exec, the child still has this test's environment.
     wait_until("a stray process is found", || !state.leftovers().is_empty());
     left.kill();
     state.assert_clean();

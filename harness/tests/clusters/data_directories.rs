@@ -37,7 +37,7 @@ fn ask(clients: &[String], words: &[&str]) -> String {
     })
 }
 
-/// Members with these numbers at new addresses, and where their clients reach them.
+/// Returns `--member` options for these ids at new addresses, and the members' client addresses.
 fn members(ids: &[u32]) -> (Vec<String>, Vec<String>) {
     let member = |id: &u32| {
         let (peer, client) = (reserve_address(), reserve_address());

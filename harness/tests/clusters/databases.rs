@@ -45,7 +45,7 @@ workload:
     assert_eq!(read_back.count(), 5, "{history}");
 }
 
-/// The history of a trial is linearizable, and has at least so many operations.
+/// Asserts that a trial's history is linearizable and has at least `least` operations.
 pub(crate) fn assert_history(trial: &results::TrialDir, least: u8) {
     let record = trial.record();
     assert!(
@@ -94,8 +94,9 @@ fn clients_of_rethinkdb_follow_its_primary() {
     assert_fails_over(&Lab::new("rethinkdb"), &target, 40);
 }
 
-/// No package has TiDB. This tests what depbench does: the order of the programs, the moving of leaders, and the driver. The
-/// three MariaDB servers share nothing, so the history is linearizable only if all clients are at the leader.
+/// TiDB is not packaged, so MariaDB stands in for it. This tests what depbench does: the order of the programs, the moving of
+/// leaders, and the driver. The three MariaDB servers share nothing, so the history is linearizable only if all clients are at
+/// the leader.
 #[test]
 fn tidb_is_started_in_turn_and_loaded_at_its_leader() {
     if !needs_program("tidb", "mariadbd") || !needs_program("tidb", "python3") {

@@ -1,4 +1,4 @@
-//! Systems that no code here knows, only their description in the experiment file.
+//! Tests systems that are defined only by a description in the experiment file.
 
 use std::fs;
 
@@ -9,7 +9,7 @@ use crate::support::lab::{LIGHT, Lab};
 use crate::support::program::Ended;
 use crate::support::{PROGRAM, needs_program};
 
-/// A committed experiment, all of it but the name.
+/// Returns the text of a committed experiment without its name.
 pub(crate) fn committed(name: &str) -> String {
     let harness = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
     let path = harness.with_file_name(format!("experiments/{name}.yaml"));
@@ -17,7 +17,7 @@ pub(crate) fn committed(name: &str) -> String {
     text.replace(&format!("\nname: {name}\n"), "\n")
 }
 
-/// What `depbench check` says of an experiment.
+/// Runs `depbench check` on an experiment, with `changes` as `--set` options.
 pub(crate) fn check(lab: &Lab, body: &str, changes: &[&str]) -> Ended {
     let file = lab.file(body);
     let changes = changes.iter().flat_map(|change| ["--set", change]);
@@ -30,7 +30,7 @@ pub(crate) fn check(lab: &Lab, body: &str, changes: &[&str]) -> Ended {
     ended
 }
 
-/// Runs a committed experiment shortly and without faults, until its trials are valid.
+/// Runs a committed experiment briefly and without faults, until its trials are valid.
 fn measure(lab: &Lab, name: &str, trials: usize) {
     let changes = [
         "phases={warmup: 1s, baseline: 3s}",
@@ -144,7 +144,7 @@ fn members_of_galera_join_one_after_the_other() {
     );
 }
 
-/// Who leads is asked of a program on the node, also while the leader is paused and another takes over.
+/// A program on the node identifies the leader, even while the leader is paused and another member takes over.
 #[test]
 fn a_fault_finds_the_leader_of_a_described_system() {
     if !needs_program("described", "redis-cli") {

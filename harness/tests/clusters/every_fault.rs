@@ -1,4 +1,4 @@
-//! Every fault as its page shows it, on demand on the nodes of a cluster that is up.
+//! Injects the documented example of every fault into a running cluster.
 
 use depbench::experiment::from_text;
 use faults::{Availability, FaultType, Topology, available};
@@ -10,7 +10,7 @@ use crate::support::leftovers::{pids, texts};
 use crate::support::program::Program;
 use crate::support::{skip_fault, wait_until_none};
 
-/// The faults of this type in the examples of its page.
+/// Returns the examples from the documentation page of the fault type `name`.
 fn examples(name: &str) -> Vec<FaultType> {
     let page = format!("{}/../docs/faults/{name}.md", env!("CARGO_MANIFEST_DIR"));
     let text = std::fs::read_to_string(&page).unwrap();
@@ -27,7 +27,7 @@ fn examples(name: &str) -> Vec<FaultType> {
     kinds
 }
 
-/// All examples that this machine can carry out on nodes that are joined like this, those last that may end a server.
+/// Returns the examples that this machine supports with `topology`. Those that may kill a server come last.
 pub(crate) fn possible(topology: Topology) -> Vec<FaultType> {
     let facts = Facts::gather().unwrap();
     let names = faults::list().iter().map(|fault| fault.name);
@@ -43,8 +43,8 @@ pub(crate) fn possible(topology: Topology) -> Vec<FaultType> {
     kinds
 }
 
-/// What follows the cluster in an experiment whose nodes can carry out these faults. The layer that delays what is synced is
-/// there from the start where a fault of the file needs it.
+/// Returns the part after `cluster` of an experiment whose nodes support these faults. The layer that delays syncs is set up at
+/// the start only if a fault in the file needs it.
 pub(crate) fn experiment(kinds: &[FaultType], node: &str) -> String {
     let is_layered =
         |kind: &&FaultType| matches!(kind, FaultType::DiskLatency(_) | FaultType::DiskStall(_));
@@ -63,7 +63,7 @@ pub(crate) fn experiment(kinds: &[FaultType], node: &str) -> String {
     )
 }
 
-/// Has `inject` start `depbench inject` for each fault, on all nodes at once.
+/// Calls `inject` to start `depbench inject` for each fault, on all nodes at once.
 pub(crate) fn inject_all(
     kinds: &[FaultType],
     nodes: &[String],
@@ -79,7 +79,7 @@ pub(crate) fn inject_all(
             println!("{kind}");
             let ended = program.end();
             ended.says(&["injected, for 1s", "cleared"]);
-            // A server that does nothing feels little.
+            // A fault may have no measurable effect on an idle server.
             assert!(matches!(ended.status.code(), Some(0 | 2)), "{ended}");
         }
     }
@@ -96,7 +96,7 @@ fn faults_come_and_go_on_the_nodes_of_a_kept_cluster() {
         "cluster: {{local: {{servers: 5, clients: 1, disk: {{own: 128MiB}}}}}}\n{}",
         experiment(&kinds, "s1")
     ));
-    // Others may have clusters here, too.
+    // Other tests may have clusters on this machine too.
     let name = lab.results().environment().run.clone();
     let nodes = [1, 2, 3, 4, 5].map(|number| format!("{name}/s{number}"));
     let pause = |length: &[&str]| {
@@ -107,7 +107,7 @@ fn faults_come_and_go_on_the_nodes_of_a_kept_cluster() {
     ended
         .expect(0)
         .says(&["processes stopped", "the fault took effect", "cleared"]);
-    // Killed: the fault goes, too.
+    // Killing `depbench inject` also clears its fault.
     let mark = format!("DEPBENCH_RUN={name} ");
     let stopped = || {
         let ours = pids().filter(|pid| texts(*pid, "environ").contains(&mark));

@@ -1,4 +1,4 @@
-//! Faults through agents: injected at their site, felt by probes, cleared.
+//! Tests that agents inject faults, that probes detect them, and that they are cleared.
 
 use std::time::{Duration, Instant};
 
@@ -31,7 +31,7 @@ const FAULTS: [&str; 9] = [
     "process.kill",
 ];
 
-/// What a server does that feels a fault.
+/// Returns a shell script for a server that `fault` would affect.
 fn work(fault: &str) -> &'static str {
     match fault.split_once('.').unwrap().0 {
         "cpu" => "while :; do :; done",
@@ -42,8 +42,8 @@ fn work(fault: &str) -> &'static str {
     }
 }
 
-/// Injects, probes and clears one fault on a server; gives whether that is possible here. A fault that is expected
-/// to be possible, and is not, is reported as skipped.
+/// Injects, probes and clears one fault on a server, and returns whether that is possible here. A fault that is expected to be
+/// possible, and is not, is reported as skipped.
 async fn is_felt(cluster: &Cluster, server: &Node, fault: &str, is_expected: bool) -> bool {
     let order = order(server, fault);
     let facts = server.facts().await.unwrap();
@@ -80,7 +80,7 @@ async fn is_felt(cluster: &Cluster, server: &Node, fault: &str, is_expected: boo
     true
 }
 
-/// Probes until nothing is to be objected to; on a busy machine that may take a while.
+/// Probes until `objection` returns `None`, which may take a while on a busy machine.
 async fn probe_until(
     site: &Node,
     order: &FaultOrder,
@@ -103,7 +103,7 @@ async fn probe_until(
 fn faults_are_felt_and_leave_nothing() {
     in_every_mode("felt", async |mode| {
         let state = TestState::new("felt");
-        // Each has a server of its own, so that they can be in at once; few of these need a CPU.
+        // Each fault has its own server, so that all can be active at once. Few of the servers need a CPU.
         let spec = LocalSpec {
             budget: BudgetSpec::None,
             ..small(FAULTS.len() as u8, 1, mode)
@@ -140,7 +140,7 @@ async fn what_is_injected_is_what_is_ordered_whatever_was_probed_before() {
         let injected = s1.inject(pause(length), Span::seconds(600)).await.unwrap();
         let said = format!("stopped for {length} every 1s");
         assert!(injected.detail.contains(&said), "{}", injected.detail);
-        // A probe does not take away what somebody else has injected.
+        // A probe must not clear a fault that someone else has injected.
         let probed = s1.probe(pause("100ms"), ProbeMoment::Before).await;
         assert!(
             probed
@@ -241,7 +241,7 @@ async fn an_out_of_memory_kill_is_told_as_such() {
         let reason = "with cgroup v2 a server that grows past its limit is slowed, not killed";
         skip("oom", Missing::Kernel(reason));
     } else {
-        // Grows without end once its limit is there.
+        // The process grows without bound once its limit is set.
         let grow = "until [ -e go ]; do sleep 0.01; done; exec tail /dev/zero";
         let server = s1.spawn(spawn("grow", &["sh", "-c", grow])).await.unwrap();
         let limit = order(s1, "memory.limit=20MB,swap=none");

@@ -1,4 +1,4 @@
-//! Faults on demand in any process of this machine, also where others have things of their own or take depbench's away.
+//! Tests `depbench inject` on existing processes, including when they have their own cgroups or someone removes depbench's.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,7 +13,7 @@ fn inject(lab: &Lab, bystander: &Bystander, fault: &[&str]) -> Program {
     lab.depbench(&[&on_it[..], fault].concat())
 }
 
-/// Where groups with CPU quotas are made, and the file of a quota.
+/// Returns the root of the CPU cgroup hierarchy, and the name of its quota file.
 fn quotas() -> (&'static Path, &'static str) {
     match Path::new("/sys/fs/cgroup/cpu").exists() {
         true => (Path::new("/sys/fs/cgroup/cpu"), "cpu.cfs_quota_us"),
@@ -21,11 +21,11 @@ fn quotas() -> (&'static Path, &'static str) {
     }
 }
 
-/// A group that somebody has made, with a quota.
+/// A user's own cgroup with a CPU quota.
 struct Group(PathBuf);
 
 impl Group {
-    /// `None` where nobody can have one.
+    /// Returns `None` if the machine does not support such a cgroup.
     fn make() -> Option<Group> {
         let (root, quota) = quotas();
         let group = Group(root.join(format!("somebody-{}", std::process::id())));
@@ -44,7 +44,7 @@ impl Group {
         fs::write(self.0.join("cgroup.procs"), bystander.pid()).unwrap();
     }
 
-    /// Its quota and who is in it.
+    /// Returns the cgroup's quota and its processes.
     fn state(&self) -> [String; 2] {
         [quotas().1, "cgroup.procs"].map(|file| fs::read_to_string(self.0.join(file)).unwrap())
     }
@@ -52,7 +52,7 @@ impl Group {
 
 impl Drop for Group {
     fn drop(&mut self) {
-        // Whoever was in it has just been killed.
+        // The cgroup's processes have only just been killed, so removal may need several attempts.
         for _ in 0..100 {
             if fs::remove_dir(&self.0).is_ok() {
                 return;
@@ -75,7 +75,7 @@ fn any_process_is_made_slow_and_given_back_to_its_group() {
     let state = || group.as_ref().map(Group::state);
     let (group_before, before) = (state(), bystander.condition());
 
-    // Its time is over.
+    // The fault expires.
     let ended = inject(&lab, &bystander, &["cpu.quota=2%", "--for", "1s"]).end();
     ended.expect(0).says(&[
         "injected, for 1s",
@@ -88,7 +88,7 @@ fn any_process_is_made_slow_and_given_back_to_its_group() {
         (group_before.clone(), before.clone())
     );
 
-    // Ctrl-C.
+    // The fault is interrupted with Ctrl-C.
     let paused = inject(&lab, &bystander, &["process.pause"]);
     bystander.until_stopped();
     paused.interrupt().expect(0).says(&["cleared"]);
@@ -97,7 +97,7 @@ fn any_process_is_made_slow_and_given_back_to_its_group() {
         (group_before.clone(), before.clone())
     );
 
-    // Killed.
+    // The injecting process is killed.
     let paused = inject(&lab, &bystander, &["process.pause"]);
     bystander.until_stopped();
     paused.kill();
@@ -222,7 +222,7 @@ fn groups_removed_underneath_leave_nothing_half_done() {
             .starts_with(|first: char| first.is_ascii_digit())
             .then_some(group)
     });
-    // Somebody tidies up: the process goes back to the root group, and its group away.
+    // Simulate an outside clean-up that moves the process to the root cgroup and removes depbench's cgroup.
     fs::write(root.join("cgroup.procs"), bystander.pid()).unwrap();
     fs::remove_dir(&group).unwrap();
     let ended = limited.interrupt();
@@ -253,7 +253,7 @@ fn without_privilege_nothing_is_touched_and_the_reason_is_said() {
         let said = ended.err.to_lowercase();
         assert!(said.contains(reason), "{fault}: {ended}");
         assert_eq!(bystander.condition(), before, "{fault}");
-        // Neither in the journal nor beside it.
+        // Nothing may be left in the journal or among the nodes' directories.
         for kept in ["journal", "nodes"] {
             let names = fs::read_dir(lab.state().join(kept)).into_iter().flatten();
             let names = names.map(|entry| entry.unwrap().file_name());

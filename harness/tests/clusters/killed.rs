@@ -32,7 +32,7 @@ fn the_controller_is_killed() {
     lab.assert_clean_soon();
     live.assert_all_gone();
 
-    // The trial that was complete is there to be read.
+    // The completed trial can still be read.
     let report = lab.report();
     report
         .expect(0)
@@ -52,7 +52,7 @@ fn agents_are_killed() {
     let mut run = lab.start(&experiment(3));
     let slow = run.until_slow();
     let live = Live::find(lab.state(), lab.name());
-    // The victim of the fault first, then the node on which all others hang.
+    // Kill the faulty node's agent first, and then that of the node on which all others depend.
     let central = if live.has("hub") { "hub" } else { "c1" };
     kill_at_once(&[live.agent(&slow)]);
     run.until(&format!("rebuilt node {slow}"), 1);
@@ -68,7 +68,7 @@ fn agents_are_killed() {
     let validities = lab.validities();
     let trials = lab.results().trials().unwrap();
     for ((node, trial), validity) in [&slow, central].iter().zip(&trials).zip(&validities) {
-        // How it ended is told if that is known at once: its guardian may be busy undoing.
+        // The exit status is included only if it is known immediately, because the guardian may still be cleaning up.
         let expected = format!("node {node} lost its agent: it ended");
         let reason = validity.reason().unwrap_or_default();
         assert!(reason.contains(&expected), "{reason} {ended}");
@@ -123,8 +123,8 @@ fn everybody_is_killed_and_heal_restores() {
     }
 
     if is_root() {
-        // A user who forgets where the run kept its journal is told. What others have left in the usual place is hidden, so
-        // that it is not healed.
+        // `heal` must notify a user who omits the run's state directory. The default directory is hidden, so that other runs'
+        // leftovers there are not healed.
         let heal = "mount -t tmpfs tmpfs /var/lib && unset DEPBENCH_STATE_DIR && exec \"$0\" heal";
         let forgetful = lab.command("unshare", &["--mount", "sh", "-c", heal, PROGRAM]);
         let forgetful = Program::start(forgetful, lab.path());
@@ -162,7 +162,7 @@ fn an_interrupted_run_undoes_everything_and_can_be_resumed() {
             "Continue with: depbench run --resume {}",
             lab.out().display()
         )]);
-        // At once: it ends when everything is undone.
+        // There is no need to wait, because the run exits only after it has undone everything.
         lab.assert_clean();
         assert!(!lab.validities().contains(&Validity::Valid));
         lab.report().expect(0).says(&["incomplete"]);
@@ -184,7 +184,7 @@ fn an_interrupted_run_undoes_everything_and_can_be_resumed() {
     lab.assert_sound(&ended, 1);
 }
 
-/// Nodes are half made then.
+/// The interruption arrives while the nodes are only partly created.
 #[test]
 fn a_run_that_is_interrupted_at_once_leaves_nothing() {
     let lab = Lab::new("early");
@@ -199,7 +199,7 @@ fn a_run_that_is_interrupted_at_once_leaves_nothing() {
     assert!(!lab.out().exists());
 }
 
-/// One result is of one load.
+/// The results of one run must not mix different loads.
 #[test]
 fn a_run_is_only_resumed_with_what_it_measured() {
     let lab = Lab::new("edit");
@@ -218,7 +218,7 @@ fn a_run_is_only_resumed_with_what_it_measured() {
     ]);
     assert_eq!(lab.validities().len(), 1);
 
-    // More of the same; also in the directory of an older version, which kept no note of what it measured.
+    // Adding trials is allowed, even in the directory of an older version, which did not record the settings of its cells.
     let note = lab.out().join("trials/depfast-raft/cell.yaml");
     fs::remove_file(&note).unwrap();
     fs::write(&file, more).unwrap();

@@ -1,4 +1,4 @@
-//! Load by somebody else's program.
+//! Tests external load programs.
 
 use std::fs;
 

@@ -1,4 +1,4 @@
-//! What servers print: it fills no disk, and it commands no terminal.
+//! Tests that the output of servers can neither fill the disk nor send escape sequences to the terminal.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;

@@ -1,4 +1,4 @@
-//! A node is a machine of its own: its budgets, the size that an experiment gives it, and what faults do to both.
+//! Tests a node's budgets and configured machine size, and how faults interact with them.
 
 use std::fs;
 use std::path::{Path, PathBuf};

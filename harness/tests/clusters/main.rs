@@ -1,4 +1,4 @@
-//! What makes clusters, or makes processes slow, as people and other programs ask for it.
+//! Integration tests that create clusters or inject faults, through the command line and the library.
 //!
 //! `scripts/test/groups.sh` sorts these tests into groups by what they need, such as root or a quiet machine.
 

@@ -1,4 +1,4 @@
-//! Runs that need what a quiet machine has: one at a time, and `scripts/test.sh` runs nothing beside them.
+//! Tests that need a quiet machine. `scripts/test.sh` runs them one at a time, with nothing beside them.
 
 mod causes;
 mod experiments;

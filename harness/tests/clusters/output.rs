@@ -1,4 +1,4 @@
-//! Output is a courtesy: its reader may go, or have no room, and the run still comes to its end.
+//! Tests that a run finishes even if its output is closed, blocked or on a full disk.
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Write as _};
@@ -16,7 +16,7 @@ use crate::support::program::Program;
 use crate::support::small_disk::SmallDisk;
 use crate::support::{PROGRAM, needs_root, wait_until};
 
-/// `depbench run` of an experiment, without input.
+/// Returns a `depbench run` command for an experiment, with an empty standard input.
 fn run(lab: &Lab, experiment: &str) -> Command {
     let (file, out) = (lab.file(experiment), lab.out());
     let arguments = [
@@ -48,7 +48,7 @@ fn readers_that_go_and_disks_that_are_full() {
     assert_eq!(code, Some(0), "{:?}", lab.validities());
     assert!(lab.out().join("report.html").exists());
 
-    // Everything is measured: it is only to be printed and drawn.
+    // All trials are complete, so resuming only prints and draws the results.
     let resume = || lab.command(PROGRAM, &["run", "--resume", lab.out().to_str().unwrap()]);
     let full = || File::create("/dev/full").unwrap();
     let status = resume().stdout(full()).stderr(full()).status().unwrap();
@@ -79,12 +79,12 @@ fn figures_without_room(lab: &Lab) {
         &format!("draw it again with: depbench report {results}"),
     ]);
     assert!(ended.out.contains("baseline"), "{ended}");
-    // Here the files are what was asked for.
+    // For `report`, the files are the whole purpose of the command.
     let ended = lab.depbench(&["report", results]).end();
     ended.expect(4).says(&["baseline", "check free space"]);
 }
 
-/// Copies what a run has measured, without what was drawn from it; gives how much room that takes.
+/// Copies a run's results without its figures and report, and returns the space that they use.
 fn copy(from: &Path, to: &Path) -> u64 {
     fs::create_dir(to).unwrap();
     let mut size = 0;
@@ -96,7 +96,7 @@ fn copy(from: &Path, to: &Path) -> u64 {
         }
         size += match entry.path().is_dir() {
             true => copy(&entry.path(), &to),
-            // In whole pages.
+            // Round up to whole pages.
             false => fs::copy(entry.path(), to).unwrap().next_multiple_of(4096),
         };
     }
@@ -141,7 +141,7 @@ fn a_reader_that_waits_does_not_hold_up_the_run() {
     lab.assert_clean();
 }
 
-/// Names are of the second in which runs begin.
+/// Runs are named after the second in which they start, so the names could collide.
 #[test]
 fn two_runs_at_once_on_a_machine_that_is_not_quiet() {
     let lab = Lab::new("twins");

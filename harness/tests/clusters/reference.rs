@@ -1,4 +1,4 @@
-//! The authors' Copilot and its other protocols. Their build is nobody's but the user's: its folder is taken from
+//! The authors' Copilot and its other protocols. The user must supply the build, whose folder is taken from
 //! `DEPBENCH_REFERENCE_COPILOT`.
 
 use std::fs;
@@ -18,7 +18,8 @@ const BUILD_VARIABLE: &str = "DEPBENCH_REFERENCE_COPILOT";
 #[ignore = "needs a build from source in DEPBENCH_REFERENCE_COPILOT"]
 fn every_protocol_serves_and_its_history_is_judged() {
     let build = build_folder(BUILD_VARIABLE);
-    // A run for each, so that only what was invalid is repeated: both copilots now and then garble their own messages.
+    // Each protocol gets its own run, so that only invalid ones are repeated. Both Copilot variants occasionally garble their own
+    // messages.
     for protocol in ["copilot", "latent-copilot", "epaxos", "multi-paxos"] {
         let lab = Lab::new("reference");
         lab.run_valid(&format!(
@@ -42,7 +43,7 @@ phases: {{warmup: 1s, baseline: 3s}}
     }
 }
 
-/// It answers reads without a value, so there is no history to judge.
+/// Mencius answers reads without a value, so there is no history to judge.
 #[test]
 #[ignore = "needs a build from source in DEPBENCH_REFERENCE_COPILOT"]
 fn mencius_serves() {

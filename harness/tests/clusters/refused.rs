@@ -1,4 +1,4 @@
-//! What a person meets who asks for what cannot be, or has less than everything.
+//! Tests the error messages for impossible requests and missing prerequisites.
 
 use std::fs;
 use std::process::Command;
@@ -63,11 +63,11 @@ fn a_program_that_is_not_there() {
     assert!(!lab.out().exists());
 }
 
-/// A program that says what a script is told to say of its version, and then ends.
+/// Creates a program that runs the shell script `version` to print its version, and then exits.
 fn program(lab: &Lab, name: &str, version: &str) -> String {
     let path = lab.path().join(name);
     let mut write = Command::new("sh");
-    // By another process: what a test beside this one starts would hold a file open for a while that is written here.
+    // Write from another process. A child that a parallel test forks would inherit this process's open file for a while.
     write.args([
         "-c",
         "printf '#!/bin/sh\\n%s\\n' \"$1\" > \"$0\" && chmod +x \"$0\"",
@@ -160,7 +160,7 @@ workload: {keys: {uniform: {count: 1000}}, sample_keys: 1000}
 phases: {warmup: 0s, baseline: 20s}
 ",
     );
-    // Full before the first trial, and in the middle of it.
+    // The disk fills up before the first trial in one case, and during it in the other.
     for (kibibytes, unwritten) in [(4, "environment.json"), (256, "trials")] {
         let dir = lab.path().join(format!("{kibibytes}k"));
         let disk = SmallDisk::mount(&dir, kibibytes << 10);

@@ -1,4 +1,4 @@
-//! What version 0.1.0 offered still works. Its program made the files in `released/`.
+//! Tests compatibility with version 0.1.0, which generated the files in `released/`.
 
 use std::collections::{BTreeSet, HashMap};
 use std::fs;
@@ -34,7 +34,7 @@ fn json(path: &Path) -> Value {
     serde_json::from_str(&read(path)).unwrap()
 }
 
-/// All files below a folder, by their paths in it.
+/// Returns the relative paths of all files below `folder`.
 fn files(folder: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in fs::read_dir(folder).unwrap() {
@@ -60,7 +60,7 @@ fn copy(from: &Path, to: &Path) {
 fn options(help: &str) -> BTreeSet<(String, bool)> {
     let lines = help.lines().skip_while(|line| *line != "Options:").skip(1);
     let lines = lines.take_while(|line| line.is_empty() || line.starts_with(' '));
-    // What is indented further describes an option.
+    // Lines with more indentation belong to an option's description.
     let is_option = |line: &&str| line.find('-').is_some_and(|start| start <= 6);
     let mut options = BTreeSet::new();
     for line in lines.filter(is_option) {
@@ -148,7 +148,7 @@ struct Schemas {
     today: Value,
 }
 
-/// What a schema allows in one place, without references.
+/// Returns the alternatives that a schema allows, with references resolved.
 fn alternatives<'a>(root: &'a Value, schema: &'a Value) -> Vec<&'a Value> {
     if let Some(name) = schema["$ref"].as_str() {
         let referred = root.pointer(name.trim_start_matches('#'));
@@ -165,7 +165,7 @@ fn alternatives<'a>(root: &'a Value, schema: &'a Value) -> Vec<&'a Value> {
 }
 
 impl Schemas {
-    /// What could be written in a place, and cannot any more.
+    /// Returns the values that the released schema allowed at `at` and that the current one rejects.
     fn lost(&self, before: &Value, today: &Value, at: &str) -> Vec<String> {
         let today = alternatives(&self.today, today);
         let before = alternatives(&self.before, before);
@@ -176,7 +176,7 @@ impl Schemas {
         before.into_iter().flat_map(nearest).collect()
     }
 
-    /// The same for one alternative.
+    /// Compares one released alternative with one current alternative.
     fn lost_of(&self, before: &Value, today: &Value, at: &str) -> Vec<String> {
         let types = |schema: &Value| match &schema["type"] {
             Value::Array(types) => types.clone(),
@@ -217,7 +217,7 @@ fn experiments_may_have_the_same_fields() {
     assert_eq!(lost, Vec::<String>::new());
 }
 
-/// Every field that there was is there, with the same kind of value unless one of them is absent.
+/// Asserts that every released field still exists and has the same type, unless either value is null.
 fn assert_fields(before: &Value, today: &Value, at: &str) {
     match (before, today) {
         (Value::Null, _) | (_, Value::Null) => {}
@@ -240,7 +240,7 @@ fn assert_fields(before: &Value, today: &Value, at: &str) {
     }
 }
 
-/// A file of released results, as it is made today, has all columns or fields.
+/// Asserts that the current version of a result file has all the released columns or fields.
 fn assert_format(file: &Path, before: &Path, today: &Path) {
     let (before, today) = (before.join(file), today.join(file));
     let name = file.display().to_string();
@@ -276,7 +276,7 @@ fn results_are_written_in_the_same_form() {
     }
 }
 
-/// Makes the report of what was recorded of a released run; it has all files, in their form, and the same verdict.
+/// Regenerates the report of a released run, and asserts that it has all files, the same formats and the same verdict.
 fn assert_report(lab: &Lab, run: &str) {
     let before = released("runs").join(run);
     copy(&before.join("trials"), &lab.out().join("trials"));
@@ -304,7 +304,7 @@ fn results_are_read_with_the_same_numbers() {
     let lab = Lab::new("results");
     assert_report(&lab, "phases");
 
-    // Of phases with a fault, and of those after them, other seconds count than in version 0.1.0.
+    // The fault and recovery phases count different seconds than in version 0.1.0, so they are not compared.
     for table in ["trials.csv", "summary.csv"] {
         let mut before = rows(&released("runs/phases").join(table));
         before.retain(|row| ["warmup", "baseline"].contains(&row["phase"].as_str()));
@@ -339,7 +339,7 @@ fn ask(server: SocketAddr, requests: &[u8]) -> io::Result<Vec<u8>> {
     Ok(replies)
 }
 
-/// Asks a system that has the released data what version 0.1.0 was asked about it.
+/// Asserts that a server with the released data gives the same replies as version 0.1.0.
 fn assert_same_replies(system: &str, server: SocketAddr) {
     let begun = Instant::now();
     let is_served = |reply: Vec<u8>| reply.starts_with(b"$");
@@ -387,7 +387,7 @@ fn raft_has_its_data() {
     unpack("raft", &lab);
     let [peer, client] = [(); 2].map(|()| testkit::process::reserve_address());
     let member = format!("--member=1={peer},{client}");
-    // The data has the address at which it listened for peers then.
+    // The stored data contains the old peer address, so the listening address must be overridden.
     let listen = format!("--peer-listen={peer}");
     let data = "--data=replica-0";
     let _replica = lab.depbench(&["serve", "raft", "--id=1", data, &member, &listen]);
@@ -408,7 +408,7 @@ fn assert_copilot_has_its_data(archive: &str) {
     let lab = Lab::new(archive);
     unpack(archive, &lab);
     let target = TargetSpec::DepfastCopilot(DepfastCopilot::default());
-    // Its replicas find their directories.
+    // The group's replicas use the unpacked directories.
     let mut group = Group::start(&lab, "copilot", target);
     for role in [Role::Pilot, Role::Copilot] {
         group.holder(role);

@@ -1,5 +1,5 @@
-//! Replicas of the built-in systems, started by hand: the load's drivers get over the death of those they talk to, and what
-//! was acknowledged survives kill -9 of one after the other, and of all.
+//! Tests manually started replicas of the built-in systems. The drivers must survive the loss of their servers, and acknowledged
+//! writes must survive `kill -9` of individual replicas and of all of them.
 
 use std::io::{self, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -17,10 +17,10 @@ use crate::support::load::{Recorded, job, start};
 use crate::support::replicas::Group;
 use crate::support::wait_until;
 
-/// How long a request may take: as long as a load allows.
+/// The request timeout, which is the longest that a workload allows.
 const TIMEOUT: Span = Span::seconds(60);
 
-/// A load while holders of these roles are killed in turn, and then all.
+/// A load during which the holders of `roles` are killed in turn, followed by all replicas.
 struct Case {
     test: &'static str,
     system: &'static str,
@@ -30,7 +30,7 @@ struct Case {
     roles: [Role; 2],
     /// Whether clients repeat requests until they are answered, so that none fails.
     repeats: bool,
-    /// Who is started again at the end.
+    /// The replicas that are restarted at the end.
     back: Range<usize>,
 }
 
@@ -123,7 +123,7 @@ fn no_request_fails_when_pilots_die() {
         length: Span::seconds(15),
         roles: [Role::Pilot, Role::Copilot],
         repeats: true,
-        // One does not come back.
+        // One replica stays down.
         back: 1..3,
     });
 }

@@ -1,4 +1,4 @@
-//! The verbs that look into a cluster that another process holds: `exec`, `logs`, `heal`.
+//! Tests the commands that inspect another process's cluster: `exec`, `logs` and `heal`.
 
 use std::process::{Command, Output};
 
@@ -30,7 +30,7 @@ fn a_cluster_is_looked_into() {
         let told = spawn("told", &["sh", "-c", "echo one; echo two >&2"]);
         s1.spawn(told).await.unwrap().wait().await.unwrap();
 
-        // Others may have clusters here, too: by its bare name a node is only told among these.
+        // Other tests may have clusters on this machine too, so a bare node name is unique only within this state directory.
         let full = format!("{}/s1", state.run());
         let here = running::list(&state.state_dir()).unwrap();
         let here: Vec<LiveNode> = here.into_iter().map(LiveNode::Here).collect();

@@ -1,4 +1,4 @@
-//! Whole runs in which nothing depends on how much of the machine they get.
+//! Tests complete runs whose results do not depend on how busy the machine is.
 
 use std::collections::{BTreeSet, HashMap};
 use std::fs;
@@ -10,7 +10,7 @@ use vocab::ids::Phase;
 use crate::support::lab::{LIGHT, Lab};
 use crate::support::needs_program;
 
-/// Lines of a CSV file, by column.
+/// Returns the rows of a CSV file as maps from column names to values.
 pub(crate) fn rows(file: &Path) -> Vec<HashMap<String, String>> {
     let mut reader = csv::Reader::from_path(file).unwrap();
     reader.deserialize().map(|row| row.unwrap()).collect()
@@ -29,7 +29,7 @@ pub(crate) fn assert_figures(lab: &Lab, names: &[&str]) {
     }
 }
 
-/// When a fault was in force on a node: from and until, with what was set.
+/// Returns the start, the end and the detail of each period in which `fault` was active.
 pub(crate) fn stretches(trial: &TrialDir, fault: &str) -> Vec<(f64, f64, String)> {
     let events = trial.events().unwrap();
     let of = |kind: EventKind| -> Vec<&TrialEvent> {
@@ -61,7 +61,7 @@ phases: {warmup: 0s, baseline: 1s}
 sweep: {workload.clients: [2, 8, 32]}
 ",
     );
-    // Others may run clusters here, too.
+    // Other tests may have clusters on this machine too.
     let name = lab.results().environment().run.clone();
     let (first, second) = (format!("{name}/s1"), format!("{name}/s2"));
     let words = ["exec", &second, "--", "echo", "hello", "from here"];
@@ -100,7 +100,7 @@ phases: {warmup: 1s, baseline: 1s}
     };
     assert!(operations > 100, "{operations}");
 
-    // The intervals of both workers are one; each second has its writes and its reads.
+    // The intervals of both workers are merged, so each second has one row for writes and one for reads.
     let intervals = trial.intervals().unwrap();
     assert_eq!(intervals.len(), 4, "{intervals:?}");
     let ok: u64 = intervals.iter().map(|row| row.ok).sum();
@@ -112,7 +112,7 @@ phases: {warmup: 1s, baseline: 1s}
         clients.insert(operation.client);
         recorded += 1;
     }
-    // All keys are sampled; besides there are those in flight at the end and the reads after the load.
+    // All keys are sampled. The history also contains the requests in flight at the end, and the final reads.
     assert!(ok <= recorded && recorded <= ok + 100, "{ok} {recorded}");
     let numbers = [0, 1, 2, 3, 4, 100_000, 100_001, 100_002, 100_003, u32::MAX];
     assert_eq!(clients, BTreeSet::from(numbers));
@@ -142,7 +142,7 @@ phases: {warmup: 1s, baseline: 3s}
     assert_eq!(versions["etcd.endpoints"], "leader");
     for trial in results.trials().unwrap() {
         let intervals = trial.intervals().unwrap();
-        // Not in every second: beside other tests, a server that has just started may stand still for one.
+        // Not every second needs successes, because a freshly started server may stall for a second while other tests run.
         let served = intervals
             .iter()
             .filter(|row| row.phase == Phase::Baseline && row.ok > 0);
@@ -174,7 +174,7 @@ phases: {warmup: 2s, baseline: 3s}
     run.end().expect(2);
     lab.assert_clean();
     let found = lab.validities();
-    // The member or a client says it, whichever notices first.
+    // Either the member or a client reports the full disk, whichever notices first.
     let expected = ["give the nodes larger disks", "no space left on device"];
     assert_eq!(found.len(), expected.len());
     for (validity, expected) in found.iter().zip(expected) {
@@ -197,7 +197,7 @@ faults:
   - {{name: restarted, type: {{process.kill: {{restart: 200ms}}}}, on: {{node: s2}}, at: 1s}}
 "
     ));
-    // Probed in the middle of the pause, long after the restart.
+    // The probe runs in the middle of the pause, long after the restart.
     let probes = lab.results().trials().unwrap()[0].probes().unwrap();
     let read = |probe: &str| {
         let mut during = probes.iter().filter(|one| {
@@ -232,7 +232,7 @@ faults: [{{name: mute, type: {{process.pause: {{}}}}, on: {{role: leader, resolv
             .map(|event| event.node.as_ref().unwrap().to_string())
             .collect()
     };
-    // A leader that is stopped loses its role to another, which is stopped in turn, and goes on.
+    // The paused leader is replaced. The fault then moves to the new leader, and the old one resumes.
     let (effective, cleared) = (on(EventKind::FaultEffective), on(EventKind::FaultCleared));
     assert!(effective.len() >= 2, "{events:?}");
     assert_eq!(effective, cleared, "{events:?}");

@@ -1,4 +1,5 @@
-//! Searches from the file to the figures. Where their edges lie depends on the machine; `search` has tests of that.
+//! Tests searches from the experiment file to the figures. The limits that they find depend on the machine, so their accuracy is
+//! left to the tests of `search`.
 
 use std::fs;
 

@@ -1,4 +1,4 @@
-//! Secrets reach the system unchanged, and nothing else. Each of them contains the word `HUSH`.
+//! Secrets reach the system unchanged, and appear nowhere else. Each of them contains the word `HUSH`.
 
 use std::fs;
 use std::path::Path;
@@ -94,7 +94,7 @@ fn no_file_or_message_holds_a_secret() {
     let written = public_text(&out);
     assert!(written.contains(logged) && written.contains("own-metrics.csv"));
 
-    // The value from the command line is gone, and that of the file must not be taken for it.
+    // The value from the command line was not stored, and the file's value must not be used in its place.
     let stored = out.join("experiment.yaml");
     let longer = fs::read_to_string(&stored)
         .unwrap()

@@ -58,7 +58,7 @@ fn a_soak_that_is_killed_takes_everything_along() {
     soak.until("round ", 2);
     soak.kill();
 
-    // All that a soak starts inherits this.
+    // Every process that the soak starts inherits this variable.
     let mark = format!("DEPBENCH_STATE_DIR={}", lab.state().display());
     wait_until_none("processes of the soak", || {
         let theirs = pids().filter(|pid| texts(*pid, "environ").contains(&mark));

@@ -33,13 +33,13 @@ use results::RunDir;
 use crate::support::lab::LIGHT;
 use crate::support::needs_program;
 
-/// One server is enough for it.
+/// An experiment without faults, which needs only one server.
 const QUIET: &str = "targets: [{depfast-raft: {}}]
 workload: {clients: 8, connections: 4, mode: {open: {rate: 200/s}}}
 phases: {warmup: 0s, baseline: 1s}
 ";
 
-/// A follower is slow for so long.
+/// Returns an experiment in which a follower is slow for the duration `fault`.
 fn slow(fault: &str) -> String {
     format!(
         "targets: [{{depfast-raft: {{}}}}]
@@ -109,7 +109,7 @@ fn a_whole_experiment() {
         assert_clocks_are_compared(trial.path());
     }
 
-    // Every machine is described, and how exact its clock is.
+    // The results describe every machine and the accuracy of its clock.
     let environment = run.environment();
     for host in ["h1", "h2", "h3", "h4"] {
         let mut machines = environment.machines.iter();
@@ -118,13 +118,13 @@ fn a_whole_experiment() {
         assert!(
             machine.kernel.starts_with("Linux ") && machine.memory_bytes > 0 && machine.cpus > 0
         );
-        // They share this machine's groups.
+        // The hosts share this machine's cgroups.
         assert_eq!(machine.cgroups, environment.machines[0].cgroups);
         let mut nodes = environment.nodes.iter();
         let node = nodes.find(|node| node.node.as_str() == host).unwrap();
         assert_eq!(node.host, host);
         let clock = node.clock.unwrap();
-        // They share one clock: the truth is zero, and the error must cover what was measured.
+        // The hosts share one clock, so the true offset is zero and the error bound must cover the measured offset.
         assert!(
             clock.offset_ns.unsigned_abs() <= clock.error_ns,
             "{clock:?}"
@@ -139,14 +139,14 @@ fn a_whole_experiment() {
     assert_eq!(listing(&cache), before);
 }
 
-/// At both ends of a trial.
+/// Asserts that the clocks were compared at the start and at the end of a trial.
 fn assert_clocks_are_compared(trial: &Path) {
     let told = fs::read_to_string(trial.join("clocks.json")).unwrap();
     let nodes: Vec<serde_json::Value> = serde_json::from_str(&told).unwrap();
     let names = nodes.iter().map(|node| node["node"].as_str().unwrap());
     assert!(names.eq(["h1", "h2", "h3", "h4"]), "{told}");
     for node in &nodes {
-        // The hosts share this machine's clock: the truth is zero.
+        // The hosts share this machine's clock, so the true offset is zero.
         for end in ["start", "end"] {
             let (off, error) = (&node[end]["offset_ns"], &node[end]["error_ns"]);
             let off = off.as_i64().unwrap().unsigned_abs();
@@ -180,7 +180,7 @@ fn the_controller_is_killed_in_the_middle_of_a_fault() {
         let of_it = |line: &String| line.contains(&format!(" {host} "));
         assert!(masters.iter().any(of_it), "{host}: {masters:?}");
     }
-    // The script has become nsenter, and that depbench.
+    // The script has exec'd nsenter, which has exec'd depbench, so this kills the controller itself.
     run.kill();
 }
 
@@ -196,6 +196,6 @@ fn the_controller_is_interrupted_in_the_middle_of_a_fault() {
     });
     run.press_ctrl_c();
     run.end().expect(130).says(&["everything was undone"]);
-    // Not only soon, by leases: it has seen to it itself.
+    // The controller cleans up before it exits, without relying on the leases.
     assert_eq!(hosts.left(), Vec::<std::path::PathBuf>::new());
 }

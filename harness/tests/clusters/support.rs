@@ -1,4 +1,4 @@
-//! What the tests of clusters share.
+//! Shared utilities for the cluster tests.
 #![expect(unreachable_pub, reason = "as if it were a crate of its own")]
 
 pub mod bystander;
@@ -34,13 +34,13 @@ pub use wait::{PATIENCE, wait_for, wait_until, wait_until_none};
 /// The program under test.
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_depbench");
 
-/// Nobody's number as a user.
+/// The user ID of `nobody`.
 pub const NOBODY: u32 = 65534;
 
 /// Puts the program where a test needs it.
 pub fn install_program(path: &Path) {
     if std::fs::hard_link(PROGRAM, path).is_err() {
-        // By another process: what a test beside this one starts would hold a file open for a while that is written here.
+        // Copy in another process. A child that a parallel test forks would inherit this process's open file for a while.
         let copied = std::process::Command::new("cp")
             .arg(PROGRAM)
             .arg(path)
@@ -85,7 +85,7 @@ pub fn order(node: &Node, fault: &str) -> FaultOrder {
     }
 }
 
-/// The command line with which this program runs one of its ignored tests, given by its path: a process that a test needs.
+/// Returns the command line that runs the ignored test at the path `test`, for use as a child process of another test.
 pub fn helper(test: &str) -> Vec<String> {
     let program = std::env::current_exe().unwrap();
     let (_program, test) = test.split_once("::").unwrap();
@@ -108,7 +108,7 @@ pub fn is_root() -> bool {
     nix::unistd::geteuid().is_root()
 }
 
-/// Every way of making nodes out of this machine that a test can be run in.
+/// Returns the local cluster modes that this machine supports.
 fn modes(test: &str) -> Vec<ModeSpec> {
     let mut modes = vec![ModeSpec::Plain];
     match Facts::gather().unwrap().isolation {
@@ -127,7 +127,7 @@ pub fn in_every_mode(test: &str, run: impl AsyncFn(ModeSpec) + Sync) {
     std::thread::scope(|scope| {
         for mode in modes(test) {
             scope.spawn(move || {
-                // Two clusters of plain processes may get the same loopback addresses, if seldom.
+                // Two clusters of plain processes occasionally get the same loopback addresses.
                 let plain = (mode == ModeSpec::Plain).then(|| MachineLock::acquire("loopback"));
                 println!("{mode:?}");
                 let mut runtime = tokio::runtime::Builder::new_current_thread();

@@ -12,7 +12,7 @@ use vocab::units::Span;
 use crate::support::state::TestState;
 use crate::support::{PATIENCE, calls, in_every_mode, node, small, spawn};
 
-/// Everything a cluster does in any mode.
+/// Exercises the operations that a cluster supports in every mode.
 async fn exercise(cluster: &Cluster) {
     let (s1, s2) = (
         cluster.node(&node("s1")).unwrap(),
@@ -24,7 +24,7 @@ async fn exercise(cluster: &Cluster) {
     calls::assert_reaches(s2, s1).await;
     calls::assert_reaches(c1, s2).await;
 
-    // Input goes in, lines come out, in order and completely.
+    // A job receives its input, and its output arrives completely and in order.
     let input: String = (0..5000).map(|n| format!("{n}\n")).collect();
     let mut job = s1
         .run_job(spawn("echo", &["cat"]), input.clone().into_bytes())
@@ -37,7 +37,7 @@ async fn exercise(cluster: &Cluster) {
     }
     assert_eq!(output, input);
 
-    // Signals, exits, logs.
+    // Check signals, exit statuses and logs.
     let sleeper = s1
         .spawn(spawn("sleeper", &["sleep", "1000"]))
         .await
@@ -65,7 +65,7 @@ async fn exercise(cluster: &Cluster) {
     assert!(matches!(missing, NodeError::Refused { .. }), "{missing}");
     assert!(missing.to_string().contains("no-such-program"), "{missing}");
 
-    // Files, larger than one frame.
+    // Transfer a file that is larger than one frame.
     let content: Vec<u8> = (0..200_000u32).map(|n| n as u8).collect();
     let path = s1.data().join("sub/file");
     s1.put_file(&path, &content, 0o640).await.unwrap();
@@ -78,7 +78,7 @@ async fn exercise(cluster: &Cluster) {
     usage_is_reported(cluster).await;
 }
 
-/// Computes, and writes to its disk.
+/// A script that uses the CPU and writes to the disk.
 const WRITER: &str = "while :; do head -c 100000 /dev/zero >file; sync file; done";
 
 async fn usage_is_reported(cluster: &Cluster) {
@@ -128,7 +128,7 @@ fn clusters_go_up_and_down() {
     });
 }
 
-/// What is half made when it is given up, at once or a little later, is undone before that is told.
+/// When a cluster's start is cancelled, the partly created nodes are removed before the cancellation is reported.
 #[tokio::test]
 async fn given_up() {
     for nodes_before in [0, 1, 2] {

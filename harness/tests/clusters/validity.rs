@@ -105,7 +105,7 @@ fn a_server_that_dies_below_a_script_is_noticed() {
     let start = script(&format!(
         "{REDIS} & until redis-cli -h {{address}} dbsize | grep -q '^[1-9]'; do sleep 0.1; done; kill -9 $!; wait; {REDIS}"
     ));
-    // With a fault to come, each attempt ends as soon as the server has.
+    // Because the fault has not started yet, each attempt ends as soon as the server exits.
     let rest = "phases: {warmup: 2s, baseline: 20s, fault: 2s}
 faults: [{name: slow, type: {process.pause: {for: 100ms, period: 300ms}}, on: {node: s1}}]\n";
     let body = described(1, &[&start], rest);

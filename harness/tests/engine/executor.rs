@@ -171,7 +171,8 @@ impl Executor for SimulatedExecutor<'_> {
         Ok(!self.impossible.contains(&cell.id))
     }
 
-    /// Under a load, the system is a queue with a p99 of 1 ms when it is idle. A fault that it feels costs its severity.
+    /// Under a load, the system is a queue with a p99 of 1 ms when it is idle. A fault that has an effect causes a loss equal to
+    /// its severity.
     async fn measure_point(&mut self, point: &PlannedPoint) -> Result<SearchPoint, Interrupted> {
         let key = (point.search.clone(), point.trial.order);
         if let Some(stored) = self.points.get(&key) {

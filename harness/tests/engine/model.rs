@@ -39,13 +39,13 @@ pub(crate) enum Harm {
     None,
     /// A closed loop is slower throughout.
     Steady,
-    /// It is slower only after the first quarter of the phase.
+    /// A closed loop is slower only after the first quarter of the phase.
     LateOnset,
-    /// It is much slower in a random half of the steps than in the others.
+    /// A closed loop is much slower in a random half of the steps than in the others.
     Bursts,
-    /// It stops once, for a random time.
+    /// The system stops once, for a random time.
     Outage,
-    /// Requests fail, and take no longer for it.
+    /// Requests fail, but latency is unaffected.
     Failures,
     /// An open loop keeps its throughput, and its latency rises.
     Latency,
@@ -58,7 +58,7 @@ pub(crate) enum Harm {
 }
 
 impl Harm {
-    /// The chance that it hits a trial, unless it hits all.
+    /// Returns the probability that the harm affects a trial, or `None` if it affects every trial.
     pub(crate) fn hit_chance(self) -> Option<f64> {
         match self {
             Harm::MostTrials => Some(0.6),
@@ -83,7 +83,7 @@ pub(crate) struct Model {
     pub(crate) invalid: f64,
 }
 
-/// What the clients of one kind of operation saw in a phase.
+/// The results of one kind of operation in a phase.
 #[derive(Clone, Copy)]
 pub(crate) struct Served {
     pub(crate) ok: u64,
@@ -140,7 +140,7 @@ impl Model {
         trace[(offset / TRACES.len() + step) % trace.len()]
     }
 
-    /// Serves a phase of so many `steps` from the step `first` of the run on. Returns the writes, and then any reads.
+    /// Simulates a phase of `steps` steps, starting at step `first` of the run. Returns the writes, and then any reads.
     pub(crate) fn serve(
         &self,
         first: usize,

@@ -43,7 +43,7 @@ struct Scenario {
     model: Model,
     /// By how many per cent the metric may be worse.
     tolerance: u32,
-    /// By which share of the bound the truth breaks it; negative if it keeps it.
+    /// The amount by which the true value violates the bound, as a share of the bound. It is negative if the bound holds.
     excess: f64,
     /// The number of planned trials, or `None` with `measure`.
     trials: Option<u32>,
@@ -55,7 +55,7 @@ impl Scenario {
         let random = &mut SmallRng::seed_from_u64((seed << 8) + harm as u64);
         let tolerance = *[10, 20].choose(random).unwrap();
         let share = f64::from(tolerance) / 100.0;
-        // The edges of the promises are the hardest cases.
+        // The limits of the guaranteed ranges are the hardest cases.
         let excess = *[0.1, 0.15, random.random_range(0.15..0.45)]
             .choose(random)
             .unwrap();
@@ -182,7 +182,7 @@ impl fmt::Display for Rate {
     }
 }
 
-/// What can go wrong in a run.
+/// A way in which a run's result can be wrong or missing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Mistake {
     FalsePass,
@@ -210,7 +210,7 @@ impl Mistake {
     }
 }
 
-/// Runs a scenario, and tells `count` of each mistake that was possible whether it happened.
+/// Runs a scenario, and calls `count` with each possible mistake and whether it occurred.
 fn simulate(scenario: &Scenario, experiment: &Experiment, mut count: impl FnMut(Mistake, bool)) {
     let model = scenario.model;
     let mut executor = SimulatedExecutor::new(experiment, model);

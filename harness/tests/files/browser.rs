@@ -9,7 +9,7 @@ use std::process::{Child, Command, Stdio};
 use crate::comparisons::write_run;
 use crate::{printed, repository, text};
 
-/// Ends with this value.
+/// A report server that is killed on drop.
 struct Server(Child, String);
 
 impl Server {

@@ -1,4 +1,4 @@
-//! `compare` and `measure`: the cells of a file, and what runs with known numbers come to.
+//! Tests `compare` and `measure`: the cells of a file, and the verdicts of runs with known numbers.
 
 use std::fs;
 
@@ -105,7 +105,7 @@ fn what_cannot_be_decided_is_a_problem_of_the_file() {
     ));
 }
 
-/// A run with so many trials of each of these cells, which take some seconds each and differ by about 6 %.
+/// A run with this many trials of each of these cells, which take some seconds each and differ by about 6 %.
 fn run(
     rest: &str,
     cells: &[Cell],

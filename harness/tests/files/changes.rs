@@ -155,7 +155,7 @@ fn plan_shows_the_changed_experiment() {
     let output = depbench(&[&["plan", file][..], &change].concat());
     let plan = text(&output.stdout);
     assert!(plan.starts_with("quickstart: 4 trials of 1 cell"), "{plan}");
-    // Each of the four has 8 s of other phases, 3 min of windows, and 2 s to start and stop.
+    // Each of the four trials has 8 s of other phases, 3 min of windows, and 2 s to start and stop.
     assert!(plan.contains("for at most about 12:40 in all"), "{plan}");
     assert!(
         plan.contains("cpu.quota 1% of usage on one follower"),

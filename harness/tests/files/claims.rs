@@ -22,7 +22,7 @@ struct Behaviour {
     /// The share of the throughput that a fault leaves. Latency grows by as much.
     left: f64,
     trials: u32,
-    /// So many of the trials crash.
+    /// The number of trials that crash.
     crashes: u32,
     invalid: Option<Validity>,
 }
@@ -330,7 +330,7 @@ fn every_claim_of_the_papers_fails_on_some_flawed_run() {
             median_ms: (cell.servers() as f64 / 3.0).powi(5),
             ..leaves(0.05)
         },
-        // What should hurt helps instead.
+        // Faults and additional replicas improve performance instead of reducing it.
         |cell| Behaviour {
             median_ms: 9.0 / cell.servers() as f64,
             trials: if cell.phases.fault.is_some() { 8 } else { 3 },

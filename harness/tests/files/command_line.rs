@@ -1,4 +1,4 @@
-//! The verbs that need no cluster, run as a person runs them.
+//! Tests the commands that need no cluster, through the command line.
 
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -122,7 +122,7 @@ fn a_reader_that_stops_early_is_no_error() {
     }
 }
 
-/// A server that does what its first `room` clients ask, and refuses the others as Redis does.
+/// A server that serves its first `room` clients, and refuses the others as Redis does.
 fn server_with_room_for(room: usize) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
@@ -150,7 +150,7 @@ fn server_with_room_for(room: usize) -> SocketAddr {
 fn a_load_whose_clients_are_not_all_served_fails() {
     let load = |clients: &str, room| {
         let server = server_with_room_for(room).to_string();
-        // More connections than a process may have open files, unless it asks for more.
+        // The connections exceed the soft limit on open files, so depbench must raise it.
         let output = Command::new("sh")
             .args(["-c", "ulimit -Sn 20 && exec \"$0\" load \"$@\""])
             .args([env!("CARGO_BIN_EXE_depbench"), &server])

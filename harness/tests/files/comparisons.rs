@@ -100,7 +100,7 @@ fn a_baseline_stands_for_its_run_and_only_what_is_alike_is_compared() {
         say("compare runs/r1 runs/r2", 1)
     );
 
-    // Noise in the reference can hide a loss, but cannot bring one about.
+    // Noise in the reference can hide a loss, but cannot cause one.
     keep(baseline.replace("\"quiet\": [", "\"quiet\": [], \"disturbed\": ["));
     say("compare base runs/r2 --metric fault.throughput", 1);
     assert_has(

@@ -72,7 +72,7 @@ fn experiments_are_read_as_windows_saves_them() {
     }
 }
 
-/// What programs and people write who know YAML 1.1, or put everything in quotes.
+/// Some tools and users write YAML 1.1, or quote every value.
 #[test]
 fn fields_are_read_in_every_dialect_of_yaml() {
     let dialect = r#"
@@ -103,7 +103,7 @@ fn the_quickstart_is_quick() {
     assert!(Plan::of(&experiment).estimate().as_secs() < 60);
 }
 
-/// Any other quota is more than a server needs on some machine.
+/// Any other kind of quota would exceed the server's demand on some machine.
 #[test]
 fn shipped_cpu_quotas_are_shares_of_the_usage() {
     let mut experiments = vec![experiment(starter::TEXT)];
@@ -140,7 +140,7 @@ fn the_starter_is_right_as_it_is() {
     assert_eq!(experiment(starter::TEXT).cells.len(), 1);
 }
 
-/// What the starter only mentions in comments must be right, too.
+/// The commented-out settings of the starter must be valid too.
 #[test]
 fn the_starter_with_everything_switched_on_is_right() {
     let code = |line: &str| {

@@ -1,4 +1,5 @@
-//! Files that would multiply into more than a machine holds are refused, and those that only look large are planned.
+//! Tests that files which would expand beyond the machine's memory are rejected, and that those which only look large are
+//! accepted.
 
 use std::fs;
 use std::process::Command;
@@ -8,7 +9,7 @@ use crate::{assert_has, text};
 const HEAD: &str = "name: x\ncluster: {local: {servers: 3}}\n";
 const RAFT: &str = "targets: [{depfast-raft: {}}]\n";
 
-/// What `plan` says with no more than 1 GiB for its data. It must end with this code.
+/// Runs `plan` with a data limit of 1 GiB, asserts its exit code, and returns its output.
 fn planned(body: &str, code: i32) -> String {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("x.yaml"), format!("{HEAD}{body}")).unwrap();
@@ -38,7 +39,7 @@ fn thousand_cells() -> String {
     format!("sweep: {{workload.clients: [{clients}]}}\n")
 }
 
-/// A target that is started with so many aliases of a text of this length.
+/// Returns a target whose command has `count` aliases of a string of `length` characters.
 fn aliases(count: usize, length: usize) -> String {
     let target = command(&format!("start: [x{}]", ", *a".repeat(count)));
     format!("description: &a {}\n{target}", "x".repeat(length))

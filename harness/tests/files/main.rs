@@ -38,7 +38,7 @@ fn repository(path: &str) -> PathBuf {
     harness.parent().unwrap().join(path)
 }
 
-/// The files in a folder of this repository whose names end so, in order.
+/// Returns the sorted files with the extension `ending` in a folder of this repository.
 fn files(folder: &str, ending: &str) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(repository(folder)).unwrap();
     let mut files: Vec<PathBuf> = entries.map(|entry| entry.unwrap().path()).collect();
@@ -64,12 +64,12 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8(bytes.to_vec()).unwrap()
 }
 
-/// The experiment, or a failure with all that is wrong with it.
+/// Unwraps a loaded experiment, or panics with all its problems.
 fn right(loaded: Result<Experiment, ExperimentError>) -> Experiment {
     loaded.unwrap_or_else(|error| panic!("{error}"))
 }
 
-/// The experiment of a text.
+/// Parses a valid experiment.
 fn experiment(text: &str) -> Experiment {
     right(from_text("x.yaml", text.to_owned()))
 }
@@ -78,7 +78,7 @@ fn names(cells: &[Cell]) -> Vec<&str> {
     cells.iter().map(|cell| cell.id.as_str()).collect()
 }
 
-/// All that the program printed, which must end with this code.
+/// Runs depbench, asserts its exit code, and returns all its output.
 fn printed(folder: &Path, arguments: &str, code: i32) -> String {
     let output = depbench_in(folder, &arguments.split(' ').collect::<Vec<_>>());
     let all = text(&output.stdout) + &text(&output.stderr);

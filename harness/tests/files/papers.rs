@@ -43,7 +43,7 @@ fn each_is_quick_or_as_long_as_in_the_paper_and_can_be_resumed() {
                 .all(|cell| cell.phases.baseline == Span::seconds(120))
         );
         for one in [quick, paper] {
-            // Any other would need root.
+            // Any other budget would need root.
             let has_usual_budget = |spec: &LocalSpec| {
                 matches!(
                     spec.budget,

@@ -113,7 +113,7 @@ fn servers_can_be_swept() {
     assert_eq!(cells[1].cluster.servers(), 5);
 }
 
-/// Without a number of connections no client is without one, in any cell; what a run keeps says the same.
+/// If `connections` is omitted, it must fit the number of clients in every cell, and also in the saved experiment.
 #[test]
 fn connections_follow_the_clients() {
     let connections = |cells: &[Cell]| -> Vec<u32> {

@@ -17,7 +17,7 @@ fn message(case: &Path) -> String {
         Err(error @ ExperimentError::Wrong(_)) => error.to_string(),
         Err(error) => panic!("{}: {error}", case.display()),
     };
-    // Files that the case names are shown as seen from here.
+    // Paths in the message are made relative, so that they do not depend on the checkout.
     let folder = case.parent().unwrap();
     let here = folder.strip_prefix(env!("CARGO_MANIFEST_DIR")).unwrap();
     let folders = [folder, here].map(|folder| format!("{}/", folder.display()));

@@ -1,4 +1,4 @@
-//! What a file with `ycsb` means, and what is said and saved about its keys.
+//! Tests how `ycsb` is expanded, and how its key distribution is shown and saved.
 
 use depbench::experiment::Experiment;
 use workloads::{Keys, Workload, YcsbDistribution};

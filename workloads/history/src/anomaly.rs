@@ -1,4 +1,4 @@
-//! Puts the common violations into words: a stale read, and a value that is gone.
+//! Describes the common violations in words: a stale read and a lost value.
 
 use std::collections::HashSet;
 
@@ -7,9 +7,9 @@ use vocab::time::TrialTime;
 use crate::{Input, Operation, Output, Violation};
 
 impl Violation {
-    /// What went wrong, as a sentence without its full stop. It is `None` for other violations.
+    /// Describes a stale read or a lost value in a sentence without a full stop. Returns `None` for other violations.
     pub fn in_words(&self) -> Option<String> {
-        // A value that was written twice may have come back lawfully.
+        // A value that was written twice may legitimately reappear.
         let mut values = HashSet::new();
         let is_unique = self
             .operations
@@ -62,7 +62,7 @@ impl Violation {
         })
     }
 
-    /// The first moment at which a client knew that this value had been written.
+    /// Returns the earliest time at which a client knew that `value` had been written.
     fn confirmed_at(&self, value: u64) -> Option<TrialTime> {
         let confirms = |one: &&Operation| {
             one.output == Output::Value(Some(value))
@@ -87,7 +87,7 @@ fn written(operation: &Operation) -> Option<u64> {
 mod tests {
     use super::*;
 
-    /// The operations follow each other, one in each second.
+    /// Describes the violation in `operations`, which run one after another, one per second.
     fn words(operations: &[Operation]) -> Option<String> {
         let at = |tenths: i64| TrialTime::from_nanos(tenths * 100_000_000);
         let operations = operations

@@ -5,12 +5,12 @@ use crate::minimize::minimize;
 use crate::operation::{Input, Operation, Output};
 use crate::search::{Action, SearchResult, Step, search};
 
-/// How many steps the search may take for each key; a step is one operation considered at one place.
+/// The maximum number of search steps for each key. A step considers one operation at one position in the order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct StepLimit(pub u64);
 
 impl Default for StepLimit {
-    /// Some seconds of work in the worst case; a history without violation needs a few steps per operation.
+    /// Allows a few seconds of work in the worst case. A linearizable history needs only a few steps per operation.
     fn default() -> Self {
         StepLimit(20_000_000)
     }
@@ -23,19 +23,19 @@ pub enum Linearizability {
     Ok,
     /// The history is not linearizable.
     Violated(Violation),
-    /// The budget was used up before either was certain.
+    /// The search reached its step limit without a result.
     Unknown {
         /// The keys that were not decided.
         keys: Vec<u64>,
     },
 }
 
-/// Operations on one key that no order explains.
+/// Operations on one key that have no valid linearization.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Violation {
     /// The key whose operations have no valid order.
     pub key: u64,
-    /// The smallest part of the history found that cannot be explained by itself, in the order of invocation.
+    /// The smallest non-linearizable subset of the history that was found, in the order of invocation.
     pub operations: Vec<Operation>,
 }
 
@@ -49,11 +49,10 @@ impl fmt::Display for Violation {
     }
 }
 
-/// Checks a history, each key by itself, as registers that are empty at first.
+/// Checks a history for linearizability, treating each key as a separate register that starts empty.
 ///
-/// The order of `history` does not matter. Reads with unknown outcome are left out; a write with unknown outcome may
-/// have taken effect at any time after it was invoked, or never. Writes that certainly did not take effect do not
-/// belong into a history.
+/// The order of `history` does not matter. Reads with unknown outcome are left out; a write with unknown outcome may have taken
+/// effect at any time after it was invoked, or never. Writes that certainly did not take effect do not belong in a history.
 pub fn check(history: &[Operation], budget: StepLimit) -> Linearizability {
     let mut keys: BTreeMap<u64, Vec<Operation>> = BTreeMap::new();
     for operation in history {
@@ -91,8 +90,8 @@ pub(crate) fn check_key(operations: &[Operation], budget: &mut u64) -> SearchRes
     search(&steps, budget)
 }
 
-/// The operations that the search needs. A write of unknown outcome whose value was never read is left out: if there is
-/// an order with it, there is one without.
+/// Converts operations to search steps. A write with an unknown outcome is omitted if its value was never read, because any
+/// linearization that includes it remains valid without it.
 fn steps(operations: &[Operation]) -> Vec<Step> {
     let read: BTreeSet<u64> = operations.iter().filter_map(read_value).collect();
     operations

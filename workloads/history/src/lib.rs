@@ -1,5 +1,5 @@
-//! Histories of operations on a key-value store, and whether they are linearizable: whether every operation can be
-//! given one moment between its call and its answer, so that each read finds what the last write before it wrote.
+//! Histories of operations on a key-value store, and a linearizability checker for them. A history is linearizable if each
+//! operation can be assigned an instant between its call and its response such that every read returns the latest write.
 //!
 //! ```
 //! use depbench_history::{Linearizability, Operation, StepLimit, check};
@@ -17,8 +17,8 @@
 //! assert_eq!(violation.operations.len(), 3);
 //! ```
 //!
-//! Nothing here looks at a clock or draws a random number, so that a simulated protocol can be checked in a
-//! simulation: how long the search may take is a number of steps.
+//! The checker uses neither a clock nor random numbers, so it can run inside a deterministic simulation. The search is limited by
+//! a number of steps instead of by time.
 
 mod anomaly;
 mod check;

@@ -1,4 +1,4 @@
-//! Makes the part of a history that shows a violation as small as a person can read.
+//! Shrinks a non-linearizable history until it is small enough to read.
 
 use std::collections::BTreeSet;
 
@@ -6,10 +6,10 @@ use crate::check::{check_key, read_value};
 use crate::operation::{Input, Operation};
 use crate::search::SearchResult;
 
-/// A part of `operations` that is violated by itself, from which no single operation can be left out.
+/// Returns a non-linearizable subset of `operations` from which no single operation can be removed.
 ///
-/// Only reads, and writes whose value no remaining read found, are left out: no order explains the whole if none
-/// explains such a part. When `budget` is used up, what was reached by then is given.
+/// Only reads, and writes whose value no remaining read found, are removed. If such a subset is not linearizable, neither is the
+/// whole history. When `budget` runs out, the smallest subset so far is returned.
 pub(crate) fn minimize(operations: Vec<Operation>, mut budget: u64) -> Vec<Operation> {
     let mut smallest = operations;
     let mut chunk = smallest.len();
@@ -39,7 +39,7 @@ pub(crate) fn minimize(operations: Vec<Operation>, mut budget: u64) -> Vec<Opera
     }
 }
 
-/// Leaves out what may be left out of `range`.
+/// Removes the operations in `range`, except for writes whose value a remaining read found.
 fn without(operations: &[Operation], range: std::ops::Range<usize>) -> Vec<Operation> {
     let remaining_reads: BTreeSet<u64> = operations
         .iter()

@@ -6,49 +6,49 @@ use vocab::time::TrialTime;
 
 use crate::Excerpt;
 
-/// What one client asked about one key, and what it got.
+/// A client's request on one key, together with its response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Operation {
-    /// Who asked; a client has one operation in flight at a time.
+    /// The client that sent the request. A client has one operation in flight at a time.
     pub client: u32,
-    /// The key, by its number.
+    /// The number of the key.
     pub key: u64,
-    /// What was asked.
+    /// The request.
     pub input: Input,
-    /// What was answered.
+    /// The response.
     pub output: Output,
-    /// When the client asked.
+    /// The time at which the client sent the request.
     pub invoked: TrialTime,
-    /// When it had the answer, or gave up waiting for one.
+    /// The time at which the client received the response or stopped waiting for it.
     pub returned: TrialTime,
     /// The address of the member that answered, if that is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub server: Option<IpAddr>,
-    /// What a read found, if no client wrote exactly that. Its output is then a number that no write has.
+    /// The value that a read returned, if no client wrote exactly that value. `output` then holds a number that matches no write.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub corrupt: Option<Excerpt>,
 }
 
-/// What a client asks.
+/// The request of an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Input {
-    /// Write this value. A check can tell most when no two writes of a key write the same.
+    /// Write this value. The check is most sensitive when all writes to a key have distinct values.
     Write(u64),
     /// Read the value.
     Read,
 }
 
-/// What a client gets.
+/// The response to an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Output {
     /// The write was acknowledged.
     Ok,
-    /// The read found this value, or that there is none.
+    /// The read returned this value, or `None` if the key had no value.
     Value(Option<u64>),
-    /// No answer: a write may have taken effect, may take effect later, or never.
+    /// No response arrived. A write may have taken effect already, may take effect later, or may never do so.
     Unknown,
 }
 
@@ -68,7 +68,7 @@ impl Operation {
         Operation::new(client, key, Input::Read, Output::Value(value))
     }
 
-    /// The same operation between these moments.
+    /// Sets the times of invocation and return.
     #[must_use]
     pub fn took(self, invoked: TrialTime, returned: TrialTime) -> Operation {
         Operation {

@@ -7,9 +7,10 @@ use std::collections::BTreeSet;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Step {
     pub(crate) action: Action,
-    /// Nanoseconds.
+    /// The time of invocation, in nanoseconds.
     pub(crate) invoked: i64,
-    /// Nanoseconds; `None` when the outcome is unknown: it may happen at any time from `invoked` on, or never.
+    /// The time of return, in nanoseconds. It is `None` if the outcome is unknown, in which case the step may take effect at any
+    /// time after `invoked`, or never.
     pub(crate) returned: Option<i64>,
 }
 
@@ -19,26 +20,25 @@ pub(crate) enum Action {
     Read(Option<u64>),
 }
 
-/// What the search found.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SearchResult {
     Linearizable,
     NotLinearizable,
-    /// The steps were used up.
+    /// The step limit was reached.
     OutOfBudget,
 }
 
-/// Which steps were put in order so far, and what they left in the register.
+/// A search state: the steps that are linearized so far, and the resulting value of the register.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Configuration {
-    /// All steps before this one are in order.
+    /// All steps before this index are linearized.
     first: usize,
-    /// Those behind it that are, too, ascending.
+    /// The linearized steps after `first`, in ascending order.
     ahead: Vec<usize>,
     value: Option<u64>,
 }
 
-/// Whether the steps of one key, sorted by `invoked`, can be put in an order; takes what it needs from `budget`.
+/// Searches for a linearization of one key's steps, which must be sorted by `invoked`. Subtracts the work done from `budget`.
 pub(crate) fn search(steps: &[Step], budget: &mut u64) -> SearchResult {
     let mut visited = BTreeSet::new();
     let mut open = vec![Configuration {
@@ -68,7 +68,7 @@ pub(crate) fn search(steps: &[Step], budget: &mut u64) -> SearchResult {
         if !visited.insert(configuration.clone()) {
             continue;
         }
-        // The one that returned first is the likeliest to have been first: it is pushed last, so tried first.
+        // The write that returned first most likely took effect first, so it is pushed last and tried first.
         let mut writes: Vec<usize> = candidates
             .into_iter()
             .filter(|index| matches!(steps[*index].action, Action::Write(_)))
@@ -84,7 +84,7 @@ pub(crate) fn search(steps: &[Step], budget: &mut u64) -> SearchResult {
 }
 
 impl Configuration {
-    /// The steps that may come next: no other step outside the order returned before they were invoked.
+    /// Returns the steps that may be linearized next, because no other remaining step returned before they were invoked.
     fn candidates(&self, steps: &[Step]) -> Vec<usize> {
         let mut candidates = Vec::new();
         let mut earliest_return = i64::MAX;
@@ -118,7 +118,7 @@ impl Configuration {
         self.first += run;
     }
 
-    /// Whether every step with an answer is in order; those without may never happen.
+    /// Returns whether every step with a response is linearized. The other steps need not take effect at all.
     fn is_done(&self, steps: &[Step]) -> bool {
         let rest = steps.iter().enumerate().skip(self.first);
         let mut ahead = self.ahead.iter().peekable();

@@ -1,11 +1,11 @@
-//! The checker agrees with trying every order, and explains what it refuses.
+//! Tests that the checker agrees with a brute-force search and explains the histories that it rejects.
 
 use depbench_history::{Input, Linearizability, Operation, Output, StepLimit, check};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use vocab::time::TrialTime;
 
-/// Whether some order of some of the unknown writes and all else explains the history; tries all of them.
+/// Checks linearizability by trying every order, with every subset of the writes whose outcome is unknown.
 fn brute_force(operations: &[Operation]) -> bool {
     fn extend(rest: &[Operation], value: Option<u64>) -> bool {
         let answered = |operation: &Operation| operation.output != Output::Unknown;
@@ -60,7 +60,7 @@ proptest! {
         }
     }
 
-    /// A register that executes every operation at one moment within its time, some answers lost.
+    /// Models a register that executes each operation atomically between its call and its return, and loses some responses.
     #[test]
     fn what_a_register_does_is_linearizable(
         plan in vec((any::<bool>(), 0..30_i64, 0..30_i64, prop::bool::weighted(0.1)), 0..300)

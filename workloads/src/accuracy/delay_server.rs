@@ -17,8 +17,8 @@ use vocab::time::Monotonic;
 use crate::clock;
 use crate::event_loop::poller::Poller;
 
-/// A delay is the first plus an exponential one with the second as its mean. So 1 % of it is more than the kernel takes for
-/// the way there and back, which the worker rightly measures too.
+/// Each delay is this minimum plus an exponential delay with the mean `MEAN_EXTRA_DELAY`. At this size, the kernel's round trip,
+/// which the worker correctly measures too, adds less than 1 %.
 const LEAST: Duration = Duration::from_millis(50);
 const MEAN_REST: Duration = Duration::from_millis(15);
 
@@ -27,7 +27,7 @@ const LISTENER: usize = usize::MAX - 1;
 /// A server on loopback that answers `+OK` after seeded delays. A connection may have one short request in flight.
 pub(super) struct DelayServer {
     pub(super) address: SocketAddr,
-    /// The thread ends when it is dropped.
+    /// Dropping this sender stops the thread.
     running: Sender<()>,
     thread: JoinHandle<io::Result<Latency>>,
 }
@@ -45,7 +45,7 @@ impl DelayServer {
         })
     }
 
-    /// Gives the delays of all answers.
+    /// Stops the server and returns the delays of all its responses.
     pub(super) fn stop(self) -> io::Result<Latency> {
         drop(self.running);
         self.thread

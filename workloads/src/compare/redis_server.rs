@@ -3,7 +3,7 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-/// A redis-server on a free port of the loopback interface that keeps nothing; it ends with this value.
+/// A redis-server without persistence on a free loopback port. It is killed on drop.
 #[derive(Debug)]
 pub(super) struct RedisServer {
     process: Child,
@@ -37,7 +37,7 @@ impl RedisServer {
 
 impl Drop for RedisServer {
     fn drop(&mut self) {
-        // It may have ended by itself.
+        // The process may already have exited.
         let _ = self.process.kill();
         let _ = self.process.wait();
     }

@@ -1,4 +1,4 @@
-//! The driver for any protocol: a program of the user carries out the operations, which it gets as lines.
+//! The driver for arbitrary protocols. A user-supplied program receives the operations as lines of text and executes them.
 //!
 //! Each client has its own process, so that the program can be a plain loop around a blocking library. The lines are
 //! described in `docs/adapter.md`.

@@ -1,7 +1,7 @@
-//! Load on the C++ artifact of the DepFast paper.
+//! The driver for the C++ artifact of the DepFast paper.
 //!
-//! Its one program is also its client, with a closed loop of its own. The worker starts it, and fetches the latency of every
-//! request over its control RPC at the end of each interval.
+//! The artifact's only executable also acts as its closed-loop client. The worker starts that client, and fetches the latency of
+//! every request over its control RPC at the end of each interval.
 
 mod build;
 mod control;
@@ -29,10 +29,10 @@ use crate::report::{LoadReport, SILENCE};
 /// How long the client may take to connect to all servers.
 const START_WITHIN: Duration = Duration::from_secs(20);
 
-/// Each of its clients begins at a random moment of this time.
+/// Each of the artifact's clients starts at a random time within this period.
 const RAMP_UP: Duration = Duration::from_secs(1);
 
-/// Makes the load of `job` until it is over.
+/// Runs the load of `job` to completion.
 fn run(job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
     let build = job.build.as_ref().ok_or(LoadError::NoDriver)?;
     let procedures = Procedures::read(&build.header()).map_err(LoadError::Unprepared)?;
@@ -93,7 +93,7 @@ fn connect(
     }
 }
 
-/// Keeps the client's log until then; fails if it ends.
+/// Logs the client's output up to the time `until`. Fails if the client exits.
 fn wait(client: &mut LoadProcess<'_>, until: Monotonic) -> Result<(), LoadError> {
     loop {
         match client.next(until)? {
@@ -108,7 +108,7 @@ fn wait(client: &mut LoadProcess<'_>, until: Monotonic) -> Result<(), LoadError>
     }
 }
 
-/// Why the client cannot be asked; most likely it is about to end.
+/// Returns the error for a failed control RPC. The client is most likely about to exit, so this waits briefly for its status.
 fn lost(client: &mut LoadProcess<'_>, error: &io::Error) -> LoadError {
     let ended = wait(client, clock::now() + Duration::from_secs(1)).err();
     ended.unwrap_or_else(|| {
@@ -139,7 +139,7 @@ fn record(recorder: &mut Recorder, progress: &EndedRequests, now: Monotonic) {
     }
 }
 
-/// It tells nothing of single clients, but all have waited since the last answer to any.
+/// The artifact reports nothing about individual clients, but all of them have waited at least since the last response.
 fn waiting(job: &LoadJob, since: Monotonic) -> Vec<WaitingClient> {
     let op = job.workload.kinds()[0];
     let kind = ErrorKind::Timeout;

@@ -1,11 +1,11 @@
-//! The driver for the authors' Go implementation of Copilot and of the protocols beside it. `genericsmr` is their name for
-//! what these have in common, such as the messages between clients and replicas.
+//! The driver for the authors' Go implementation of Copilot and of the other protocols in that code base. `genericsmr` is their
+//! name for what these have in common, such as the messages between clients and replicas.
 //!
-//! Clients that share a connection in the workload have one to every replica. A request has a number, which comes back
-//! with its answer. Copilot's replicas execute a number once, so each request goes to both pilots, and again while neither
-//! answers. The other protocols would execute it twice: there it goes to one replica, once.
+//! Clients that share a connection in the workload have one to every replica. A request has a number, which comes back with its
+//! answer. Copilot's replicas execute a number once, so each request goes to both pilots, and again while neither answers. The
+//! other protocols would execute it twice, so with them it is sent only once, to one replica.
 //!
-//! Where the replicas are, and which ids their clients may have, is told by their supervisors: see [`Enrolment`].
+//! The replicas' supervisors provide their addresses and allocate the client ids: see [`Enrolment`].
 
 mod clients;
 mod connection;
@@ -29,10 +29,11 @@ use crate::event_loop::client_group::ClientGroup as _;
 use crate::job::LoadJob;
 use crate::load::{Recorder, Reporter};
 
-/// A load has at least so many ids: with few connections, one id for each would run out of numbers within a minute.
+/// The minimum number of client ids for a load. With few connections, a single id for each would run out of operation numbers
+/// within a minute.
 const IDS_OF_A_LOAD: usize = 16;
 
-/// Makes the load of `job` until it is over.
+/// Runs the load of `job` to completion.
 fn run(job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
     let connections = job.workload.connections.get() as usize;
     let ids_each = IDS_OF_A_LOAD.div_ceil(connections);
@@ -49,7 +50,7 @@ fn run(job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
     }
     let now = clock::now();
     let mut ids = enrolment.clients.chunks(ids_each);
-    // Several workers go on where the one before ended, so that replicas without a leader have equally many clients.
+    // Each worker continues where the previous one stopped, so that leaderless replicas get equal numbers of clients.
     let first = enrolment.clients.first().copied().unwrap_or_default();
     let mut homes = (first as usize..).map(|turn| turn % replicas);
     let new_group = |clients| {

@@ -1,4 +1,4 @@
-/// Makes `DriverKind` from the list of all drivers. The comment of each is also its help text.
+/// Defines `DriverKind` from the list of all drivers. Each driver's doc comment is also its help text.
 macro_rules! drivers {
     ($(#[doc = $about:literal] $name:literal $(| $alias:literal)* => $Kind:ident($driver:path),)*) => {
         /// The protocol that is spoken with the target.
@@ -23,26 +23,26 @@ macro_rules! drivers {
                 }
             }
 
-            /// Its name in files, on command lines and in all output.
+            /// Returns the driver's name in files, on command lines and in all output.
             pub fn name(self) -> &'static str {
                 self.names()[0]
             }
 
-            /// Its name, followed by the aliases that are also accepted.
+            /// Returns the driver's name, followed by the aliases that are also accepted.
             pub fn names(self) -> &'static [&'static str] {
                 match self {
                     $(DriverKind::$Kind => &[$name $(, $alias)*],)*
                 }
             }
 
-            /// One line that describes it to users.
+            /// Returns a one-line description for users.
             pub fn about(self) -> &'static str {
                 match self {
                     $(DriverKind::$Kind => $about.trim_start(),)*
                 }
             }
 
-            /// What it can do.
+            /// Returns the features that the driver supports.
             pub fn capabilities(self) -> crate::driver::Capabilities {
                 self.driver().capabilities()
             }

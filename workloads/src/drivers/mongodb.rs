@@ -22,19 +22,19 @@ use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 
 const OP_MSG: [u8; 4] = 2013u32.to_le_bytes();
 
-/// Length, two ids, operation, flags, and the kind of the only section.
+/// The size of the header, which holds the length, two ids, the opcode, the flags and the kind of the only section.
 const HEADER: usize = 21;
 
 /// `NotWritablePrimary`, `NotPrimaryNoSecondaryOk`, `NotPrimaryOrSecondary`.
 const NOT_PRIMARY: [i64; 3] = [10107, 13435, 13436];
 
-/// The server gives up this much later than the client, which therefore counts a timeout as with other systems.
+/// The server times out this much later than the client, so that the client records a timeout as it does with other systems.
 const GRACE: Duration = Duration::from_millis(100);
 
 /// The settings of a connection.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct MongodbProtocol {
-    /// When the server gives a request up; 0 is never. Without a majority, abandoned requests would pile up in the primary.
+    /// The server-side timeout of a request, or 0 for none. Without a majority, abandoned requests would pile up in the primary.
     limit_ms: i32,
 }
 

@@ -24,17 +24,17 @@ const CREATE_WITHIN: Duration = Duration::from_secs(20);
 const CAPABILITIES: u32 = 0x0008_a201;
 const COM_QUERY: u8 = 3;
 const OK: u8 = 0;
-/// In a login it asks for another method.
+/// During login, this packet requests another authentication method.
 const EOF: u8 = 0xfe;
 const ERROR: u8 = 0xff;
 
-/// How far the login of a connection is.
+/// The login state of a connection.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum Mysql {
     #[default]
     AwaitsGreeting,
     OwesLogin,
-    /// The server wants the password by another method.
+    /// The server has requested another authentication method.
     OwesPassword,
     AwaitsAcceptance,
     Open,
@@ -53,7 +53,7 @@ impl WireProtocol for Mysql {
         match self {
             Mysql::OwesLogin => packet(out, 1, |out| {
                 out.extend(CAPABILITIES.to_le_bytes());
-                // The longest packet, utf8mb4, and what is reserved.
+                // These are the maximum packet size, the character set utf8mb4, and the reserved bytes.
                 out.extend((1u32 << 24).to_le_bytes());
                 out.push(45);
                 out.extend([0; 23]);
@@ -130,7 +130,7 @@ impl WireProtocol for Mysql {
     }
 }
 
-/// Creates the table, unless it is there, at the first server that can.
+/// Creates the table if it does not exist, trying each server in turn.
 pub(crate) fn create_table(servers: &[SocketAddr]) -> Result<(), LoadError> {
     let blocking = Blocking::new()?;
     let mut failures = Vec::new();
@@ -210,7 +210,7 @@ fn result<'b>(rest: &mut &'b [u8]) -> Option<ServerAnswer<'b>> {
             }
             ([OK, ..], false) | ([EOF, ..], true) => return Some(ServerAnswer::Done(found)),
             ([EOF, ..], false) => in_rows = true,
-            // Behind a length of three, two or one bytes.
+            // The value follows a length prefix of three, two or one bytes.
             ([0xfd, _, _, _, value @ ..] | [0xfc, _, _, value @ ..] | [_, value @ ..], true) => {
                 found = Some(read_value(value));
             }
@@ -221,7 +221,7 @@ fn result<'b>(rest: &mut &'b [u8]) -> Option<ServerAnswer<'b>> {
 
 fn error_kind(code: u16) -> ErrorKind {
     match code {
-        // Galera outside its primary component; a region of TiDB without a leader.
+        // A Galera member is outside its primary component, or a TiDB region has no leader.
         1047 | 9005 => ErrorKind::ClusterDown,
         // TiKV is busy.
         9003 => ErrorKind::Overload,

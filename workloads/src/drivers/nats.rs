@@ -22,7 +22,7 @@ const NO_MESSAGE_FOUND: u32 = 10037;
 /// The state of a connection.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Nats {
-    /// The subject of its answers. That of each connection is new, so that none gets a late answer to another one.
+    /// The subject for replies. It is unique to the connection, so that late replies to another connection do not arrive here.
     inbox: String,
     is_open: bool,
     owes_pong: bool,
@@ -147,7 +147,7 @@ fn read_reply(payload: &[u8]) -> io::Result<ServerAnswer<'_>> {
         }
         (_, None) => ServerAnswer::Done(None),
         (_, Some(StoredMessage { data })) => {
-            // Enough for the digits that name the write. Only sampled values are compared whole.
+            // Decode just enough for the digits that identify the write. Only sampled values are compared whole.
             let start = STANDARD.decode(data.get(..24).unwrap_or(data));
             let found = match read_value(&start.map_err(invalid)?) {
                 Found::Write(number) if !is_sampled(number) => Found::Write(number),

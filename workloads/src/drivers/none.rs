@@ -1,4 +1,4 @@
-//! The driver of a system whose load another program makes.
+//! The placeholder driver for systems whose load comes from an external program.
 
 use crate::drivers::prelude::*;
 

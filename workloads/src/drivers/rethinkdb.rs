@@ -18,13 +18,13 @@ use crate::exchange::{invalid, length_at, set_length, unsolicited};
 use crate::load::{Access, read_value};
 use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 
-/// Version 0.4 of the handshake, a key of no bytes, queries in JSON.
+/// The handshake selects version 0.4, an empty key, and queries in JSON.
 const GREETING: [u32; 3] = [0x400c_2d20, 0, 0x7e69_70c7];
 
-/// A token, which is always 0 because one query is in flight at a time, and a length.
+/// The size of the header, which holds a token and a length. The token is always 0, because only one query is in flight.
 const HEADER: usize = 12;
 
-/// Types of responses from here on are errors.
+/// The lowest response type that is an error.
 const FIRST_ERROR: u32 = 16;
 
 /// The error of an operation that found no primary, or no table.

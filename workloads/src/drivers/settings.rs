@@ -3,7 +3,7 @@ use vocab::problem::{FieldPath, Problems, Validate};
 
 use super::{AdapterSpec, DriverKind, HttpSpec};
 
-/// The fields of a target that belong to one driver each, and have its name.
+/// The driver-specific fields of a target. Each is named after its driver.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DriverSettings {
@@ -14,7 +14,7 @@ pub struct DriverSettings {
 }
 
 impl DriverSettings {
-    /// Adds what is wrong with them in the target `at`, which has this driver.
+    /// Validates the settings for the target at `at`, which uses `driver`.
     pub fn check(&self, driver: DriverKind, at: &FieldPath, problems: &mut Problems) {
         let DriverSettings { http, adapter } = self;
         check_field(DriverKind::Adapter, adapter.as_ref(), driver, at, problems);

@@ -1,7 +1,7 @@
-/// The bytes between the socket of a connection and its protocol.
+/// The send and receive buffers of a connection.
 #[derive(Debug, Default)]
 pub(crate) struct Buffers {
-    /// Encoded requests; those before `written` are gone.
+    /// The encoded requests. The bytes before `written` have been sent.
     out: Vec<u8>,
     written: usize,
     /// The start of a reply whose end has not arrived.
@@ -9,17 +9,17 @@ pub(crate) struct Buffers {
 }
 
 impl Buffers {
-    /// Where requests are encoded to.
+    /// Returns the buffer into which requests are encoded.
     pub(crate) fn out(&mut self) -> &mut Vec<u8> {
         &mut self.out
     }
 
-    /// What is to be written next.
+    /// Returns the bytes that have not been written yet.
     pub(crate) fn unwritten(&self) -> &[u8] {
         &self.out[self.written..]
     }
 
-    /// Notes that `count` bytes of it were written.
+    /// Marks `count` more bytes as written.
     pub(crate) fn wrote(&mut self, count: usize) {
         self.written += count;
         if self.written == self.out.len() {
@@ -28,15 +28,15 @@ impl Buffers {
         }
     }
 
-    /// Forgets everything, for a new connection.
+    /// Empties the buffers for a new connection.
     pub(crate) fn clear(&mut self) {
         self.out.clear();
         self.written = 0;
         self.partial.clear();
     }
 
-    /// Has `parse` read `bytes`, reply by reply: it gives the length of the one at the front, or `None` when that is not
-    /// complete. Gives how many bytes remain for later.
+    /// Passes the received bytes to `parse`, which returns the length of the first reply, or `None` if it is incomplete. Repeats
+    /// this for every reply, and returns the number of bytes that remain buffered.
     pub(crate) fn receive<E>(
         &mut self,
         bytes: &[u8],

@@ -14,13 +14,13 @@ use crate::load::{
     Generator, InFlight, LoadRequest, Recorder, Requests, ServiceRecord, WaitingClient,
 };
 
-/// What all groups of a load share.
+/// The state that all client groups of a load share.
 pub(crate) struct Context<'j> {
     pub(crate) generator: Generator,
     pub(crate) members: MemberAddresses<'j>,
-    /// For connections that all go to the leader, although any member would serve them.
+    /// Present if all connections should go to the leader, although any member would serve them.
     pub(crate) leader_watch: Option<LeaderWatch>,
-    /// For groups whose requests go to both pilots.
+    /// Present if requests go to both pilots.
     pub(crate) pilot_discovery: Option<Box<dyn PilotDiscovery>>,
 }
 
@@ -32,24 +32,24 @@ pub(crate) trait ClientGroup {
     /// Whether a server must answer on a new connection before requests are sent.
     const HANDSHAKE: bool;
 
-    /// How many connections it has.
+    /// Returns the number of connections in the group.
     fn connections(&self) -> usize;
 
     fn connection(&mut self, index: usize) -> &mut ClientConnection;
 
-    /// Since when something that was sent on a connection waits for its answer.
+    /// Returns the send time of the oldest unanswered request on a connection.
     fn waits_since(&self, connection: usize) -> Option<Monotonic>;
 
-    /// Does what a group has to do by itself from time to time.
+    /// Performs the group's periodic maintenance.
     fn maintain(&mut self, now: Monotonic, timeout: Duration, context: &mut Context<'_>);
 
     /// How many requests may be sent now.
     fn room(&self) -> usize;
 
-    /// Takes a request of an idle client, to be written soon.
+    /// Assigns a request to an idle client and queues it for writing.
     ///
     /// # Panics
-    /// When no client is idle.
+    /// Panics if no client is idle.
     fn send(
         &mut self,
         request: LoadRequest,
@@ -58,7 +58,7 @@ pub(crate) trait ClientGroup {
         requests: &mut Requests,
     );
 
-    /// Writes what is to be sent on a connection and fits now.
+    /// Writes as much of a connection's output as possible without blocking.
     fn write(
         &mut self,
         connection: usize,
@@ -66,10 +66,10 @@ pub(crate) trait ClientGroup {
         requests: &mut Requests,
     ) -> io::Result<()>;
 
-    /// Records the answers in `bytes`, and does what the errors among them ask for.
+    /// Records the replies in `bytes`, and handles any error replies.
     ///
     /// # Errors
-    /// Bytes that are no answer: the connection is useless.
+    /// Fails on a malformed reply, after which the connection is unusable.
     fn receive(
         &mut self,
         connection: usize,
@@ -78,11 +78,11 @@ pub(crate) trait ClientGroup {
         context: &mut Context<'_>,
     ) -> io::Result<()>;
 
-    /// Closes a connection; it connects to `server` later. Gives the requests that will not be answered.
+    /// Closes a connection and schedules a reconnect to `server`. Returns the requests that will not be answered.
     fn reconnect(&mut self, connection: usize, server: SocketAddr, now: Monotonic)
     -> Vec<InFlight>;
 
-    /// Moves the connections to the present pilots; gives the members they leave, unless they are there already.
+    /// Moves the connections to the current pilots. Returns the previous servers, or `None` if nothing changed.
     fn follow_pilots(&mut self, _pilots: Pilots, _now: Monotonic) -> Option<Pilots> {
         None
     }
@@ -117,7 +117,7 @@ pub(crate) fn close_phase(groups: &mut [impl ClientGroup], generator: &mut Gener
     generator.recorder.close_phase(&waiting);
 }
 
-/// Records what is left at the end of the load.
+/// Records the unfinished requests and unserved clients at the end of the load.
 pub(crate) fn finish(groups: &mut [impl ClientGroup], mut generator: Generator) -> Recorder {
     let now = clock::now();
     generator.drop_waiting(now, groups.iter().map(ClientGroup::room).sum());

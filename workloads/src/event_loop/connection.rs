@@ -11,7 +11,7 @@ use crate::load::Backoff;
 /// A connection that reconnects when it breaks, to the same server or another one.
 #[derive(Debug)]
 pub(crate) struct ClientConnection {
-    /// Where it is, or is to be, connected.
+    /// The server of the current or next connection.
     pub(crate) server: SocketAddr,
     pub(crate) socket: Socket,
     backoff: Backoff,
@@ -29,12 +29,12 @@ impl ClientConnection {
         }
     }
 
-    /// Whether requests may be sent on it.
+    /// Returns whether requests can be sent now.
     pub(crate) fn is_ready(&self) -> bool {
         self.socket.is_connected() && self.paused_until.is_none()
     }
 
-    /// Connects when it is time to, and ends a pause that is over.
+    /// Starts a connection attempt that is due, and ends an expired pause.
     pub(crate) fn maintain(
         &mut self,
         now: Monotonic,
@@ -53,31 +53,31 @@ impl ClientConnection {
         }
     }
 
-    /// Notes that the server did what it was asked.
+    /// Resets the backoff after a successful request.
     pub(crate) fn succeeded(&mut self) {
         self.backoff.succeed();
     }
 
-    /// Sends nothing for a while, after the server answered an error.
+    /// Pauses sending after an error reply.
     pub(crate) fn pause(&mut self, now: Monotonic) {
         if self.paused_until.is_none() {
             self.paused_until = Some(now + self.backoff.fail());
         }
     }
 
-    /// Has one that was closed on purpose connect without the pause after a failure.
+    /// Schedules an immediate reconnect, for a connection that was closed on purpose.
     pub(crate) fn skip_backoff(&mut self, now: Monotonic) {
         self.socket = Socket::Disconnected { retry_at: now };
     }
 
-    /// Closes it for good.
+    /// Closes the connection permanently.
     pub(crate) fn close(&mut self) {
         self.socket = Socket::Disconnected {
             retry_at: Monotonic::from_nanos(u64::MAX),
         };
     }
 
-    /// Closes it; it connects to `server` later.
+    /// Closes the connection and schedules a reconnect to `server`.
     pub(crate) fn reconnect(&mut self, server: SocketAddr, now: Monotonic) {
         self.server = server;
         self.socket = Socket::Disconnected {
@@ -87,7 +87,7 @@ impl ClientConnection {
     }
 }
 
-/// How long connecting may take, where requests may take `timeout`.
+/// Derives the connect timeout from the request timeout.
 fn connect_timeout(timeout: Duration) -> Duration {
     timeout.clamp(Duration::from_millis(100), Duration::from_secs(3))
 }

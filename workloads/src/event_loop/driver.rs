@@ -1,4 +1,4 @@
-//! The loop that makes the load, for plain requests and for those in sessions.
+//! The event loop that generates the load, both with and without sessions.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -21,7 +21,7 @@ use crate::leader_watch::LeaderWatch;
 use crate::load::{Churn, Generator, OperationOutcome, Recorder, Reporter};
 use crate::report::LoadReport;
 
-/// How often connections are maintained: reconnected, timed out, their pauses ended.
+/// The interval at which reconnects, timeouts and expired pauses are handled.
 const TICK: Duration = Duration::from_millis(5);
 
 /// How long the first connections may take.
@@ -29,9 +29,9 @@ const START_TIMEOUT: Duration = Duration::from_secs(5);
 
 const READ_BUFFER: usize = 64 << 10;
 
-/// Makes the load of `job` until it is over. `new_group` makes the group of the clients that it is given.
+/// Runs the load of `job` to completion. `new_group` creates a group from a list of client ids.
 ///
-/// The loop is compiled for each kind of group, so that no call in it is dispatched while it runs.
+/// The loop is compiled for each kind of group, to avoid dynamic dispatch.
 pub(crate) fn run<G: ClientGroup>(
     new_group: impl FnMut(Vec<u32>) -> G,
     leader_watch: Option<LeaderWatch>,
@@ -80,7 +80,7 @@ struct EventLoop<'j, G> {
     context: Context<'j>,
     poller: Poller,
     buffer: Vec<u8>,
-    /// Open loop: the group whose turn it is.
+    /// In an open loop, the group that gets the next request.
     turn: usize,
     think_times: ThinkTimes,
     churn: Churn,
@@ -89,7 +89,7 @@ struct EventLoop<'j, G> {
 }
 
 impl<G: ClientGroup> EventLoop<'_, G> {
-    /// Makes the first connections; gives how many groups can send when all can or the time is over.
+    /// Opens the initial connections, waiting until all groups can send or the timeout expires. Returns the number that can send.
     fn connect(&mut self, job: &LoadJob) -> Result<u32, LoadError> {
         let give_up = clock::now() + START_TIMEOUT;
         let mut tokens = Vec::new();
@@ -137,7 +137,8 @@ impl<G: ClientGroup> EventLoop<'_, G> {
                 self.send_next(index, now);
             }
             self.send_due(now);
-            // One that is due already waits for a client, whose answer ends the wait.
+            // A request that is already due needs no alarm. It waits for a free client, and the reply that frees one wakes the
+            // loop.
             let next = self
                 .context
                 .generator
@@ -156,7 +157,7 @@ impl<G: ClientGroup> EventLoop<'_, G> {
         }
     }
 
-    /// Connects what is not connected, closes what took too long, and sends what can be sent.
+    /// Reconnects closed connections, handles timeouts, and sends the requests that are ready.
     fn maintain(&mut self, now: Monotonic) {
         for index in 0..self.groups.len() {
             self.groups[index].maintain(now, self.timeout, &mut self.context);
@@ -194,7 +195,7 @@ impl<G: ClientGroup> EventLoop<'_, G> {
         connection.maintain(now, self.timeout, &self.poller, token)
     }
 
-    /// Reads what arrived at a socket, and sends what its clients ask next.
+    /// Reads from a ready socket, and sends its clients' next requests.
     fn on_io(&mut self, token: usize) {
         let (index, connection) = (token / G::MAX_CONNECTIONS, token % G::MAX_CONNECTIONS);
         if index == self.groups.len() {
@@ -206,7 +207,7 @@ impl<G: ClientGroup> EventLoop<'_, G> {
         }
     }
 
-    /// Reads all that has arrived on a connection; gives when the last of it did.
+    /// Reads all available data from a connection, and returns the time of the last read.
     fn read(&mut self, index: usize, connection: usize) -> io::Result<Monotonic> {
         let group = &mut self.groups[index];
         let server = group.connection(connection).server;
@@ -227,7 +228,7 @@ impl<G: ClientGroup> EventLoop<'_, G> {
         }
     }
 
-    /// Has the idle clients of a group send what waits for no rate. Writes what is to be written.
+    /// Gives a group's idle clients the requests that are not paced by a rate, and flushes the output.
     fn send_next(&mut self, index: usize, now: Monotonic) {
         let is_closing = self.churn.is_due(index, now);
         let (group, generator) = (&mut self.groups[index], &mut self.context.generator);
@@ -268,8 +269,8 @@ impl<G: ClientGroup> EventLoop<'_, G> {
         self.maintain_connections(index, now);
     }
 
-    /// Open loop: sends the requests that are due, over the groups in turn. Those of one group leave together: sent one
-    /// at a time, a generator that is behind would never catch up.
+    /// In an open loop, distributes the due requests over the groups in turn. Each group's requests are written together, because
+    /// a generator that is behind would never catch up by writing them one at a time.
     fn send_due(&mut self, now: Monotonic) {
         let mut unwritten = BTreeSet::new();
         let generator = &mut self.context.generator;
@@ -301,7 +302,7 @@ impl<G: ClientGroup> EventLoop<'_, G> {
         }
     }
 
-    /// Closes a connection after an error; it connects to another server later.
+    /// Closes a connection after an error and schedules a reconnect, usually to another server.
     fn lose(&mut self, index: usize, connection: usize, now: Monotonic, error: io::Error) {
         let group = &mut self.groups[index];
         let server = group.connection(connection).server;
@@ -315,7 +316,7 @@ impl<G: ClientGroup> EventLoop<'_, G> {
                 .as_ref()
                 .and_then(LeaderWatch::leader),
         ) {
-            // Which member is a pilot now is found out soon.
+            // Keep the server for now, because discovery will soon find the current pilots.
             (Some(discovery), _) => {
                 discovery.ask_soon(now);
                 server

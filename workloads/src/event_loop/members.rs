@@ -7,11 +7,11 @@ thread_local! {
     static RESOLVED: RefCell<BTreeMap<String, Vec<SocketAddr>>> = RefCell::default();
 }
 
-/// Where the members of the target are, and which of them leads.
+/// The addresses of the target's members and of its leader.
 #[derive(Debug)]
 pub(crate) struct MemberAddresses<'s> {
     servers: &'s [SocketAddr],
-    /// Where a member said that the leader is.
+    /// The leader's address, as reported by a member.
     leader: Option<SocketAddr>,
 }
 
@@ -23,7 +23,7 @@ impl<'s> MemberAddresses<'s> {
         }
     }
 
-    /// The address of the member that another one named `host:port`; of several addresses the one that is in the list.
+    /// Resolves a `host:port` from a redirect. If it has several addresses, one from the list of servers is preferred.
     pub(crate) fn resolve(&self, name: &str) -> Option<SocketAddr> {
         if let Ok(address) = name.parse() {
             return Some(address);
@@ -37,13 +37,13 @@ impl<'s> MemberAddresses<'s> {
         })
     }
 
-    /// The member after `server` in the list; the first if it is not in it.
+    /// Returns the member after `server` in the list, or the first member if `server` is not listed.
     pub(crate) fn after(&self, server: SocketAddr) -> SocketAddr {
         let index = self.servers.iter().position(|one| *one == server);
         self.servers[index.map_or(0, |index| (index + 1) % self.servers.len())]
     }
 
-    /// Notes which member leads; gives whether that is new.
+    /// Sets the leader, and returns whether it changed.
     pub(crate) fn set_leader(&mut self, leader: Option<SocketAddr>) -> bool {
         let is_new = self.leader != leader;
         self.leader = leader;
@@ -68,7 +68,7 @@ mod tests {
             .to_vec();
         let members = MemberAddresses::new(&servers);
         assert_eq!(members.resolve("[::1]:7002"), "[::1]:7002".parse().ok());
-        // Also where `localhost` is ::1 first.
+        // This must hold even if `localhost` resolves to ::1 first.
         assert_eq!(members.resolve("localhost:7002"), Some(servers[1]));
         assert_eq!(members.resolve("localhost:7002"), Some(servers[1]));
         assert_eq!(members.resolve("nowhere"), None);

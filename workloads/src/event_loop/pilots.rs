@@ -5,7 +5,7 @@ use vocab::time::Monotonic;
 use super::members::MemberAddresses;
 use super::poller::Poller;
 
-/// Where the two pilots are, the prior one first.
+/// The addresses of the two pilots, with the one that has priority first.
 pub(crate) type Pilots = [SocketAddr; 2];
 
 /// Finds out which two members order the requests, on a connection of its own within the loop.
@@ -13,7 +13,7 @@ pub(crate) trait PilotDiscovery {
     /// Asks soon instead of at the next regular time.
     fn ask_soon(&mut self, now: Monotonic);
 
-    /// Asks when it is time to; turns to the next member when one does not answer.
+    /// Sends a query when one is due, and switches to the next member if the current one does not respond.
     fn maintain(
         &mut self,
         now: Monotonic,
@@ -22,7 +22,7 @@ pub(crate) trait PilotDiscovery {
         members: &MemberAddresses<'_>,
     );
 
-    /// Reads what a member says, and turns to the next one.
+    /// Reads a member's response, and switches to the next member.
     fn on_io(
         &mut self,
         now: Monotonic,

@@ -10,7 +10,7 @@ use vocab::time::Monotonic;
 /// The token of the alarm.
 const ALARM: u64 = u64::MAX;
 
-/// Waits for sockets and for moments; sub-millisecond, which epoll's own timeout is not.
+/// Waits for sockets and deadlines. A timerfd provides the sub-millisecond precision that epoll's own timeout lacks.
 #[derive(Debug)]
 pub(crate) struct Poller {
     epoll: Epoll,
@@ -39,7 +39,7 @@ impl Poller {
         Ok(self.epoll.add(socket, interest(flags, token as u64))?)
     }
 
-    /// Makes the waits end at `moment` as well.
+    /// Sets a timer that ends a wait at `moment`.
     pub(crate) fn set_alarm(&mut self, moment: Monotonic) -> io::Result<()> {
         if self.alarm_at == Some(moment) {
             return Ok(());
@@ -53,8 +53,7 @@ impl Poller {
         Ok(())
     }
 
-    /// Waits until something happens, `limit` at most (in whole milliseconds), and appends the tokens of the sockets
-    /// it happened to.
+    /// Waits for events for at most `limit`, rounded up to milliseconds, and appends the tokens of the ready sockets.
     pub(crate) fn wait(&mut self, limit: Duration, tokens: &mut Vec<usize>) -> io::Result<()> {
         let millis = limit.as_micros().div_ceil(1000).min(1000) as u16;
         let count = match self

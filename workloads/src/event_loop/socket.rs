@@ -50,10 +50,10 @@ impl Socket {
         Ok(Socket::Connecting { stream, give_up })
     }
 
-    /// Notes that it is connected, if connecting has succeeded.
+    /// Moves to the connected state if the connection attempt has succeeded.
     ///
     /// # Errors
-    /// Why it failed: the socket is useless then.
+    /// Fails if the attempt failed or timed out, after which the socket is unusable.
     pub(crate) fn finish_connecting(&mut self, now: Monotonic) -> io::Result<()> {
         let Socket::Connecting { stream, give_up } = self else {
             return Ok(());
@@ -81,7 +81,7 @@ impl Socket {
         matches!(self, Socket::Connected { .. })
     }
 
-    /// Reads what has arrived; nothing if nothing has.
+    /// Reads the available bytes. Returns an empty slice if there are none.
     pub(crate) fn read<'b>(&mut self, buffer: &'b mut [u8]) -> io::Result<&'b [u8]> {
         let Socket::Connected { stream } = self else {
             return Ok(&[]);
@@ -97,7 +97,7 @@ impl Socket {
         }
     }
 
-    /// Writes as much of the requests in `buffers` as fits now.
+    /// Writes as much of `buffers` as possible without blocking.
     pub(crate) fn write(&mut self, buffers: &mut Buffers) -> io::Result<()> {
         let unwritten = buffers.unwritten();
         let Socket::Connected { stream } = self else {

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use vocab::time::Monotonic;
 
-/// The idle clients of a closed loop with think time. Those of a group are alike, so they are only counted.
+/// The idle clients of a closed loop with think time. The clients of a group are interchangeable, so they are only counted.
 #[derive(Debug)]
 pub(super) struct ThinkTimes {
-    /// When each thinking client is done, and its group.
+    /// The end of each client's think time, and the client's group.
     ends: BinaryHeap<Reverse<(Monotonic, usize)>>,
-    /// By group: the clients that think, and those that are done with it.
+    /// For each group, the number of clients that are thinking, and the number that have finished.
     thinking: Vec<usize>,
     done: Vec<usize>,
 }
@@ -23,7 +23,7 @@ impl ThinkTimes {
         }
     }
 
-    /// Lets the clients think that have become idle since the last call.
+    /// Starts the think times of the clients that have become idle since the last call.
     pub(super) fn begin(
         &mut self,
         group: usize,
@@ -48,7 +48,7 @@ impl ThinkTimes {
         self.ends.peek().map(|Reverse((end, _))| *end)
     }
 
-    /// Ends one think time that is over; gives the group.
+    /// Ends one expired think time and returns the client's group.
     pub(super) fn end_one(&mut self, now: Monotonic) -> Option<usize> {
         self.next_end().filter(|end| *end <= now)?;
         let Reverse((_, group)) = self.ends.pop()?;

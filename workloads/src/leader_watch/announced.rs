@@ -13,7 +13,8 @@ use crate::exchange::Blocking;
 use crate::job::LoadJob;
 
 impl LeaderWatch {
-    /// Starts one if the load is to go to the leader and a controller announces it. Until then the first server leads.
+    /// Starts a watch if the load should go to the leader and a controller announces it. The first server counts as the leader
+    /// until the first announcement.
     ///
     /// A description may name a fixed leader. So clients are sent there only while `greet` succeeds with it: they use the
     /// other members while it is down, and return afterwards.
@@ -24,7 +25,7 @@ impl LeaderWatch {
         let Some(file) = job.leader_file.clone().filter(|_| job.to_leader) else {
             return Ok(None);
         };
-        // It may still name the leader of the trial before.
+        // The file may still name the leader of the previous trial.
         fs::write(&file, "")?;
         let (servers, leader) = (job.servers.clone(), Arc::new(AtomicUsize::new(0)));
         let (stop, stopped) = channel();
@@ -34,7 +35,7 @@ impl LeaderWatch {
             suspect: Arc::default(),
             _stop: stop,
         };
-        // So its silence is known by the time that its clients give up.
+        // With half the timeout, an unresponsive leader is detected before its clients time out.
         let patience = job.workload.timeout.duration() / 2;
         let blocking = Blocking::new()?;
         std::thread::spawn(move || {

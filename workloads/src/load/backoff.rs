@@ -1,7 +1,7 @@
 use std::time::Duration;
 
-/// How long to leave a server alone that answers errors, or cannot be reached: without it, a crippled one would get
-/// thousands of requests a second that fail at once.
+/// The backoff from a server that returns errors or is unreachable. Without it, a degraded server would get thousands of requests
+/// a second that fail immediately.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Backoff {
     failures: u32,
@@ -11,14 +11,14 @@ impl Backoff {
     const SHORTEST: Duration = Duration::from_millis(5);
     const LONGEST: Duration = Duration::from_millis(20);
 
-    /// Notes a failure; gives how long to wait before the next attempt.
+    /// Records a failure, and returns the delay before the next attempt.
     pub(crate) fn fail(&mut self) -> Duration {
         let pause = Self::SHORTEST * (1 << self.failures.min(2));
         self.failures += 1;
         pause.min(Self::LONGEST)
     }
 
-    /// Notes a success.
+    /// Resets the backoff after a success.
     pub(crate) fn succeed(&mut self) {
         self.failures = 0;
     }

@@ -4,7 +4,7 @@ use vocab::time::Monotonic;
 
 use crate::spec::Workload;
 
-/// When each connection is to be made again; by default never.
+/// The schedule for replacing connections. By default they are never replaced.
 #[derive(Debug, Default)]
 pub(crate) struct Churn {
     life: Duration,
@@ -12,7 +12,7 @@ pub(crate) struct Churn {
 }
 
 impl Churn {
-    /// The first lives are spread evenly, so that the connections do not all end at once.
+    /// The initial lifetimes are staggered, so that the connections do not all close at once.
     pub(crate) fn new(workload: &Workload, connections: u32, now: Monotonic) -> Churn {
         workload
             .reconnect_every

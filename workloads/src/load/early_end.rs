@@ -11,12 +11,12 @@ use super::reporter::Reporter;
 use crate::job::{LoadJob, PhaseSegment};
 use crate::report::LoadReport;
 
-/// The signal that asks for it. A worker whose job has windows blocks it in all its threads.
+/// Returns the signal that requests an early end. A worker whose job has windows blocks it in all its threads.
 pub(crate) fn end_signal() -> SigSet {
     SigSet::from(Signal::SIGUSR2)
 }
 
-/// Waits for that signal.
+/// Listens for the signal that ends the fault phase early.
 #[derive(Debug)]
 pub(crate) struct EarlyEnd {
     signals: SignalFd,
@@ -24,7 +24,7 @@ pub(crate) struct EarlyEnd {
 }
 
 impl EarlyEnd {
-    /// `None` if the job has no windows. Without a descriptor to spare, the phase lasts as long as it was planned.
+    /// Returns `None` if the job has no windows or no file descriptor is available. The phase then lasts as long as planned.
     pub(crate) fn of(job: &LoadJob) -> Option<EarlyEnd> {
         job.windows?;
         let flags = SfdFlags::SFD_NONBLOCK | SfdFlags::SFD_CLOEXEC;
@@ -34,8 +34,8 @@ impl EarlyEnd {
         })
     }
 
-    /// If the signal has come: reports when the fault phase ends, which is no sooner than `earliest` after the start of the
-    /// load, and returns the phases as they are now.
+    /// If the signal has arrived, shortens the fault phase, reports its new end and returns the updated phases. The phase ends no
+    /// sooner than `earliest` after the start of the load.
     pub(crate) fn asked(
         &mut self,
         earliest: Duration,
@@ -50,7 +50,8 @@ impl EarlyEnd {
     }
 }
 
-/// Ends the fault phase with a whole second of it, so that workers agree although they get the signal at different moments.
+/// Shortens the fault phase to a whole number of seconds, so that workers agree although the signal reaches them at different
+/// times.
 fn shorten(segments: &mut [PhaseSegment], earliest: Duration) -> Option<Duration> {
     let fault = segments.iter().position(|one| one.phase == Phase::Fault)?;
     let start: Duration = segments[..fault]

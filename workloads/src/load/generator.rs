@@ -17,22 +17,22 @@ use crate::clock;
 use crate::error::LoadError;
 use crate::job::LoadJob;
 
-/// A queue for clients that is no older than this at the end of the load is one that comes and goes at any high rate.
+/// At any high rate, requests briefly queue for a free client. A queue up to this age at the end of the load is normal.
 const BRIEF_QUEUE: Duration = Duration::from_millis(100);
 
-/// Draws requests when they are due, and records what becomes of them.
+/// Generates requests when they are due, and records their outcomes.
 #[derive(Debug)]
 pub(crate) struct Generator {
     pub(crate) pace: Pace,
     pub(crate) requests: Requests,
     pub(crate) recorder: Recorder,
-    /// Where clients are counted that cannot send. Drawing a request for them would change those that follow.
+    /// The kind under which clients that cannot send are counted. Drawing a request for them would change the later requests.
     pub(crate) first_kind: OpKind,
     /// Whether a client that is served ignores a change of leader.
     pub(crate) is_sticky: bool,
-    /// When due requests were last looked for. Those that were due then and are not sent have found no free client.
+    /// The time of the last check for due requests. Any that were due then and are still unsent found no free client.
     last_turn: Monotonic,
-    /// How long the oldest request may have waited at the end without a sign that the target is behind.
+    /// The longest wait of a queued request at the end of the load that does not mean that the target is behind.
     brief_queue: Duration,
     sampler: Option<Sampler>,
     /// The key of a job that tests the set-up, and the kinds of its next two requests.
@@ -40,7 +40,7 @@ pub(crate) struct Generator {
 }
 
 impl Generator {
-    /// Starts the load's time.
+    /// Starts the load's clock.
     pub(crate) fn start(job: &LoadJob, reporter: &Rc<Reporter>) -> Generator {
         let recorder = Recorder::start(job, reporter.clone());
         let workload = &job.workload;
@@ -76,7 +76,7 @@ impl Generator {
         Generator::start(&nothing, &Rc::new(Reporter::default()))
     }
 
-    /// One that writes the keys to preload, as fast as the clients can, if there are any.
+    /// Creates a generator that preloads keys as fast as the clients can write. Returns `None` if there are no keys to preload.
     pub(crate) fn preloading(job: &LoadJob, reporter: &Rc<Reporter>) -> Option<Generator> {
         let preload = Preload::of(job, clock::now(), reporter.clone())?;
         let mut workload = job.workload.with_clients(job.workload.clients);
@@ -97,7 +97,7 @@ impl Generator {
         preload.map_or(Ok(()), |preload| preload.result(&self.recorder.refusal))
     }
 
-    /// A request that belongs to an earlier one, and so waits for no clock.
+    /// Returns the next request that continues an earlier one and is therefore not paced.
     pub(crate) fn follow_up(&mut self) -> Option<(LoadRequest, Monotonic)> {
         let (mut request, due) = self.recorder.follow_ups.pop_front()?;
         if request.failures > 0 {
@@ -106,8 +106,8 @@ impl Generator {
         Some((request, due))
     }
 
-    /// The next request that is due, and the moment its latency counts from. Counts those that come late, and drops
-    /// those that waited for a free client for too long.
+    /// Returns the next due request and the time from which its latency is measured. Counts late requests, and drops those that
+    /// have waited too long for a free client.
     pub(crate) fn next_due(&mut self, now: Monotonic) -> Option<(LoadRequest, Monotonic)> {
         if let Some(preload) = &mut self.recorder.preload {
             return Some((
@@ -148,7 +148,7 @@ impl Generator {
         }
     }
 
-    /// Open loop: drops the requests that waited for a free client for too long.
+    /// In an open loop, drops the requests that waited for a free client for too long.
     pub(crate) fn drop_overdue(&mut self, now: Monotonic) {
         self.last_turn = now;
         while self.pace.is_overdue(now) {
@@ -158,7 +158,8 @@ impl Generator {
         }
     }
 
-    /// Open loop: forgets the requests that are due. They waited for depbench, which their latency would blame on the target.
+    /// In an open loop, forgets the requests that are due. They waited for depbench, which their latency would blame on the
+    /// target.
     pub(crate) fn skip_due(&mut self, now: Monotonic) {
         while self.pace.next().is_some_and(|due| due <= now) {
             self.pace.take(now);
@@ -172,10 +173,10 @@ impl Generator {
         self.requests.next()
     }
 
-    /// Open loop: settles the requests that wait for a client when the load ends. They are dropped if the target is behind.
+    /// In an open loop, settles the requests that wait for a client when the load ends. They are dropped if the target is behind.
     /// A brief queue would have been served in the next moment, so it is as unfinished as the requests in flight.
     pub(crate) fn drop_waiting(&mut self, now: Monotonic, free_clients: usize) {
-        // By the last turn, because it is not the target's fault if the worker itself was held up since.
+        // Measure up to the last turn, because the target is not to blame if the worker itself has been delayed since.
         let oldest = self.pace.next().map(|due| self.last_turn.since(due));
         let is_behind = oldest.is_some_and(|waited| waited > self.brief_queue);
         let end = now.min(self.recorder.interval_end());
@@ -201,7 +202,7 @@ mod tests {
     use crate::load::{InFlight, OperationOutcome};
     use crate::{DriverKind, Workload};
 
-    /// One for a load of a second, and the moment that lies so many milliseconds after its start.
+    /// Returns a generator for a one-second load, and a function that converts milliseconds since its start to a timestamp.
     fn generator(workload: &str) -> (Generator, impl Fn(u64) -> Monotonic) {
         let workload: Workload = serde_json::from_str(workload).unwrap();
         let phases = [(Phase::Baseline, Span::seconds(1))];

@@ -6,9 +6,9 @@ pub(super) struct Inserts {
     begun: u64,
     /// All inserts below this number are acknowledged.
     stored: u64,
-    /// Whether each insert from `stored` on is acknowledged, as far as any answer has come.
+    /// Whether each insert from `stored` on is acknowledged, up to the highest acknowledged one.
     acknowledged: VecDeque<bool>,
-    /// Numbers that are given out again, because a gap would keep `stored` from ever growing.
+    /// The numbers of failed inserts. They are reused, because a gap would keep `stored` from ever growing.
     failed: VecDeque<u64>,
 }
 
@@ -21,7 +21,7 @@ impl Inserts {
         })
     }
 
-    /// Notes how a write to the key of insert `number` ended. Later writes to a stored key change nothing.
+    /// Records the outcome of a write to the key of insert `number`. Later writes to a stored key have no effect.
     pub(super) fn end(&mut self, number: u64, succeeded: bool) {
         let Some(place) = number.checked_sub(self.stored) else {
             return;
@@ -40,7 +40,7 @@ impl Inserts {
         }
     }
 
-    /// How many inserts, from the first on and without a gap, are acknowledged.
+    /// Returns the length of the acknowledged prefix of the inserts.
     pub(super) fn stored(&self) -> u64 {
         self.stored
     }

@@ -13,7 +13,7 @@ use super::requests::InFlight;
 use crate::job::{LoadJob, PhaseSegment, TICK, patience};
 use crate::report::LoadReport;
 
-/// The intervals of a load, one after the other for each kind of operation.
+/// The consecutive reporting intervals of a load, for each kind of operation.
 ///
 /// An operation counts in the interval in which it ended. A client that still waits when a phase ends would count in none
 /// of its intervals, so the last one is reported only when the driver has said which clients [wait](WaitingClient).
@@ -21,13 +21,13 @@ use crate::report::LoadReport;
 pub(super) struct Intervals {
     start: Monotonic,
     planned: std::vec::IntoIter<PlannedInterval>,
-    /// The present one; `None` when the load is over.
+    /// The current interval, or `None` when the load is over.
     current: Option<PlannedInterval>,
     end: Monotonic,
-    /// The counts of the present one, for each kind of operation.
+    /// The counts of the current interval, for each kind of operation.
     open: Vec<Interval>,
     unreported: Vec<EndedInterval>,
-    /// What was sent before this and not answered by the end of its phase was counted there.
+    /// A request that was sent before this time and is still unanswered has already been counted as unserved.
     counted_before: Monotonic,
     /// The shortest window, if the fault phase has windows.
     windows: Option<Span>,
@@ -39,17 +39,17 @@ pub(super) struct Intervals {
 #[derive(Debug)]
 struct EndedInterval {
     interval: Interval,
-    /// Clients that began to wait in this time, and still do, count in it as not served.
+    /// Clients that began to wait in this range and are still waiting count as unserved in this interval.
     overdue: Option<Range<Monotonic>>,
 }
 
 /// A client that waits for an answer or a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct WaitingClient {
-    /// What it asked, or would ask.
+    /// The kind of request that the client sent, or would send.
     pub(crate) op: OpKind,
     pub(crate) since: Monotonic,
-    /// What it counts as when it has waited for too long.
+    /// The error to record if the client waits for too long.
     pub(crate) kind: ErrorKind,
 }
 
@@ -83,7 +83,7 @@ impl Intervals {
         }
     }
 
-    /// When the present one ends.
+    /// Returns the end of the current interval.
     pub(super) fn interval_end(&self) -> Monotonic {
         self.end
     }
@@ -98,7 +98,7 @@ impl Intervals {
         !self.unreported.is_empty()
     }
 
-    /// Ends those that were over before `now`.
+    /// Ends the intervals that are over at `now`.
     pub(super) fn advance(&mut self, now: Monotonic) {
         while now >= self.end
             && let Some(over) = self.current
@@ -117,7 +117,7 @@ impl Intervals {
             for interval in std::mem::take(&mut self.open) {
                 self.open
                     .extend(self.current.map(|next| next.begin(interval.op)));
-                // They are reported in their order.
+                // Queue every interval, so that they are reported in order.
                 self.unreported.push(EndedInterval {
                     interval,
                     overdue: overdue.clone(),
@@ -129,7 +129,7 @@ impl Intervals {
         }
     }
 
-    /// Plans what comes after `over` anew if the controller has measured enough.
+    /// Replans the intervals after `over` if the controller has requested an early end.
     fn end_early_if_asked(&mut self, over: Duration) {
         let early_end = self.early_end.as_mut();
         if let Some(segments) =
@@ -141,7 +141,7 @@ impl Intervals {
         }
     }
 
-    /// The present interval of an operation; the last one when the load is over.
+    /// Returns the current interval for `op`, or the last one if the load is over.
     pub(super) fn interval(&mut self, op: OpKind) -> Option<&mut Interval> {
         let ended = self.unreported.iter_mut().rev();
         let ended = ended.map(|one| &mut one.interval);
@@ -149,13 +149,13 @@ impl Intervals {
         latest_first.find(|interval| interval.op == Ops::Only(op))
     }
 
-    /// Whether a request that was sent then and ends now was counted as one that waits.
+    /// Returns whether a request that was sent at `sent` has already been counted as unserved.
     pub(super) fn was_counted_as_waiting(&self, sent: Monotonic) -> bool {
         sent < self.counted_before
     }
 
     /// Counts the clients that have waited since before the middle of a phase that is over, and reports its last interval.
-    /// Gives the errors they were counted as.
+    /// Returns the errors that were recorded for them.
     pub(super) fn close(&mut self, waiting: &[WaitingClient]) -> Vec<ErrorKind> {
         let mut counted = Vec::new();
         for EndedInterval { interval, overdue } in &mut self.unreported {
@@ -180,23 +180,24 @@ impl Intervals {
     }
 }
 
-/// When one interval of the load starts, and how long it is.
+/// The start and the length of one interval of the load.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct PlannedInterval {
     pub(crate) phase: Phase,
     start: TrialTime,
     length: Span,
-    /// Clients that began to wait between these times since the start of the load, and still do at its end, were not served.
+    /// A client is unserved if it began to wait between these offsets from the start of the load, and is still waiting when the
+    /// interval ends.
     overdue: Option<(Option<Duration>, Duration)>,
 }
 
 impl PlannedInterval {
-    /// When it starts, since the start of the load.
+    /// Returns the interval's start, relative to the start of the load.
     pub(crate) fn offset(&self) -> Duration {
         Duration::from_nanos(self.start.nanos() as u64)
     }
 
-    /// When it ends, since the start of the load.
+    /// Returns the interval's end, relative to the start of the load.
     pub(crate) fn end(&self) -> Duration {
         self.offset() + self.length.duration()
     }
@@ -206,11 +207,11 @@ impl PlannedInterval {
     }
 }
 
-/// Cuts the phases into intervals: at every whole second of a phase, and at its end. There, a client that has waited for half
-/// of the phase was not served.
+/// Splits each phase into intervals at every whole second and at its end. A client that has been waiting for half of a phase when
+/// it ends counts as unserved.
 ///
-/// A fault phase with `windows` is cut at every [`TICK`], because only the controller knows where its windows end. A client was
-/// not served there as soon as its [`patience`] has run out.
+/// A fault phase with `windows` is cut at every [`TICK`], because only the controller knows where its windows end. In such a
+/// phase, a client counts as unserved as soon as its [`patience`] has run out.
 pub(crate) fn plan_intervals(
     segments: &[PhaseSegment],
     windows: Option<Span>,

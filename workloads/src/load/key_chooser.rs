@@ -48,13 +48,13 @@ impl KeyChooser {
         self.keys.count() + self.worker.nth_number(self.inserts.begin())
     }
 
-    /// Notes how a write to a key of [`KeyChooser::insert`] ended.
+    /// Records the outcome of a write to a key from [`KeyChooser::insert`].
     pub(super) fn insert_ended(&mut self, key: u64, succeeded: bool) {
         let number = (key - self.keys.count()) / u64::from(self.worker.count);
         self.inserts.end(number, succeeded);
     }
 
-    /// The original key behind which an inserted key is sorted, if inserts are spread among the others as in YCSB.
+    /// The original key after which an inserted key is sorted, if inserts are spread among the others as in YCSB.
     pub(super) fn sorted_behind(&self, key: u64) -> Option<u64> {
         match self.keys {
             Keys::Ycsb { count, .. } if key >= count => Some(ycsb_keys::hash(key) % count),
@@ -62,8 +62,8 @@ impl KeyChooser {
         }
     }
 
-    /// The key at a place in the order of age. The original keys come first, then the inserts of this worker: it cannot know
-    /// which inserts of other workers are acknowledged.
+    /// Returns the key at position `place` in insertion order. The original keys come first, followed by this worker's inserts
+    /// only, because it cannot know which inserts of other workers are acknowledged.
     fn by_age(&self, place: u64) -> u64 {
         let count = self.keys.count();
         let inserted = place.checked_sub(count);

@@ -10,25 +10,25 @@ use vocab::units::Rate;
 use super::rate_profile::RateProfile;
 use crate::spec::{Arrivals, Mode, RateChange, Workload};
 
-/// A request in the open loop counts as late when it was sent that long after it was due.
+/// An open-loop request counts as late if it is sent more than this long after it was due.
 const LATE: Duration = Duration::from_millis(1);
 
-/// When requests are due.
+/// Decides when requests are due.
 #[derive(Debug)]
 pub(crate) struct Pace {
     /// The arrival times of the open loop; without it a request is due whenever a client is free.
     schedule: Option<ArrivalSchedule>,
     /// How long a request may wait for a free client.
     max_wait: Duration,
-    /// The mean, and what draws the times.
+    /// The mean think time, and the random number generator for think times.
     think: Option<(Duration, Xoshiro256PlusPlus)>,
-    /// What is added to every think time.
+    /// A fixed pause that is added to every think time.
     rest: Duration,
 }
 
 impl Pace {
     pub(crate) fn new(workload: &Workload, start: Monotonic, seed: u64) -> Pace {
-        // The seed itself draws the requests; times must not go along with the keys.
+        // The unmodified seed generates the requests. Times use other seeds, so that they are not correlated with the keys.
         let schedule = match workload.mode {
             Mode::Closed {} => None,
             Mode::Open { rate, arrivals } => Some(ArrivalSchedule::new(
@@ -66,7 +66,7 @@ impl Pace {
             })
     }
 
-    /// Takes the request that is due now, if there is one: gives the moment its latency counts from.
+    /// Takes the next request if it is due, and returns the time from which its latency is measured.
     pub(crate) fn take(&mut self, now: Monotonic) -> Option<Monotonic> {
         let Some(schedule) = &mut self.schedule else {
             return Some(now);
@@ -92,7 +92,7 @@ impl Pace {
         self.schedule.is_none()
     }
 
-    /// When the next request is due, if a clock decides that.
+    /// Returns when the next request is due, or `None` in a closed loop.
     pub(crate) fn next(&self) -> Option<Monotonic> {
         self.schedule.as_ref().map(ArrivalSchedule::next)
     }
@@ -103,15 +103,15 @@ pub(super) fn is_late(due: Monotonic, now: Monotonic) -> bool {
     now.since(due) > LATE
 }
 
-/// The moments at which requests of the open loop are due, one after the other.
+/// The sequence of arrival times in an open loop.
 #[derive(Debug)]
 struct ArrivalSchedule {
     start: Monotonic,
-    /// Mean distance in nanoseconds.
+    /// The mean inter-arrival time in nanoseconds.
     distance: f64,
     arrivals: Arrivals,
     random: Xoshiro256PlusPlus,
-    /// Of the next request, in distances since the start: no rounding adds up however long the load lasts.
+    /// The time of the next request, in multiples of `distance` since the start, so that rounding errors do not accumulate.
     next: f64,
     profile: RateProfile,
     due: Monotonic,
@@ -143,7 +143,7 @@ impl ArrivalSchedule {
         self.due
     }
 
-    /// Goes on to the request after the next.
+    /// Advances to the following request.
     fn advance(&mut self) {
         self.next += match self.arrivals {
             Arrivals::Constant => 1.0,

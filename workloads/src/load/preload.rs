@@ -10,7 +10,7 @@ use crate::error::LoadError;
 use crate::job::LoadJob;
 use crate::report::LoadReport;
 
-/// After so long without an acknowledgement it is given up: longer than an election.
+/// Preloading is abandoned after this long without an acknowledgement, which is longer than an election takes.
 const LONGEST_STALL: Duration = Duration::from_secs(20);
 
 /// The keys that a worker writes before its load.

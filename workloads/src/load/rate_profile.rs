@@ -6,13 +6,13 @@ use crate::spec::RateChange;
 #[derive(Debug)]
 pub(super) struct RateProfile(Vec<RateSegment>);
 
-/// A time in which the rate changes evenly, or not at all.
+/// A period in which the rate is constant or changes linearly.
 #[derive(Debug, Clone, Copy)]
 struct RateSegment {
     start: f64,
-    /// How long the requests before it would take at the first rate.
+    /// The time that all earlier requests would take at the initial rate.
     before: f64,
-    /// The rate at its start, in times the first one, and its growth.
+    /// The rate at the start of the segment, as a multiple of the initial rate. It grows by `slope` per nanosecond.
     factor: f64,
     slope: f64,
 }
@@ -53,7 +53,7 @@ impl RateProfile {
         RateProfile(segments)
     }
 
-    /// When the request is due that would be due at `even` if the rate never changed.
+    /// Maps the due time `even` at a constant rate to the due time under this profile.
     pub(super) fn moment(&self, even: f64) -> f64 {
         let RateSegment {
             start,

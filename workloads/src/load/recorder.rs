@@ -26,13 +26,13 @@ pub(crate) fn start_signal() -> SigSet {
 /// How an operation ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OperationOutcome {
-    /// It was done; a read of a sampled key found this.
+    /// The operation succeeded. For a read of a sampled key, this holds the result.
     Ok(Option<Found>),
-    /// It failed, or its outcome is unknown.
+    /// The operation failed, or its outcome is unknown.
     Failed(ErrorKind),
 }
 
-/// Counts what became of requests, and reports it interval by interval.
+/// Counts the outcomes of requests and reports them for each interval.
 #[derive(Debug)]
 pub(crate) struct Recorder {
     /// When the load started.
@@ -44,33 +44,33 @@ pub(crate) struct Recorder {
     retries: u8,
     /// The member whose answers are being recorded.
     answering: Option<SocketAddr>,
-    /// With sampled keys: when the newest request that succeeded was sent, and who answered it.
+    /// The send time of the newest successful request, and the server that answered it. It is set only if keys are sampled.
     last_served: Option<(Monotonic, SocketAddr)>,
     last_loss: Option<Monotonic>,
     last_silence: Option<Monotonic>,
     last_refusal: Option<Monotonic>,
-    /// What it was, in the server's words.
+    /// The server's message for the last reported refusal.
     pub(super) refusal: String,
-    /// Whether a server has refused a write because it could not keep it.
+    /// Whether a server has rejected a write for lack of space.
     out_of_space: bool,
-    /// Where a server sent clients last.
+    /// The destination of the last redirect.
     redirected_to: String,
     reporter: Rc<Reporter>,
-    /// Requests that go before any new one, and when each was due: the writes of read-modify-writes, and retries.
+    /// The retries and the writes of read-modify-writes, with their due times. They are sent before any new request.
     pub(super) follow_ups: VecDeque<(LoadRequest, Monotonic)>,
     /// Writes from this key on are inserts whose outcome decides which keys are drawn.
     first_watched_key: u64,
-    /// The keys of those that have ended since the last request was drawn, and whether each succeeded.
+    /// The keys of the watched inserts that have ended since the last request was drawn, and whether each succeeded.
     pub(super) ended_inserts: Vec<(u64, bool)>,
-    /// While there is one, nothing else is counted.
+    /// The preload in progress. Nothing else is counted while it runs.
     pub(super) preload: Option<Preload>,
 }
 
 impl Recorder {
-    /// Starts the load's time, on the start signal if the job asks for it, and reports that.
+    /// Starts the load's clock and reports the start. If the job is held, this first waits for the start signal.
     pub(crate) fn start(job: &LoadJob, reporter: Rc<Reporter>) -> Recorder {
         if job.hold {
-            // It can only fail when the set of signals is not valid.
+            // Waiting fails only if the signal set is invalid.
             let _started = start_signal().wait();
         }
         let start = clock::now();
@@ -104,7 +104,7 @@ impl Recorder {
         }
     }
 
-    /// When the present interval ends.
+    /// Returns the end of the current interval.
     pub(crate) fn interval_end(&self) -> Monotonic {
         self.intervals.interval_end()
     }
@@ -129,8 +129,8 @@ impl Recorder {
         self.intervals.phase_has_ended()
     }
 
-    /// Ends a phase, given the clients that wait. One that has waited since before the middle of the phase was not served
-    /// in it, and counts as an error there, once; what becomes of its request later counts nowhere.
+    /// Ends a phase. Each client that has been waiting since before the middle of the phase counts as one error in it, and the
+    /// later outcome of its request is not counted.
     pub(crate) fn close_phase(&mut self, waiting: &[WaitingClient]) {
         for kind in self.intervals.close(waiting) {
             *self.totals.errors.entry(kind).or_default() += 1;
@@ -230,7 +230,7 @@ impl Recorder {
         self.report_if_sampled(flight, now, OperationOutcome::Failed(ErrorKind::Timeout));
     }
 
-    /// Reports an operation on a sampled key by itself.
+    /// Reports an individual operation if its key is sampled.
     fn report_if_sampled(&mut self, flight: &InFlight, now: Monotonic, outcome: OperationOutcome) {
         if self.sample_keys == 0 {
             return;
@@ -280,7 +280,7 @@ impl Recorder {
         }
     }
 
-    /// Reports that a server sent clients on to another one than before.
+    /// Reports a redirect if its destination differs from the previous one.
     pub(crate) fn redirected(&mut self, now: Monotonic, from: &str, to: String) {
         if self.redirected_to != to {
             self.notice(now, NoticeKind::Redirected, format!("from {from} to {to}"));
@@ -295,7 +295,7 @@ impl Recorder {
         }
     }
 
-    /// Reports an error that a server answered, if it is another one than before.
+    /// Reports an error reply if it differs from the previous one.
     pub(crate) fn refused(&mut self, now: Monotonic, server: SocketAddr, text: &str) {
         if !self.out_of_space && is_out_of_space(text) {
             self.out_of_space = true;
@@ -306,14 +306,14 @@ impl Recorder {
         }
     }
 
-    /// Reports that a server does not do its part.
+    /// Reports an unresponsive server.
     pub(crate) fn unresponsive(&mut self, now: Monotonic, detail: impl FnOnce() -> String) {
         if is_due(&mut self.last_silence, now) {
             self.notice(now, NoticeKind::Unresponsive, detail());
         }
     }
 
-    /// Notes clients that never got an answer, and what their connection met with instead.
+    /// Records clients that were never served, and the reason.
     pub(crate) fn never_served(&mut self, clients: usize, reason: &str) {
         let unserved = self.totals.unserved.get_or_insert_with(|| Unserved {
             clients: 0,
@@ -327,7 +327,7 @@ impl Recorder {
         &self.totals
     }
 
-    /// Reports what `read_back` finds in the sampled keys, and then the totals. It is given the start of the load.
+    /// Reports what `read_back` finds in the sampled keys, and then the totals. `read_back` receives the start time of the load.
     pub(crate) fn finish<E: Display>(
         mut self,
         read_back: impl FnOnce(Monotonic) -> Result<Vec<Operation>, E>,
@@ -367,7 +367,7 @@ impl Recorder {
 
 /// Whether a server refuses writes because its disk is full, or its store has reached its quota.
 fn is_out_of_space(error: &str) -> bool {
-    // Redis and servers that speak its protocol; etcd; MySQL; TiKV; NATS; whoever quotes the kernel.
+    // The phrases come from etcd, MySQL, TiKV, NATS and the kernel. `MISCONF` comes from Redis and compatible servers.
     let phrases = [
         "database space exceeded",
         "' is full",
@@ -378,7 +378,7 @@ fn is_out_of_space(error: &str) -> bool {
     error.starts_with("MISCONF") || phrases.iter().any(|phrase| error.contains(phrase))
 }
 
-/// Whether the last notice of a kind was a second ago; then it is now.
+/// Limits notices to one per second. Returns whether another is allowed, and if so sets `last` to `now`.
 fn is_due(last: &mut Option<Monotonic>, now: Monotonic) -> bool {
     let due = last.is_none_or(|last| now.since(last) >= Duration::from_secs(1));
     if due {
@@ -411,7 +411,7 @@ mod tests {
         let write = LoadRequest::of(OpKind::Write, 1, 7);
         for kind in ErrorKind::ALL {
             let expected = (Input::Write(7), Output::Unknown);
-            // A server that names another one has not done it.
+            // A server that redirects a write has not executed it.
             let expected = Some(expected).filter(|_| kind != ErrorKind::Redirect);
             assert_eq!(
                 history_entry(&write, OperationOutcome::Failed(kind)),

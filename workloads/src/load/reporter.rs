@@ -4,11 +4,11 @@ use std::thread::JoinHandle;
 
 use crate::report::LoadReport;
 
-/// Writes reports from a thread of its own: encoding a histogram takes longer than a request. When it is dropped, all
-/// has been written. By default it drops every report.
+/// Writes reports on a background thread, because encoding a histogram takes longer than a request. Dropping it waits until all
+/// reports are written. The default reporter discards every report.
 #[derive(Debug, Default)]
 pub(crate) struct Reporter {
-    /// Taken at the end, which ends the thread.
+    /// The sender is taken on drop, which stops the thread.
     reports: Option<Sender<LoadReport>>,
     thread: Option<JoinHandle<()>>,
 }
@@ -23,7 +23,7 @@ impl Reporter {
         }
     }
 
-    /// Has `report` written soon.
+    /// Queues `report` for writing.
     pub(crate) fn send(&self, report: LoadReport) {
         if let Some(reports) = &self.reports {
             // The thread ends early only when the reports are no longer read.
@@ -31,14 +31,14 @@ impl Reporter {
         }
     }
 
-    /// Whether the reader of the reports has gone: then the load can end.
+    /// Returns whether the reader of the reports has gone, in which case the load can stop.
     pub(crate) fn reader_left(&self) -> bool {
         self.thread.as_ref().is_some_and(JoinHandle::is_finished)
     }
 }
 
 impl Drop for Reporter {
-    /// Waits until all is written.
+    /// Waits until all reports are written.
     fn drop(&mut self) {
         self.reports = None;
         if let Some(thread) = self.thread.take() {

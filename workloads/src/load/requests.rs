@@ -9,29 +9,29 @@ use super::values::{SAMPLED, write_value};
 use crate::job::WorkerIndex;
 use crate::spec::{ValueSizes, Workload};
 
-/// In bytes: `key:` and twelve digits.
+/// The length in bytes of `key:` and twelve digits.
 const KEY_LENGTH: usize = 16;
 
-/// What one message does to a store.
+/// Whether a request reads or writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Access {
     Read,
     Write,
 }
 
-/// What a client asks next.
+/// A request that a client sends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct LoadRequest {
     pub(crate) op: Access,
-    /// What it counts as. A read-modify-write is two requests, the second of which is counted.
+    /// The kind under which the request is counted. A read-modify-write is two requests, the second of which is counted.
     pub(crate) kind: OpKind,
     /// The number of the key.
     pub(crate) key: u64,
-    /// Of a write: its number, unlike that of any other write of the trial; it goes into the value.
+    /// For a write, a number that is unique within the trial and is embedded in the value.
     pub(crate) write: u64,
     /// The size of the value in bytes for a write, or the number of keys for a scan.
     pub(crate) size: u32,
-    /// How many of its attempts have failed.
+    /// The number of failed attempts.
     pub(crate) failures: u8,
 }
 
@@ -52,7 +52,7 @@ impl LoadRequest {
         }
     }
 
-    /// How many keys it gets, if it is a scan.
+    /// Returns the number of keys to read, if the request is a scan.
     pub(crate) fn scan(&self) -> Option<u32> {
         (self.kind == OpKind::Scan).then_some(self.size)
     }
@@ -63,13 +63,13 @@ impl LoadRequest {
 pub(crate) struct InFlight {
     pub(crate) client: u32,
     pub(crate) request: LoadRequest,
-    /// When it was due: its latency counts from here.
+    /// The time at which the request was due, from which its latency is measured.
     pub(crate) due: Monotonic,
-    /// When it was first sent.
+    /// The time at which the request was first sent.
     pub(crate) sent: Monotonic,
 }
 
-/// Draws requests; the same seed draws the same ones.
+/// Generates requests deterministically from a seed.
 #[derive(Debug)]
 pub(crate) struct Requests {
     random: Xoshiro256PlusPlus,
@@ -80,7 +80,7 @@ pub(crate) struct Requests {
     smallest: u32,
     skewed_sizes: Option<Zipf<f64>>,
     next_write: u64,
-    /// With room for the number of an inserted key that is sorted among the others.
+    /// The key buffer, with room for the number of an inserted key that is sorted among the others.
     key: [u8; 30],
     value: Vec<u8>,
 }
@@ -109,7 +109,7 @@ impl Requests {
         }
     }
 
-    /// For one of several workers.
+    /// Sets the worker's index, for a load with several workers.
     pub(crate) fn of_worker(mut self, worker: WorkerIndex) -> Requests {
         self.keys.worker = worker;
         self
@@ -175,14 +175,14 @@ impl Requests {
         (&self.key[..length], &self.value[..size])
     }
 
-    /// A key before which a scan finds all that it asks for, if the original keys were preloaded.
+    /// Returns an exclusive end key that covers the whole scan, provided that the original keys were preloaded.
     pub(crate) fn end_of_scan(&self, request: &LoadRequest) -> Option<String> {
         let count = request.scan()?;
         let first = self.keys.sorted_behind(request.key).unwrap_or(request.key);
         Some(format!("key:{:012}", first + u64::from(count)))
     }
 
-    /// Notes how a write to an inserted key ended.
+    /// Records the outcome of a write to an inserted key.
     pub(super) fn insert_ended(&mut self, key: u64, succeeded: bool) {
         self.keys.insert_ended(key, succeeded);
     }

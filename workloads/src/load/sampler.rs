@@ -12,7 +12,7 @@ use crate::job::LoadJob;
 /// At most one in this many reads is steered, and likewise for writes, so that a light load keeps its distribution of keys.
 const MIN_DISTANCE: u32 = 10;
 
-/// The least time between two steered reads or writes, so that a heavy load gets neither hot keys nor a huge history.
+/// The minimum time between two steered reads or writes, so that a heavy load gets neither hot keys nor a huge history.
 const MIN_PAUSE: Duration = Duration::from_millis(20);
 
 /// Chooses the requests that go to sampled keys, and numbers their writes.
@@ -35,7 +35,7 @@ struct Throttle {
 }
 
 impl Throttle {
-    /// If this request is to be steered, returns how many were before it.
+    /// If this request should be steered, returns the number of requests that were steered before it.
     fn admit(&mut self, now: Monotonic) -> Option<u64> {
         self.to_skip = self.to_skip.saturating_sub(1);
         (self.to_skip == 0 && self.not_before <= Some(now)).then(|| {
@@ -89,7 +89,7 @@ impl Sampler {
         self.number(request);
     }
 
-    /// Gives a write of a sampled key a value that no other has.
+    /// Assigns a unique value to a write of a sampled key.
     pub(super) fn number(&mut self, request: &mut LoadRequest) {
         if request.key < self.sample_keys {
             request.write = values::sampled_number(self.seed, self.sequence, request.size);

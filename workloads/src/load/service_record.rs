@@ -3,7 +3,7 @@ use std::net::SocketAddr;
 
 use vocab::time::Monotonic;
 
-/// Whether the clients of a connection were ever served, and what kept them from it.
+/// Tracks whether the clients of a connection were ever served, and their first error.
 #[derive(Debug, Default)]
 pub(crate) struct ServiceRecord {
     last_success: Option<Monotonic>,
@@ -16,7 +16,7 @@ impl ServiceRecord {
         self.last_success = Some(now);
     }
 
-    /// Notes what went wrong, and with which server.
+    /// Records an error and its server, unless an earlier error is recorded.
     pub(crate) fn failed(&mut self, server: SocketAddr, problem: &impl Display) {
         self.first_problem
             .get_or_insert_with(|| format!("{server}: {problem}"));
@@ -27,7 +27,7 @@ impl ServiceRecord {
         self.last_success
     }
 
-    /// What the clients got instead of an answer, if they never got one.
+    /// Returns the first error if no request ever succeeded.
     pub(crate) fn unserved_reason(&self) -> Option<&str> {
         self.first_problem
             .as_deref()

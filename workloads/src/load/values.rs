@@ -1,4 +1,4 @@
-//! What a value consists of, and which write a value that was read comes from.
+//! Generates values, and maps a value that was read back to its write.
 //!
 //! Every value starts with the number of its write in hexadecimal. For a sampled key, that number also determines the length
 //! and all other bytes. Any reader can therefore compare the whole value without knowing what other workers wrote, and reads of
@@ -29,7 +29,7 @@ static FILLER: LazyLock<Vec<u8>> = LazyLock::new(|| {
     bytes
 });
 
-/// What a read found.
+/// The result of a read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Found {
     /// The value of the write with this number.
@@ -39,7 +39,7 @@ pub(crate) enum Found {
 }
 
 impl Found {
-    /// What stands for it in a history.
+    /// Returns the number that represents the value in a history.
     pub(crate) fn number(self) -> u64 {
         match self {
             Found::Write(number) => number,
@@ -79,7 +79,7 @@ fn filler(number: u64) -> &'static [u8] {
     &FILLER[offset..][..sampled_size(number).saturating_sub(NUMBER_DIGITS)]
 }
 
-/// Turns `value`, which consists of visible characters, into that of a write.
+/// Fills `value` with the content of write `number`. It must already consist of visible characters.
 pub(super) fn write_value(value: &mut [u8], number: u64) {
     // A short value gets the digits that change most often.
     let (digits, tail) = value.split_at_mut(value.len().min(NUMBER_DIGITS));

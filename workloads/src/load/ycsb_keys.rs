@@ -8,16 +8,16 @@ use rand::rngs::Xoshiro256PlusPlus;
 
 const THETA: f64 = 0.99;
 
-/// YCSB's `zipfian` draws from so many items, however many records there are.
+/// YCSB's `zipfian` draws from this many items, however many records there are.
 const SCRAMBLED_ITEMS: u64 = 10_000_000_001;
 
-/// Ranks from 0, of which the first is the most likely.
+/// A distribution of zero-based ranks, in which rank 0 is the most likely.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct YcsbRanks {
     items: u64,
     /// The sum of n^-theta over the items.
     zeta: f64,
-    /// The same sum over two items.
+    /// The value of `zeta` for two items.
     zeta_of_two: f64,
     /// The numerator of Gray's eta. YCSB does not update it when items are added.
     spread: f64,

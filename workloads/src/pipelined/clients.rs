@@ -17,11 +17,11 @@ pub(super) struct PipelinedClients<P> {
     connection: ClientConnection,
     pipeline: Pipeline<P>,
     service: ServiceRecord,
-    /// Whether the last answer was a success; before that, one request at a time is sent.
+    /// Whether the last reply was a success. While it is false, only one request is sent at a time.
     trusted: bool,
-    /// Whether its last answers were successes.
+    /// Whether the connection's latest replies were successes.
     is_served: bool,
-    /// Where to go when all that was asked here is answered.
+    /// The server to move to once all requests in flight are answered.
     moving_to: Option<SocketAddr>,
 }
 
@@ -43,7 +43,7 @@ impl<P: WireProtocol> PipelinedClients<P> {
         }
     }
 
-    /// Sends nothing for a while, after the server answered an error.
+    /// Pauses sending after an error reply.
     fn pause(&mut self, now: Monotonic) {
         if self.connection.is_ready() {
             self.trusted = false;
@@ -51,7 +51,7 @@ impl<P: WireProtocol> PipelinedClients<P> {
         }
     }
 
-    /// Goes to the server that was named, once nothing is in flight here.
+    /// Moves to `server` once no request is in flight.
     fn move_to(&mut self, server: SocketAddr, now: Monotonic) {
         if server == self.connection.server {
             self.pause(now);
@@ -89,7 +89,7 @@ impl<P: WireProtocol> ClientGroup for PipelinedClients<P> {
         if self.pipeline.in_flight().len() == 0
             && let Some(server) = self.moving_to
         {
-            // Two servers may name each other for as long as they disagree: every move waits longer.
+            // Two servers that disagree may keep redirecting to each other, so each move backs off further.
             self.reconnect(0, server, now);
         }
     }

@@ -8,7 +8,7 @@ use super::protocol::{ServerAnswer, ServerMessage, WireProtocol};
 use crate::event_loop::buffers::Buffers;
 use crate::load::{InFlight, LoadRequest, Requests};
 
-/// The requests and replies of one connection; does no input or output itself.
+/// The requests and replies of one connection. It performs no I/O itself.
 #[derive(Debug)]
 pub(super) struct Pipeline<P> {
     idle: Vec<u32>,
@@ -37,7 +37,7 @@ impl<P: WireProtocol> Pipeline<P> {
         self.protocol.is_open()
     }
 
-    /// Encodes the greeting of a new connection, once, if the protocol has one, and what the server has asked for since.
+    /// Encodes the handshake of a new connection, if the protocol has one, and any responses that the server has requested.
     pub(super) fn greet(&mut self, now: Monotonic) {
         if P::HANDSHAKE && self.greeted.is_none() {
             self.greeted = Some(now);
@@ -46,14 +46,14 @@ impl<P: WireProtocol> Pipeline<P> {
         self.protocol.respond(self.buffers.out());
     }
 
-    /// Encodes what keeps an open connection alive, when it is time to.
+    /// Encodes a keep-alive message when one is due.
     pub(super) fn keep_alive(&mut self, now: Monotonic) {
         if self.is_open() {
             self.protocol.keep_alive(now, self.buffers.out());
         }
     }
 
-    /// Since when something that was sent waits for its answer.
+    /// Returns the send time of the oldest unanswered request or handshake.
     pub(super) fn waits_since(&self) -> Option<Monotonic> {
         match self.in_flight.front() {
             Some(oldest) => Some(oldest.sent),
@@ -61,7 +61,7 @@ impl<P: WireProtocol> Pipeline<P> {
         }
     }
 
-    /// How many clients it has.
+    /// Returns the number of clients, whether idle or busy.
     pub(super) fn clients(&self) -> usize {
         self.idle.len() + self.in_flight.len()
     }
@@ -71,10 +71,10 @@ impl<P: WireProtocol> Pipeline<P> {
         self.in_flight.iter()
     }
 
-    /// Encodes `request` in the name of a client that has none in flight.
+    /// Assigns `request` to an idle client and encodes it.
     ///
     /// # Panics
-    /// When there is no such client.
+    /// Panics if no client is idle.
     pub(super) fn send(
         &mut self,
         request: LoadRequest,
@@ -98,10 +98,10 @@ impl<P: WireProtocol> Pipeline<P> {
         });
     }
 
-    /// Reads `bytes` and gives each complete reply to `answered`.
+    /// Parses `bytes` and passes each complete reply to `answered`.
     ///
     /// # Errors
-    /// Bytes that are no reply, or a reply without a request: the connection is useless.
+    /// Fails on a malformed or unsolicited reply, after which the connection is unusable.
     pub(super) fn receive(
         &mut self,
         bytes: &[u8],
@@ -140,7 +140,7 @@ impl<P: WireProtocol> Pipeline<P> {
         }
     }
 
-    /// Forgets the connection; gives the requests that will not be answered.
+    /// Resets the connection's state, and returns the requests that will not be answered.
     pub(super) fn abandon(&mut self) -> Vec<InFlight> {
         self.buffers.clear();
         self.protocol = P::with_timeout(self.timeout);

@@ -8,35 +8,35 @@ use vocab::time::Monotonic;
 
 use crate::load::{Access, Found};
 
-/// A protocol in which a server answers the requests of a connection in their order. Its value is the state of one
-/// connection; a new connection starts with the default.
+/// A protocol in which the server replies in request order. A value holds the state of one connection, and the default is the
+/// state of a new connection.
 pub(crate) trait WireProtocol: Debug + Default {
-    /// Bytes that are none of its messages.
+    /// The error for a malformed message.
     type Malformed: Error + Send + Sync + 'static;
 
     /// Whether a server must answer on a new connection before requests are sent.
     const HANDSHAKE: bool;
 
-    /// Whether it has, where it must.
+    /// Returns whether the handshake, if there is one, is complete.
     fn is_open(&self) -> bool {
         true
     }
 
-    /// A new connection whose clients give up after this time, for protocols that tell the server so.
+    /// Creates the state of a new connection, for protocols that pass the client's timeout to the server.
     fn with_timeout(_timeout: Duration) -> Self {
         Self::default()
     }
 
-    /// Encodes what is sent first on a new connection.
+    /// Encodes the first message of a new connection.
     fn greet(&mut self, _out: &mut Vec<u8>) {}
 
-    /// Encodes what the server's own messages have asked for, such as a login.
+    /// Encodes any response that the server has requested, such as a login.
     fn respond(&mut self, _out: &mut Vec<u8>) {}
 
-    /// Encodes what keeps an idle connection open, when it is time to.
+    /// Encodes a keep-alive message when one is due.
     fn keep_alive(&mut self, _now: Monotonic, _out: &mut Vec<u8>) {}
 
-    /// Encodes a request; a read has no use for the value.
+    /// Encodes a request. A read ignores `value`.
     fn request(&mut self, out: &mut Vec<u8>, op: Access, key: &[u8], value: &[u8]);
 
     /// Encodes a request for `count` keys from `key` on, which is answered like a read.
@@ -47,8 +47,8 @@ pub(crate) trait WireProtocol: Debug + Default {
     /// Tells the server that the requests in flight were given up, if closing the connection does not. It must not block.
     fn cancel(&self, _server: SocketAddr) {}
 
-    /// Reads the message at the front of `bytes`, which are not empty; `None` when it is not complete. `oldest` is the
-    /// request whose answer is next, if there is one: only then may the message be an answer.
+    /// Parses the message at the start of the non-empty `bytes`, or returns `None` if it is incomplete. `oldest` is the oldest
+    /// unanswered request. If there is none, the message must not be an answer.
     fn read<'b>(
         &mut self,
         bytes: &'b [u8],
@@ -56,10 +56,10 @@ pub(crate) trait WireProtocol: Debug + Default {
     ) -> Result<Option<ServerMessage<'b>>, Self::Malformed>;
 }
 
-/// What a server sent.
+/// A message from the server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ServerMessage<'b> {
-    /// In bytes, on the wire.
+    /// The length on the wire, in bytes.
     pub(crate) length: usize,
     /// The answer to the oldest request, if this message is an answer.
     pub(crate) answer: Option<ServerAnswer<'b>>,
@@ -71,20 +71,20 @@ impl<'b> ServerMessage<'b> {
         ServerMessage { length, answer }
     }
 
-    /// One that answers no request.
+    /// Creates a message that does not answer a request.
     pub(crate) fn other(length: usize) -> ServerMessage<'b> {
         let answer = None;
         ServerMessage { length, answer }
     }
 }
 
-/// What a server answered to a request.
+/// A server's answer to a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ServerAnswer<'b> {
-    /// It is done; a read found the value of this write.
+    /// The request succeeded. For a read, this holds the write whose value was found.
     Done(Option<Found>),
-    /// It did not do it, for the reason in the text.
+    /// The request was rejected. The text gives the reason.
     Refused(ErrorKind, &'b [u8]),
-    /// Ask another server: this one, `host:port`.
+    /// The request is redirected to this `host:port`.
     Moved(&'b str),
 }

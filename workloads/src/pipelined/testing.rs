@@ -1,4 +1,4 @@
-//! What the tests of all protocols share.
+//! Test utilities for all protocols.
 
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
@@ -6,8 +6,8 @@ use rand::{RngExt, SeedableRng};
 use super::{ServerAnswer, WireProtocol};
 use crate::load::Access;
 
-/// Reads one whole message on a connection like `state`. Also checks that no beginning of it is taken for a message, and
-/// that damaged copies do no harm.
+/// Parses one complete message with a clone of `state`. Also checks that no prefix of it parses as a message, and that corrupted
+/// copies are handled safely.
 pub(crate) fn answer<'b, P: WireProtocol + Clone>(
     state: &P,
     bytes: &'b [u8],
@@ -28,7 +28,7 @@ pub(crate) fn answer<'b, P: WireProtocol + Clone>(
     message.answer
 }
 
-/// Copies of `bytes` with a few changed, as many as `DEPBENCH_FUZZ` says.
+/// Returns copies of `bytes` with a few bytes changed. `DEPBENCH_FUZZ` sets the number of copies.
 pub(crate) fn damaged(bytes: &[u8]) -> impl Iterator<Item = Vec<u8>> {
     let copies = std::env::var("DEPBENCH_FUZZ").map_or(1000, |count| count.parse().unwrap());
     let mut random = Xoshiro256PlusPlus::seed_from_u64(1);

@@ -1,4 +1,4 @@
-//! How often a program prints its status, and so whether lines are missing.
+//! Estimates how often a program prints its status, in order to detect missing lines.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -9,12 +9,12 @@ const REMEMBERED: usize = 16;
 /// On a busy machine a line may be this late although none is missing.
 const LATE: Duration = Duration::from_millis(750);
 
-/// The latest times from one status to the next.
+/// The most recent periods between statuses.
 #[derive(Debug, Default)]
 pub(super) struct Cadence(VecDeque<Duration>);
 
 impl Cadence {
-    /// Takes the time in which so many statuses have come. Returns the usual period if that time is too long for them.
+    /// Records that `statuses` statuses arrived within `elapsed`. Returns the usual period if they took too long.
     pub(super) fn take(&mut self, elapsed: Duration, statuses: u32) -> Option<Duration> {
         let statuses = statuses.max(1);
         let usual = self.usual();
@@ -25,8 +25,8 @@ impl Cadence {
         usual.filter(|usual| elapsed > *usual * statuses + usual.mul_f64(0.75).max(LATE))
     }
 
-    /// The period that the program was started with, as soon as it shows: the one that it has `announced`, and then the
-    /// shorter of its first two. Later there is none, because a fault may slow its lines down for a while.
+    /// Estimates the program's configured period: at first the `announced` one, and then the shorter of the first two observed.
+    /// Returns `None` afterwards, because a fault may slow the lines down for a while.
     pub(super) fn first_period(&self, announced: Option<Duration>) -> Option<Duration> {
         match self.0.len() {
             0 => announced,
@@ -35,7 +35,7 @@ impl Cadence {
         }
     }
 
-    /// The median period. One alone says nothing, because a first line may be out of step.
+    /// Returns the median period. It needs two samples, because the first line may be out of step.
     fn usual(&self) -> Option<Duration> {
         let mut periods: Vec<Duration> = self.0.iter().copied().collect();
         periods.sort_unstable();
@@ -47,7 +47,7 @@ impl Cadence {
 mod tests {
     use super::*;
 
-    /// The places of those that are gaps, among times in milliseconds and the number of statuses in each.
+    /// Returns the indices of the gaps among pairs of elapsed milliseconds and numbers of statuses.
     fn gaps(times: &[(u64, u32)]) -> Vec<usize> {
         let mut cadence = Cadence::default();
         let is_gap = |place: &usize| {
@@ -66,7 +66,7 @@ mod tests {
             [2, 4]
         );
         assert_eq!(gaps(&[(1000, 1), (1000, 1), (1600, 1), (400, 1)]), [0; 0]);
-        // The first is out of step; three are kept in a buffer.
+        // The first line is out of step, and the last three were buffered.
         assert_eq!(gaps(&[(100, 1), (5000, 1), (5000, 1), (15_000, 3)]), [0; 0]);
     }
 }

@@ -1,4 +1,4 @@
-//! What can be wrong with a load program, and is told before anything is started.
+//! Validates the settings of a load program before anything is started.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use crate::spec::{Mode, Workload};
 /// Longer preparations belong before the run.
 const LONGEST_START: Span = Span::seconds(3600);
 
-/// Adds what is wrong with `command`, the program that makes the load of `workload`. `at` is the place of the workload.
+/// Validates `command`, the load program of `workload`. `at` is the field path of the workload.
 pub(crate) fn check(
     command: &CommandLoad,
     workload: &Workload,
@@ -61,7 +61,7 @@ pub(crate) fn check(
     reject_unused(&used, command, workload, at, problems);
 }
 
-/// Every text with placeholders, and its place.
+/// Returns every string that may contain placeholders, with its field path.
 fn texts<'a>(command: &'a CommandLoad, at: &FieldPath) -> Vec<(FieldPath, &'a str)> {
     let mut texts = Vec::new();
     for (field, argv) in [("prepare", &command.prepare), ("run", &command.run)] {
@@ -74,7 +74,7 @@ fn texts<'a>(command: &'a CommandLoad, at: &FieldPath) -> Vec<(FieldPath, &'a st
     texts
 }
 
-/// Objects to a placeholder that nothing can be filled in for.
+/// Reports a placeholder that has no value.
 fn unknown(name: &str, workload: &Workload, at: &FieldPath, problems: &mut Problems) {
     if !placeholders::all().any(|known| known == name) {
         let known = placeholders::all().map(|name| format!("`{{{name}}}`"));
@@ -96,7 +96,7 @@ fn unknown(name: &str, workload: &Workload, at: &FieldPath, problems: &mut Probl
     }
 }
 
-/// Objects to settings that have no effect, because the program does not get them.
+/// Rejects settings that have no effect because they are not passed to the program.
 fn reject_unused(
     used: &BTreeSet<String>,
     command: &CommandLoad,
@@ -111,7 +111,7 @@ fn reject_unused(
         (
             "connections",
             "connections",
-            // A cell has never more than clients.
+            // A cell never has more connections than clients.
             [usual.connections, usual.connections.min(workload.clients)]
                 .contains(&workload.connections),
         ),

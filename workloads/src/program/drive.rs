@@ -15,13 +15,13 @@ use crate::job::LoadJob;
 use crate::load::{EarlyEnd, Reporter};
 use crate::report::{LoadNotice, LoadReport, LoadTotals, NoticeKind};
 
-/// Lines that come more often than this fit into any phase of a few seconds, and their times vary too much to be foreseen.
+/// Lines that come more often than this fit into any phase of a few seconds, and their times vary too much to be predicted.
 const LONG_PERIOD: Duration = Duration::from_secs(3);
 
-/// Makes the load of `job` with a program, until the last phase is over. What it prints goes to standard error, which is the
-/// log of a worker.
+/// Runs the load of `job` with an external program until the last phase is over. The program's output goes to standard error,
+/// which is the worker's log.
 ///
-/// The load's time starts with the first line that tells of operations.
+/// The load's clock starts with the first line that reports operations.
 pub(crate) fn run(
     job: &LoadJob,
     command: &CommandLoad,
@@ -42,7 +42,7 @@ pub(crate) fn run(
         at: first.at,
         wall: Wall::from_unix_nanos(Wall::now().unix_nanos() - since),
     });
-    // What they have so far is of the time before.
+    // Discard the histograms from before the start.
     histograms.next().map_err(LoadError::Program)?;
     let mut totals = LoadTotals::default();
     let mut early_end = EarlyEnd::of(job);
@@ -68,7 +68,7 @@ pub(crate) fn run(
                 ),
             }));
         }
-        // Numbers that were objected to are not shown in the warm-up either.
+        // Unreliable numbers are not reported, even during the warm-up.
         let intervals = interval_builder.take(at, &batch.told.statuses, distributions);
         for interval in intervals.into_iter().filter(|_| objection.is_none()) {
             totals.ok += interval.ok;
@@ -84,7 +84,7 @@ pub(crate) fn run(
     Ok(())
 }
 
-/// Fails as soon as it is clear that a phase gets no numbers.
+/// Fails as soon as it is clear that a phase will have no measurements.
 fn check_coverage(
     interval_builder: &IntervalBuilder,
     program: &StatusCollector<'_>,
@@ -102,7 +102,7 @@ fn check_coverage(
     }))
 }
 
-/// Runs the program that comes before to its end.
+/// Runs the `prepare` command to completion.
 fn prepare(
     command: &CommandLoad,
     deadline: Monotonic,

@@ -1,4 +1,4 @@
-//! How the status lines of each program are read. A format gives the right numbers, or it objects and names what would help.
+//! Parsers for the status lines of each program. A parser either returns correct numbers, or raises an objection with a remedy.
 
 mod go_ycsb;
 mod memtier;
@@ -17,34 +17,34 @@ use pattern::Pattern;
 use super::spec::{CommandLoad, StatusLines};
 use super::status::Told;
 
-/// Reads what one run of a program prints.
+/// A parser for the output of one run of a program.
 pub(super) trait StatusFormat {
-    /// Takes any line, and adds what it tells to `told`. Returns whether it is a status line.
+    /// Parses a line and adds its data to `parsed`. Returns whether it is a status line.
     fn read(&mut self, line: &str, told: &mut Told) -> bool;
 
-    /// Completes `told` once all lines have been read that came together.
+    /// Completes `parsed` after the last line of a batch.
     fn finish(&mut self, _told: &mut Told) {}
 
-    /// What makes the program print a status line every second, as advice to the user.
+    /// Returns advice on how to make the program print a status line every second.
     fn advice(&self) -> &'static str;
 
-    /// The time between its status lines, if the program has told it.
+    /// Returns the period of the status lines, if the program has reported it.
     fn period(&self) -> Option<Duration> {
         None
     }
 
-    /// Whether the program has said that it is running, and with options by which it prints no status.
+    /// Returns whether the output shows that the program is running with its status lines disabled.
     fn runs_silently(&self) -> bool {
         false
     }
 
-    /// What is wrong with a command line that is known to be of this program.
+    /// Validates the program's command line.
     fn check(&self, _command: &CommandLine<'_>) -> Result<(), Unreadable> {
         Ok(())
     }
 }
 
-/// Why the lines of a program could not be read, and what would help.
+/// The reason why a program's output cannot be parsed, with a remedy.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Unreadable {
     pub(super) message: String,
@@ -64,7 +64,7 @@ impl Unreadable {
 pub(super) struct CommandLine<'a>(pub(super) &'a [String]);
 
 impl CommandLine<'_> {
-    /// Whether it starts this program itself. Nothing is known of the options that a script passes on.
+    /// Returns whether the command starts `program` directly. The options that a wrapper script passes are unknown.
     fn starts(&self, program: &str) -> bool {
         self.0.first().and_then(|path| path.rsplit('/').next()) == Some(program)
     }
@@ -74,7 +74,7 @@ impl CommandLine<'_> {
     }
 }
 
-/// The formats that have a name, as the experiment file has it.
+/// Returns the built-in formats, with their names in the experiment file.
 fn known() -> [(&'static str, Box<dyn StatusFormat>); 6] {
     [
         ("ycsb", Box::<ycsb::Ycsb>::default()),
@@ -89,16 +89,16 @@ fn known() -> [(&'static str, Box<dyn StatusFormat>); 6] {
     ]
 }
 
-/// The name of the known format that has this status line.
+/// Returns the name of the built-in format that recognises `line` as a status line.
 pub(super) fn recognise(line: &str) -> Option<&'static str> {
     let mut known = known().into_iter();
     known.find_map(|(name, mut format)| format.read(line, &mut Told::default()).then_some(name))
 }
 
-/// The reader of what the program of `command` prints.
+/// Creates the parser for the output of `command`.
 ///
 /// # Errors
-/// When its pattern is wrong.
+/// Fails if the pattern is invalid.
 pub(super) fn of(command: &CommandLoad) -> Result<Box<dyn StatusFormat>, Unreadable> {
     Ok(match &command.prints {
         StatusLines::Ycsb => Box::<ycsb::Ycsb>::default(),
@@ -116,8 +116,8 @@ mod tests {
     use super::*;
     use crate::program::status::Amount;
 
-    /// What a format makes of lines that come together: a text for each kind of operation with its successes, its errors,
-    /// and its mean, median, p99 and longest latency; or the objection.
+    /// Parses a batch of lines. Returns the objection if there is one, and otherwise a string for each kind of operation with its
+    /// successes, its errors, and its mean, median, p99 and maximum latency.
     pub(super) fn told(format: &mut dyn StatusFormat, lines: &str) -> Vec<String> {
         let mut told = Told::default();
         for line in lines.lines() {

@@ -9,20 +9,20 @@ use results::{Latency, Ops};
 use super::names::{is_counted_already, is_failure};
 use super::ycsb_names::{Measurement, YcsbOutcome};
 
-/// The property whose value YCSB puts before the names of its logs.
+/// The property that sets the prefix of YCSB's log files.
 const YCSB_PREFIX: &str = "hdrhistogram.output.path=";
 
-/// How YCSB begins a log, before the name of what it has measured.
+/// The start of a YCSB log, which is followed by the name of the measurement.
 const YCSB_HEADER: &str = "#[Logging for: ";
 
 /// The HdrHistogram interval logs in microseconds, `NAME.hdr`, that a program writes. `NAME` is an operation as YCSB calls it, or
-/// any other word without a dash for all operations together. YCSB's own logs say in their first line what they are of.
+/// any other word without a dash for all operations together. YCSB's own logs name their operation in the first line.
 #[derive(Debug)]
 pub(super) struct Histograms {
     dir: PathBuf,
-    /// How the names of the files begin.
+    /// The prefix of the file names.
     prefix: String,
-    /// Files that were last written before this time are of another run.
+    /// Files that were last written before this time belong to another run.
     since: SystemTime,
     logs: BTreeMap<PathBuf, Log>,
     unused: Vec<PathBuf>,
@@ -30,9 +30,9 @@ pub(super) struct Histograms {
 
 #[derive(Debug)]
 struct Log {
-    /// What it has the latencies of.
+    /// The name of the measured operation.
     name: String,
-    /// How much of it was read.
+    /// The number of bytes that have been read.
     read: u64,
 }
 
@@ -52,10 +52,10 @@ impl Histograms {
         }
     }
 
-    /// What was added since the last time.
+    /// Returns the histograms that were appended since the last call.
     ///
     /// # Errors
-    /// When a log cannot be read, or holds something else.
+    /// Fails if a log cannot be read or parsed.
     pub(super) fn next(&mut self) -> Result<Vec<(Ops, Latency)>, String> {
         let told = |path: &Path, error: String| format!("{}: {error}", path.display());
         let mut added = Vec::new();
@@ -88,7 +88,7 @@ impl Histograms {
             let Some(ops) = operations(&name, &names) else {
                 continue;
             };
-            // Comments, and the names of the columns.
+            // Skip the comments and the column headers.
             let lines = lines.lines().filter(|line| !line.starts_with(['#', '"']));
             for histogram in lines.filter_map(|line| line.rsplit(',').next()) {
                 let latency =
@@ -99,7 +99,7 @@ impl Histograms {
         Ok(found)
     }
 
-    /// The logs found since the last time whose names do not say which operations they are of.
+    /// Returns the logs found since the last call whose names do not identify an operation.
     pub(super) fn take_unused(&mut self) -> Vec<PathBuf> {
         std::mem::take(&mut self.unused)
     }
@@ -131,7 +131,7 @@ fn is_understood(name: &str) -> bool {
     operations(name, &BTreeSet::new()).is_some() || is_failure(name) || is_counted_already(name)
 }
 
-/// The operations of which the log `name` has the latencies; `None` for those that failed, or are in another log too.
+/// Returns the operations that the log `name` covers, or `None` if they are failures or another log covers them too.
 fn operations(name: &str, all: &BTreeSet<String>) -> Option<Ops> {
     match Measurement::of(name) {
         Some(measured) => {
@@ -216,7 +216,7 @@ mod tests {
         };
         let since = SystemTime::now() - std::time::Duration::from_secs(60);
         let read = [(Ops::Only(OpKind::Read), 1, 1.0)];
-        // A prefix in a file of properties is not known here.
+        // A prefix that is set in a properties file is unknown to the worker.
         log("run-1-READ.hdr", HEAD);
         log("my-numbers.hdr", "");
         let mut histograms = Histograms::of(dir.path(), &[], since);

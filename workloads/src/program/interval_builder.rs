@@ -10,25 +10,25 @@ use super::status::{Amount, OperationStatus, lines_by_name};
 use crate::job::PhaseSegment;
 use crate::load::{PlannedInterval, plan_intervals};
 
-/// How much earlier than a second of a phase ends a line may come that closes it.
+/// A line may arrive this much before the end of a planned interval and still close it.
 const EARLY: Duration = Duration::from_millis(100);
 
-/// Makes intervals out of what a program tells from line to line.
+/// Aggregates a program's status lines into intervals.
 ///
-/// An interval is the stretch between two lines, the second of which comes a second after the first, or with the end of a
-/// phase: nobody knows when in between its operations ended. One that lies across two phases belongs to neither.
+/// Intervals start and end at status lines, because the times of the operations between two lines are unknown. An interval ends
+/// after a second or with its phase. An interval that spans two phases belongs to neither.
 #[derive(Debug)]
 pub(super) struct IntervalBuilder {
     planned: Vec<PlannedInterval>,
-    /// The phases that take time, each with its start and its end.
+    /// The non-empty phases, each with its start and its end.
     phases: Vec<(Phase, Duration, Duration)>,
-    /// When the present one began, since the load started.
+    /// The start of the current interval, relative to the start of the load.
     begin: Duration,
     /// When the last line came.
     last: Duration,
-    /// What the present one has of each kind of operation that ever occurred.
+    /// The current interval's sums, for every kind of operation that has occurred so far.
     open: BTreeMap<Ops, Sum>,
-    /// The last totals, by the program's name for the operations, of successes and of errors.
+    /// The latest cumulative counts, by the program's operation name and by outcome.
     totals: BTreeMap<(String, IntervalOutcome), f64>,
     covered: BTreeSet<Phase>,
 }
@@ -39,7 +39,7 @@ enum IntervalOutcome {
     Failed,
 }
 
-/// What lines tell of a kind of operation, added up.
+/// The accumulated statuses of one kind of operation.
 #[derive(Debug, Default)]
 struct Sum {
     ok: f64,
@@ -86,21 +86,21 @@ impl IntervalBuilder {
         self.last + EARLY >= end.unwrap_or_default()
     }
 
-    /// Whether lines that come at this time can only tell of the warm-up.
+    /// Returns whether lines that arrive at `at` can cover only the warm-up.
     pub(super) fn is_warmup(&self, at: Duration) -> bool {
         let mut phases = self.phases.iter();
         phases.any(|(phase, _, end)| *phase == Phase::Warmup && at + EARLY < *end)
     }
 
-    /// The first phase after the warm-up that has no interval and will get none. Without a `period` at which lines go on
-    /// to come, only phases that are over are judged.
+    /// The first phase after the warm-up that has no interval and will get none. Without the `period` of future lines, only
+    /// phases that are over are judged.
     pub(super) fn uncovered_phase(&self, period: Option<Duration>) -> Option<Phase> {
         let will_be_covered = |phase: Phase, start: Duration, end: Duration| {
             if self.last + EARLY >= end {
                 return false;
             }
             period.is_none_or(|period| {
-                // Of the stretches around its start, one is the first that can lie in it.
+                // The first span between lines that can fit in the phase is one of the two around its start.
                 let passed = start.saturating_sub(self.last).div_duration_f64(period) as u32;
                 let begins = [passed, passed + 1].map(|lines| self.last + period * lines);
                 begins
@@ -117,8 +117,8 @@ impl IntervalBuilder {
         uncovered.map(|(phase, ..)| phase)
     }
 
-    /// Takes lines that came together, so long after the load started, and the distributions since the ones before. Gives
-    /// the intervals that end with them.
+    /// Adds a batch of statuses that arrived `at` after the start of the load, and the distributions since the previous batch.
+    /// Returns the intervals that the batch completes.
     pub(super) fn take(
         &mut self,
         at: Duration,
@@ -149,7 +149,7 @@ impl IntervalBuilder {
         ended
     }
 
-    /// When the present second of a phase ends.
+    /// Returns the end of the current planned interval.
     fn next_end(&self) -> Duration {
         let over = self
             .planned
@@ -160,7 +160,7 @@ impl IntervalBuilder {
             .unwrap_or_default()
     }
 
-    /// The phase in which nearly all of a stretch lies.
+    /// Returns the phase that contains nearly all of `begin..end`.
     fn phase_of(&self, begin: Duration, end: Duration) -> Option<Phase> {
         let length = end - begin;
         let holds = |(_, from, to): &&(Phase, Duration, Duration)| {
@@ -173,7 +173,7 @@ impl IntervalBuilder {
     fn add(&mut self, statuses: &[OperationStatus], since_last: Duration) {
         let lines = lines_by_name(statuses);
         for status in statuses {
-            // Of several lines at once, each has a rate of a part of the time.
+            // If several lines arrive together, each rate applies to an equal share of the time.
             let seconds = since_last.as_secs_f64() / f64::from(lines[status.name.as_str()]);
             let name = &status.name;
             let ok = self.count(status.ok, (name, IntervalOutcome::Ok), seconds);
@@ -187,14 +187,14 @@ impl IntervalBuilder {
         }
     }
 
-    /// How many that is since the line before.
+    /// Converts `amount` to a count since the previous line.
     fn count(&mut self, amount: Amount, of: (&str, IntervalOutcome), seconds: f64) -> f64 {
         match amount {
             Amount::New(count) => count,
             Amount::Rate(rate) => rate * seconds,
             Amount::Total(total) => {
                 let before = self.totals.insert((of.0.to_owned(), of.1), total);
-                // A program that begins again counts from zero.
+                // A restarted program counts from zero.
                 let before = before.filter(|before| *before <= total);
                 total - before.unwrap_or(0.0)
             }
@@ -222,7 +222,7 @@ impl Sum {
             let max = self.latency.max.zip(latency.max);
             self.latency = LatencyFigures {
                 max: max.map(|(one, other)| one.max(other)),
-                // They do not follow from those of the parts.
+                // Percentiles cannot be derived from those of the parts.
                 ..LatencyFigures::default()
             };
         }
@@ -237,7 +237,7 @@ impl Sum {
                 .then_some((ErrorKind::Unknown, errors))
                 .into_iter()
                 .collect(),
-            // Programs without this kind of operation in their last lines say that there was none.
+            // If the latest lines omit this kind of operation, there were none of it.
             failures: self.failures.max(FailureDetail::Count),
             latency: self.distribution,
             figures: LatencyFigures {
@@ -284,7 +284,7 @@ mod tests {
         Duration::from_millis(millis)
     }
 
-    /// Phase, begin and length in milliseconds, and successes.
+    /// Returns the phase, the start and length in milliseconds, and the successes of each interval.
     fn shown(intervals: &[Interval]) -> Vec<(Phase, i64, u128, u64)> {
         let shown = intervals.iter().map(|one| {
             let start = one.start.nanos() / 1_000_000;
@@ -303,7 +303,7 @@ mod tests {
         assert_eq!(take(250, 100.0, 1.0), []);
         assert_eq!(take(500, 300.0, 2.0), []);
         assert_eq!(take(750, 0.0, f64::NAN), []);
-        // A little early is in time.
+        // A slightly early line closes the interval.
         let first = take(990, 0.0, f64::NAN);
         assert_eq!(shown(&first), [(Phase::Warmup, 0, 990, 100)]);
         assert_eq!(
@@ -311,7 +311,7 @@ mod tests {
             (Some(1.75), None)
         );
         assert_eq!(first[0].failures, FailureDetail::Nothing);
-        // And so is a little late, without the rest of the second.
+        // A slightly late line closes it too.
         let second = take(2040, 1000.0, 3.0);
         assert_eq!(shown(&second), [(Phase::Baseline, 990, 1050, 1050)]);
         assert!(interval_builder.are_over());
@@ -331,7 +331,7 @@ mod tests {
         assert_eq!(first[0].known_late(), None);
         let second = interval_builder.take(millis(2000), &total(800.0, 9.0), Vec::new());
         assert_eq!((second[0].ok, second[0].known_errors()), (0, Some(7)));
-        // It has begun again.
+        // The program has restarted.
         let write = status(OpKind::Write, Amount::New(5.0), Some(Amount::New(0.0)));
         let statuses = [total(40.0, 0.0).as_slice(), &[write]].concat();
         let third = interval_builder.take(millis(3000), &statuses, Vec::new());
@@ -400,7 +400,7 @@ mod tests {
         assert_eq!(uncovered(10, 10, 10), None);
     }
 
-    /// It would take many minutes if each line were compared with all others.
+    /// This test would take many minutes if each line were compared with all others.
     #[test]
     fn a_burst_of_lines_is_added_up() {
         let segments = segments(&[(Phase::Baseline, 1)]);

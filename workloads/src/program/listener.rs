@@ -11,43 +11,43 @@ use super::status::{Amount, Told, lines_by_name};
 use crate::clock;
 use crate::error::LoadError;
 
-/// Lines that come so soon after each other tell of the same time, such as one for each kind of operation.
+/// Lines that arrive within this time form one batch, for example with one line for each kind of operation.
 const TOGETHER: Duration = Duration::from_millis(50);
 
-/// Without a status line for so long, nobody knows what the clients saw.
+/// After this long without a status line, the clients' results are unknown.
 const LONGEST_SILENCE: Duration = Duration::from_secs(15);
 
-/// How long a program that seems to run without status lines gets to print one after all.
+/// The grace period for a program that seems to have its status lines disabled.
 const BENEFIT_OF_DOUBT: Duration = Duration::from_secs(5);
 
-/// The rest of a longer line is left out of messages.
+/// Lines are truncated to this length in messages.
 const LONGEST_QUOTE: usize = 200;
 
-/// Understands the status lines of the running program.
+/// Collects and parses the status lines of the running program.
 pub(super) struct StatusCollector<'a> {
     command: &'a CommandLoad,
     process: LoadProcess<'a>,
     format: Box<dyn StatusFormat>,
     cadence: Cadence,
-    /// When the last status came, from the first operations on.
+    /// The arrival time of the last status, once operations have started.
     last: Option<Monotonic>,
-    /// The first of the last lines that came together and were no status lines. It is the likeliest to be meant as one.
+    /// The first line of the latest batch of unrecognised lines. It is the most likely to have been meant as a status line.
     passed_over: Option<String>,
 }
 
 /// Status lines that came together.
 #[derive(Debug)]
 pub(super) struct StatusBatch {
-    /// When the first of them came.
+    /// The arrival time of the first line.
     pub(super) at: Monotonic,
     pub(super) told: Told,
 }
 
 impl<'a> StatusCollector<'a> {
-    /// Starts the program, and waits until it tells of operations that succeeded.
+    /// Starts the program, and waits until it reports successful operations.
     ///
     /// # Errors
-    /// When it does not before `deadline`.
+    /// Fails if it reports none before `deadline`.
     pub(super) fn start(
         command: &'a CommandLoad,
         deadline: Monotonic,
@@ -73,7 +73,7 @@ impl<'a> StatusCollector<'a> {
         Err(listener.not_started(last))
     }
 
-    /// Why there were no operations, given what the last status lines told, if there were any.
+    /// Returns the error for a program that reported no operations. `last` holds its latest statuses, if it printed any.
     fn not_started(&self, last: Option<Told>) -> LoadError {
         let within = self.command.start_within;
         let Some(last) = last else {
@@ -95,10 +95,10 @@ impl<'a> StatusCollector<'a> {
         })
     }
 
-    /// What it tells next.
+    /// Waits for the next batch of status lines.
     ///
     /// # Errors
-    /// When it ends, or says nothing for too long.
+    /// Fails if the program exits or is silent for too long.
     pub(super) fn next(&mut self) -> Result<StatusBatch, LoadError> {
         let Some(mut batch) = self.until(clock::now() + LONGEST_SILENCE)? else {
             let silence = LONGEST_SILENCE.as_secs();
@@ -110,7 +110,8 @@ impl<'a> StatusCollector<'a> {
         let lines = lines_by_name(&batch.told.statuses).into_values().max();
         let usual = self.cadence.take(elapsed, lines.unwrap_or(1));
         let passed_over = self.passed_over.take();
-        // Of a known format every line is read, and each tells of all the time since the one before.
+        // Only patterns can leave gaps. A built-in format parses every line, and each covers the whole time since the previous
+        // one.
         if let (Some(usual), StatusLines::Pattern(_)) = (usual, &self.command.prints)
             && batch.told.objection.is_none()
         {
@@ -120,7 +121,7 @@ impl<'a> StatusCollector<'a> {
         Ok(batch)
     }
 
-    /// The time between its status lines, at the moments early in the load at which that becomes known.
+    /// Returns the period of the status lines. It is available only at the points early in the load when it is estimated.
     pub(super) fn period(&self) -> Option<Duration> {
         self.cadence.first_period(self.format.period())
     }
@@ -162,19 +163,19 @@ impl<'a> StatusCollector<'a> {
         }
     }
 
-    /// The error that the program has done `what`.
+    /// Returns an error that consists of the program's name followed by `what`.
     pub(super) fn failed(&self, what: &str) -> LoadError {
         LoadError::Program(format!("`{}` {what}", self.command.program()))
     }
 
-    /// The same, with the way to a status line every second.
+    /// Returns the error of `failed`, with advice on how to get a status line every second.
     pub(super) fn advised(&self, what: &str) -> LoadError {
         self.failed(&format!("{what}: {}", self.format.advice()))
     }
 }
 
-/// Why the numbers that come after a gap of `elapsed` cannot be taken for all of it, if that is so. A total always can. A count
-/// can unless the program has printed other lines meanwhile, since which it may count. A rate may be of any part of the gap.
+/// Returns an objection if the numbers after a gap of `elapsed` may not cover the whole gap. A total always covers it. A count
+/// does unless the program printed other lines meanwhile, which may have reset it. A rate may apply to any part of the gap.
 fn gap_objection(
     told: &Told,
     elapsed: Duration,

@@ -1,20 +1,20 @@
-//! What the names mean that programs give to their operations.
+//! Classifies the operation names that load programs use.
 
 use results::{OpKind, Ops};
 
-/// Names that programs have for operations that read.
+/// The names of read operations.
 const READS: [&str; 12] = [
     "exists", "find", "get", "hget", "lrange", "mget", "query", "range", "read", "scan", "search",
     "select",
 ];
 
-/// Names that programs have for operations that write.
+/// The names of write operations.
 const WRITES: [&str; 21] = [
     "append", "del", "delete", "hset", "incr", "insert", "lpop", "lpush", "mset", "put", "rpop",
     "rpush", "sadd", "set", "spop", "update", "upsert", "write", "xadd", "zadd", "zpopmin",
 ];
 
-/// Words by which the name of an operation says that it failed. Most are statuses of YCSB and its bindings.
+/// The words that mark an operation name as a failure. Most are statuses of YCSB and its bindings.
 const FAILURES: [&str; 18] = [
     "bad request",
     "cancelled",
@@ -39,10 +39,10 @@ const FAILURES: [&str; 18] = [
 /// First words of lines that add up all other operations.
 const SUMS: [&str; 5] = ["all", "overall", "sum", "total", "totals"];
 
-/// What YCSB and its ports measure besides the operations that it consists of, which they count too.
+/// Derived measurements of YCSB and its ports, whose underlying operations are counted separately.
 const COUNTED_ALREADY: [&str; 2] = ["read modify write", "scan latency per record"];
 
-/// The words of a name in small letters, however the program separates them.
+/// Splits a name into lower-case words at any separator.
 fn words(name: &str) -> impl Iterator<Item = String> {
     let words = name.split(|c: char| !c.is_ascii_alphanumeric());
     words
@@ -57,7 +57,7 @@ fn has_any(name: &str, phrases: &[&str]) -> bool {
         .any(|phrase| text.contains(&format!(" {phrase} ")))
 }
 
-/// Whether what is counted under this name has failed, as under `READ_ERROR` or `UPDATE-FAILED`.
+/// Returns whether `name` denotes failed operations, such as `READ_ERROR` or `UPDATE-FAILED`.
 pub(super) fn is_failure(name: &str) -> bool {
     has_any(name, &FAILURES)
 }

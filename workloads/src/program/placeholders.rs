@@ -1,4 +1,4 @@
-//! What stands for the placeholders in the arguments of a load program.
+//! Substitutes the placeholders in the arguments of a load program.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
@@ -11,16 +11,16 @@ use vocab::units::Span;
 
 use crate::spec::{Mode, Workload};
 
-/// The placeholders of the member that leads, or else of the first.
+/// The placeholders that describe the leader, or the first member if there is no leader.
 const OF_MEMBER: [&str; 4] = ["name", "address", "port", "index"];
 
 /// The placeholders of all members, and of the program itself.
 const OF_ALL: [&str; 5] = ["members", "addresses", "count", "data", "seconds"];
 
-/// Fields of the workload, by the same names.
+/// The placeholders for the workload's fields of the same names.
 const OF_WORKLOAD: [&str; 6] = ["clients", "connections", "write", "value", "keys", "rate"];
 
-/// Every placeholder that there is.
+/// Returns the names of all placeholders.
 pub(super) fn all() -> impl Iterator<Item = &'static str> {
     let names = OF_MEMBER.into_iter().chain(OF_ALL);
     names.chain(OF_WORKLOAD)
@@ -36,12 +36,12 @@ pub(super) fn of(text: &str) -> BTreeSet<String> {
     found
 }
 
-/// What a load program must know of the trial.
+/// The details of a trial that a load program needs.
 #[derive(Debug, Clone)]
 pub struct LoadPlace {
-    /// The members of the target: the node of each, and where it takes requests.
+    /// The node and the client address of each member of the target.
     pub members: Vec<(NodeName, SocketAddr)>,
-    /// Which of them leads, if one does.
+    /// The leader's node, if there is a leader.
     pub leader: Option<NodeName>,
     /// The working directory of the program.
     pub data: PathBuf,
@@ -50,7 +50,7 @@ pub struct LoadPlace {
 }
 
 impl LoadPlace {
-    /// A text with its placeholders filled in. What is unknown stays as it is; it was refused when the file was read.
+    /// Fills in the placeholders of `text`. Unknown ones are left unchanged, since validation has already rejected them.
     pub(super) fn fill(&self, workload: &Workload, text: &str) -> String {
         let Ok(filled) = fill(text, |found| {
             let value = self.value(found).or_else(|| setting(workload, found.name));

@@ -17,13 +17,13 @@ use vocab::time::Monotonic;
 use crate::clock;
 use crate::error::LoadError;
 
-/// How often to look whether the program has ended: something that it left running may hold its output open.
+/// The interval for checking whether the program has exited. A process that it left running may keep its output open.
 const LOOK_AGAIN: Duration = Duration::from_millis(100);
 
-/// How long it may take to end after SIGTERM. Then it is killed.
+/// The time between SIGTERM and SIGKILL.
 const STOP_WITHIN: Duration = Duration::from_secs(5);
 
-/// The rest of a longer line is left out.
+/// Longer lines are truncated.
 const LONGEST_LINE: usize = 64 << 10;
 
 /// The signal that ends a worker, and the program with it. A worker that starts a program blocks it in all its threads.
@@ -31,8 +31,8 @@ pub(crate) fn stop_signal() -> SigSet {
     SigSet::from(Signal::SIGTERM)
 }
 
-/// A running program, whose output is read line by line and kept in a log. It ends with this value, and with the thread
-/// that started it.
+/// A running program, whose output is read line by line and kept in a log. It is killed on drop, or when the thread that started
+/// it exits.
 pub(crate) struct LoadProcess<'a> {
     child: Child,
     /// Standard output and standard error, until they are closed.
@@ -42,21 +42,21 @@ pub(crate) struct LoadProcess<'a> {
     told_to_stop: SignalFd,
 }
 
-/// What comes next of a program.
+/// An event from a running program.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum ProcessEvent {
     /// The program printed a line.
     Line(PrintedLine),
-    /// Nothing in time.
+    /// The deadline passed.
     Nothing,
-    /// It has ended: how, in words.
+    /// The program exited. The text describes its exit status.
     End(String),
 }
 
-/// What a program has printed, without the end of the line, which may also be a carriage return.
+/// A line of output without its terminator, which is a newline or a carriage return.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct PrintedLine {
-    /// When it was read.
+    /// The time at which the line was read.
     pub(crate) at: Monotonic,
     pub(crate) text: String,
 }
@@ -65,7 +65,7 @@ impl<'a> LoadProcess<'a> {
     /// Starts a program with its arguments.
     ///
     /// # Errors
-    /// When it cannot be started.
+    /// Fails if it cannot be started.
     pub(crate) fn start(
         argv: &[String],
         env: &BTreeMap<String, String>,
@@ -83,7 +83,7 @@ impl<'a> LoadProcess<'a> {
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
-            // So that it can be stopped with all that it starts.
+            // A separate process group lets the program be stopped together with its descendants.
             .process_group(0);
         // SAFETY: between fork and exec only a system call is made.
         unsafe {
@@ -105,7 +105,7 @@ impl<'a> LoadProcess<'a> {
     /// Waits for the next line, until `deadline` at most.
     ///
     /// # Errors
-    /// When this process is told to stop, or the system refuses something.
+    /// Fails if this process is told to stop, or a system call fails.
     pub(crate) fn next(&mut self, deadline: Monotonic) -> io::Result<ProcessEvent> {
         loop {
             if let Some(line) = self.lines.pop_front() {
@@ -115,7 +115,7 @@ impl<'a> LoadProcess<'a> {
             if now >= deadline {
                 return Ok(ProcessEvent::Nothing);
             }
-            // Before reading, so that nothing is missed that it wrote before it ended.
+            // Check before reading, so that no output from before the exit is missed.
             let end = self.end()?;
             let wait = match end {
                 Some(_) => Duration::ZERO,
@@ -134,10 +134,10 @@ impl<'a> LoadProcess<'a> {
         }
     }
 
-    /// Stops the program and all that it has started. Its last words go to the log.
+    /// Stops the program and its process group, and logs its remaining output.
     ///
     /// # Errors
-    /// When the system refuses something.
+    /// Fails if a system call fails.
     pub(crate) fn stop(mut self) -> io::Result<()> {
         self.signal(Signal::SIGTERM);
         let deadline = clock::now() + STOP_WITHIN;
@@ -145,7 +145,7 @@ impl<'a> LoadProcess<'a> {
         Ok(())
     }
 
-    /// How it ended, if it has. Its number stays its own until this value is dropped.
+    /// Describes the exit status if the program has exited. The process is not reaped until drop, so its PID cannot be reused.
     fn end(&self) -> io::Result<Option<String>> {
         let flags = WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT;
         Ok(match waitid(Id::Pid(self.pid()), flags)? {
@@ -155,7 +155,7 @@ impl<'a> LoadProcess<'a> {
         })
     }
 
-    /// Reads what there is, and waits for it if there is nothing; false if nothing came.
+    /// Reads the available output, waiting up to `wait` for some. Returns false if nothing arrived.
     fn read(&mut self, wait: Duration) -> io::Result<bool> {
         let pipes = self.outputs.iter().map(|output| output.pipe.as_fd());
         let watched = [self.told_to_stop.as_fd()].into_iter().chain(pipes);
@@ -182,7 +182,7 @@ impl<'a> LoadProcess<'a> {
     }
 
     fn signal(&self, signal: Signal) {
-        // Its group has its number. All of it may have ended.
+        // The process group's ID equals the PID. The whole group may already have exited.
         let _ended = killpg(self.pid(), signal);
     }
 
@@ -201,7 +201,7 @@ impl Drop for LoadProcess<'_> {
 struct OutputStream {
     pipe: File,
     closed: bool,
-    /// The beginning of a line.
+    /// The incomplete last line.
     partial: Vec<u8>,
 }
 
@@ -214,7 +214,7 @@ impl OutputStream {
         }
     }
 
-    /// Reads once, when there is something to read; false if it was closed instead.
+    /// Reads once from a readable pipe. Returns false if the pipe is closed.
     fn read(
         &mut self,
         at: Monotonic,
@@ -241,7 +241,7 @@ impl OutputStream {
         let text = String::from_utf8_lossy(&self.partial).trim().to_owned();
         self.partial.clear();
         if !text.is_empty() {
-            // The load is worth more than its log.
+            // A failure to log must not stop the load.
             let _unwritten = writeln!(log, "{text}");
             lines.push_back(PrintedLine { at, text });
         }
@@ -257,7 +257,7 @@ mod tests {
         LoadProcess::start(&argv, &BTreeMap::new(), log).unwrap()
     }
 
-    /// All lines, and how it ended.
+    /// Runs `script` and returns its lines and its exit status.
     fn run(script: &str) -> (Vec<String>, String) {
         let mut log = Vec::new();
         let mut process = start(script, &mut log);

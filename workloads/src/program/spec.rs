@@ -80,12 +80,13 @@ impl DecimalMark {
 }
 
 impl CommandLoad {
-    /// The program, as messages call it.
+    /// Returns the program's name for use in messages.
     pub fn program(&self) -> &str {
         self.run.first().map_or("", String::as_str)
     }
 
-    /// What must be installed on the client node. Programs with a placeholder in their name are there only later.
+    /// Returns the programs that must be installed on the client node. Those with a placeholder in their name are omitted,
+    /// because they exist only later.
     pub fn programs(&self) -> Vec<&str> {
         let programs = [&self.prepare, &self.run].into_iter();
         let programs = programs.filter_map(|argv| argv.first());
@@ -93,7 +94,7 @@ impl CommandLoad {
         programs.filter(|program| !program.contains('{')).collect()
     }
 
-    /// The same with all placeholders filled in, for the load that `workload` describes.
+    /// Returns a copy with all placeholders filled in, for the load that `workload` describes.
     #[must_use]
     pub fn filled(&self, workload: &Workload, place: &LoadPlace) -> CommandLoad {
         let fill = |text: &String| place.fill(workload, text);

@@ -4,24 +4,24 @@ use results::{LatencyFigures, Ops};
 
 use super::names::kind;
 
-/// What status lines tell that came together.
+/// The result of parsing a batch of status lines.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(super) struct Told {
     pub(super) statuses: Vec<OperationStatus>,
-    /// Why these numbers must not count in a phase, and what would help. The words follow the name of the program.
+    /// The reason why these numbers must not count in a phase, with a remedy. In messages, the text follows the program's name.
     pub(super) objection: Option<String>,
 }
 
-/// What a status line tells of one kind of operation.
+/// The numbers in a status line for one kind of operation.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct OperationStatus {
-    /// The program's name for these operations: totals go on from the one before of the same name.
+    /// The program's name for these operations. Cumulative totals are tracked by this name.
     pub(super) name: String,
-    /// What that is here.
+    /// The corresponding kind of operation in depbench.
     pub(super) ops: Ops,
     /// Operations that succeeded.
     pub(super) ok: Amount,
-    /// Operations that failed, if it tells.
+    /// Operations that failed, if the program reports them.
     pub(super) errors: Option<Amount>,
     /// Latencies since the line before.
     pub(super) latency: LatencyFigures,
@@ -39,7 +39,7 @@ impl OperationStatus {
         }
     }
 
-    /// The same with a mean latency in milliseconds.
+    /// Sets the mean latency in milliseconds.
     pub(super) fn with_mean(mut self, mean: Option<f64>) -> OperationStatus {
         self.latency.mean = mean;
         self
@@ -55,19 +55,19 @@ pub(super) fn lines_by_name(statuses: &[OperationStatus]) -> BTreeMap<&str, u32>
     lines
 }
 
-/// How many operations there were.
+/// A number of operations.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Amount {
-    /// Since the line before.
+    /// The count since the previous line.
     New(f64),
-    /// Since the program started.
+    /// The count since the program started.
     Total(f64),
-    /// Each second since the line before.
+    /// The rate per second since the previous line.
     Rate(f64),
 }
 
 impl Amount {
-    /// Whether there was any.
+    /// Returns whether the amount is above zero.
     pub(super) fn is_some(self) -> bool {
         let (Amount::New(amount) | Amount::Total(amount) | Amount::Rate(amount)) = self;
         amount > 0.0

@@ -1,19 +1,19 @@
-//! The names under which YCSB measures, in its status lines and in its logs of latencies.
+//! The measurement names in YCSB's status lines and latency logs.
 
 use results::Ops;
 
 use super::names::{is_counted_already, is_failure, kind};
 
-/// What YCSB puts before an operation whose latencies count from the moment it was due (`measurement.interval=both`).
+/// YCSB's prefix for an operation whose latencies count from the moment it was due (`measurement.interval=both`).
 const FROM_DUE_TIME: &str = "Intended-";
 
-/// What it puts before the names in the first half of `hdrhistogram+raw` and `hdrhistogram+histogram`.
+/// YCSB's prefix for the names in the first half of `hdrhistogram+raw` and `hdrhistogram+histogram`.
 pub(super) const COMBINED: &str = "Hdr";
 
-/// What YCSB has measured under a name, such as `READ`, `Intended-READ` or `UPDATE-FAILED`.
+/// A parsed YCSB measurement name, such as `READ`, `Intended-READ` or `UPDATE-FAILED`.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Measurement<'a> {
-    /// The operation.
+    /// The name without its prefixes and suffixes.
     pub(super) op: &'a str,
     pub(super) ops: Ops,
     pub(super) outcome: YcsbOutcome,
@@ -22,16 +22,16 @@ pub(super) struct Measurement<'a> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum YcsbOutcome {
     Ok,
-    /// The same operations once more, with other latencies.
+    /// A second measurement of the successful operations, with latencies from their due times.
     OkFromDueTime,
-    /// Also `-NOT_FOUND` and other answers, if YCSB is told to list them.
+    /// Failed operations. This includes `-NOT_FOUND` and other statuses if YCSB is configured to list them.
     Failed,
     /// A binding's own kind of failure, or one more measurement of operations that succeeded.
     Unknown,
 }
 
 impl Measurement<'_> {
-    /// `None` for what is no operation on the store, or counted under other names already.
+    /// Returns `None` if `name` is not an operation on the store, or is already counted under other names.
     pub(super) fn of(name: &str) -> Option<Measurement<'_>> {
         let name = name.strip_prefix(COMBINED).unwrap_or(name);
         let (plain, from_due_time) = match name.strip_prefix(FROM_DUE_TIME) {

@@ -39,7 +39,7 @@ fn default_up_to() -> NonZeroU32 {
 }
 
 impl LoadGoal {
-    /// The most clients that are tried; `None` if a rate is searched for.
+    /// Returns the maximum number of clients to try, or `None` if the search is for a rate.
     pub fn most_clients(self) -> Option<NonZeroU32> {
         match self {
             LoadGoal::MaxCpu { up_to } | LoadGoal::MaxThroughput { up_to } => Some(up_to),
@@ -128,7 +128,7 @@ impl Workload {
         }
     }
 
-    /// A copy of this workload in a closed loop of so many clients, without a search.
+    /// A copy of this workload in a closed loop of this many clients, without a search.
     #[must_use]
     pub fn with_clients(&self, clients: NonZeroU32) -> Workload {
         let connections = self.connections.min(clients);
@@ -142,7 +142,7 @@ impl Workload {
         }
     }
 
-    /// The most clients that it has at any time, also in a search.
+    /// Returns the maximum number of clients at any time, including during a search.
     pub fn most_clients(&self) -> NonZeroU32 {
         self.find
             .and_then(LoadGoal::most_clients)

@@ -1,4 +1,4 @@
-//! Which operations a load has, and of which sizes.
+//! The mix of operations in a load, and their sizes.
 
 use std::num::NonZeroU32;
 
@@ -10,7 +10,7 @@ use vocab::units::{Bytes, Share};
 
 use super::{Keys, Workload, YcsbDistribution};
 
-/// Below this, a share is what rounding has left.
+/// A smaller share is a rounding error.
 const ROUNDING: f64 = 1e-9;
 
 /// The size limit of a scan in bytes. etcd's clients reject larger responses.
@@ -72,7 +72,7 @@ pub enum ValueSizes {
 }
 
 impl Workload {
-    /// The same load, with the fields that `ycsb` stands for instead of it.
+    /// Returns a copy in which `ycsb` is expanded into the equivalent fields.
     #[must_use]
     pub fn spelt_out(&self) -> Workload {
         let Some(ycsb) = self.ycsb else {
@@ -120,7 +120,7 @@ impl Workload {
             && self.keys != Keys::default()
     }
 
-    /// The shares of writes, inserts, read-modify-writes and scans; the rest reads.
+    /// The shares of writes, inserts, read-modify-writes and scans. The remainder are reads.
     pub(crate) fn shares(&self) -> [f64; 4] {
         let shares = [
             Some(self.write),
@@ -131,7 +131,7 @@ impl Workload {
         shares.map(|share| share.map_or(0.0, Share::fraction))
     }
 
-    /// The kinds of operation that occur; never none.
+    /// Returns the kinds of operation that occur. There is always at least one.
     pub fn kinds(&self) -> Vec<OpKind> {
         let [write, insert, modify, scan] = self.shares();
         let read = 1.0 - write - insert - modify - scan;
@@ -188,7 +188,7 @@ pub(super) fn check(workload: &Workload, at: &FieldPath, problems: &mut Problems
             ),
         );
     }
-    // With its key and what a protocol adds.
+    // Allow for the key and the protocol's overhead.
     let record = workload.value.0.saturating_add(64);
     if workload
         .scan

@@ -1,4 +1,4 @@
-//! When requests are sent.
+//! The settings that determine when requests are sent.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -7,7 +7,7 @@ use nix::sys::timerfd::{ClockId, Expiration, TimerFd, TimerFlags, TimerSetTimeFl
 use tokio::io::unix::AsyncFd;
 use vocab::time::Monotonic;
 
-/// Sleeps until a moment of the monotonic clock; sub-millisecond, which tokio's own timer is not.
+/// A timer on the monotonic clock, with the sub-millisecond precision that tokio's own timer lacks.
 #[derive(Debug)]
 pub(super) struct PreciseSleep(AsyncFd<Timer>);
 
@@ -24,14 +24,14 @@ impl PreciseSleep {
     pub(super) fn new() -> io::Result<PreciseSleep> {
         let flags = TimerFlags::TFD_NONBLOCK | TimerFlags::TFD_CLOEXEC;
         let timer = TimerFd::new(ClockId::CLOCK_MONOTONIC, flags)?;
-        // SAFETY: the timer's descriptor is open, the same one, and the timer's own for as long as the timer lives.
+        // SAFETY: the timer owns its descriptor, which stays open and unchanged for as long as the timer lives.
         let timer = unsafe { AsyncFd::register(Timer(timer)) };
         Ok(PreciseSleep(timer?))
     }
 
     /// Sleeps until `moment`.
     pub(super) async fn sleep_until(&self, moment: Monotonic) -> io::Result<()> {
-        // A timer at zero would be no timer.
+        // An expiration of zero would disarm the timer.
         let at = Duration::from_nanos(moment.nanos().max(1));
         let expiration = Expiration::OneShot(TimeSpec::from_duration(at));
         let Timer(timer) = self.0.get_ref();

@@ -10,13 +10,13 @@ pub(crate) trait TaskClient: 'static {
     /// Chooses the member for the next call. `leader` is given if all calls are to go there.
     fn choose(&mut self, leader: Option<SocketAddr>) -> SocketAddr;
 
-    /// Connects to that member before the load, or says why it cannot.
+    /// Connects to the chosen member before the load starts.
     async fn connect(&mut self) -> Result<(), String>;
 
-    /// Has the next call use a new connection.
+    /// Makes the next call use a new connection.
     fn renew(&mut self);
 
-    /// Returns the write that a read found. The future is dropped when its time is over.
+    /// Executes a call. For a read, returns the write whose value was found. The future is dropped on timeout.
     async fn call(&mut self, call: Call) -> Result<Option<Found>, Failure>;
 
     /// Gets ready for the next call after one that failed. The time for this counts towards no call.
@@ -28,9 +28,9 @@ pub(crate) trait TaskClient: 'static {
 pub(crate) struct Call {
     pub(crate) op: Access,
     pub(crate) key: Vec<u8>,
-    /// It is empty in a read.
+    /// The value to write, which is empty for a read.
     pub(crate) value: Vec<u8>,
-    /// For a scan: how many keys it gets, and a key before which they all are.
+    /// For a scan, the number of keys and an exclusive end key.
     pub(crate) scan: Option<(u32, String)>,
 }
 

@@ -21,11 +21,11 @@ use crate::load::{
 };
 use crate::report::{LoadReport, NoticeKind};
 
-/// How often requests that waited for too long are given up.
+/// The interval at which overdue requests are dropped.
 const TICK: Duration = Duration::from_millis(5);
 
-/// Makes the load of `job` until it is over. `clients` makes all clients, within the runtime. Client n belongs to
-/// connection n modulo the number of connections.
+/// Runs the load of `job` to completion. `clients` creates all clients, within the runtime. Client n belongs to connection n
+/// modulo the number of connections.
 pub(crate) fn run<C: TaskClient>(
     clients: impl Future<Output = Result<Vec<C>, LoadError>>,
     leader_watch: Option<LeaderWatch>,
@@ -75,13 +75,13 @@ async fn drive<C: TaskClient>(
         .finish())
 }
 
-/// What all clients share; they are tasks of one thread.
+/// The state that all client tasks share. They run on one thread.
 struct TaskLoop<C> {
-    /// Each is locked by its task, and outlives the task that preloads.
+    /// Each client is locked by its task, and outlives the task that preloads.
     clients: Vec<Mutex<C>>,
-    /// Dealt out to the clients in turn.
+    /// One record per connection. Clients are assigned to connections round-robin.
     connections: Vec<RefCell<ServiceRecord>>,
-    /// If all connections are to go to the leader.
+    /// Present if all connections should go to the leader.
     leader_watch: Option<LeaderWatch>,
     timeout: Duration,
     generator: RefCell<Generator>,
@@ -89,9 +89,9 @@ struct TaskLoop<C> {
     restarts: RefCell<Restarts>,
     /// The outstanding request of each client.
     in_flight: RefCell<Vec<Option<InFlight>>>,
-    /// Open loop: a request is due, for any idle client.
+    /// In an open loop, wakes an idle client when a request is due.
     due: Notify,
-    /// Open loop: a client took it.
+    /// In an open loop, signals that a client has taken the due request.
     taken: Notify,
 }
 
@@ -100,7 +100,7 @@ impl<C: TaskClient> TaskLoop<C> {
         self.leader_watch.as_ref().and_then(LeaderWatch::leader)
     }
 
-    /// Makes the first connections; gives how many succeeded.
+    /// Opens the initial connections and returns how many succeeded.
     async fn connect(self: &Rc<Self>, job: &LoadJob) -> Result<u32, LoadError> {
         let mut attempts = JoinSet::new();
         for index in 0..self.connections.len() {
@@ -141,7 +141,7 @@ impl<C: TaskClient> TaskLoop<C> {
         Ok(())
     }
 
-    /// Cuts the intervals, and in the open loop wakes a client for each request that is due, until the load is over.
+    /// Advances the intervals, and in the open loop wakes a client for each request that is due, until the load is over.
     async fn run_clock(&self) -> Result<(), LoadError> {
         let alarm = PreciseSleep::new()?;
         loop {
@@ -243,7 +243,7 @@ impl<C: TaskClient> TaskLoop<C> {
         }
     }
 
-    /// Waits until a request is due; gives it and the moment its latency counts from.
+    /// Waits until a request is due, and returns it with the time from which its latency is measured.
     async fn next_request(&self) -> (LoadRequest, Monotonic) {
         if let Some(follow_up) = self.generator.borrow_mut().follow_up() {
             return follow_up;
@@ -285,7 +285,7 @@ impl<C: TaskClient> TaskLoop<C> {
         }
     }
 
-    /// Reports a time without enough clients that ends now.
+    /// Reports a period without enough clients, from `start` until now.
     fn report_gap(&self, start: Option<Monotonic>) {
         let Some(start) = start else { return };
         let (mut generator, now) = (self.generator.borrow_mut(), clock::now());
@@ -309,7 +309,7 @@ impl<C: TaskClient> TaskLoop<C> {
         waiting.collect()
     }
 
-    /// Records what is left at the end of the load.
+    /// Records the unfinished requests and unserved clients at the end of the load.
     fn finish(self) -> Recorder {
         let now = clock::now();
         let waiting = self.waiting();

@@ -10,10 +10,10 @@ use crate::driver::ReadOne;
 use crate::error::LoadError;
 use crate::load::{Access, Found};
 
-/// One silent member must not use up the time for all.
+/// Limits each attempt, so that one unresponsive member cannot use up the whole timeout.
 const LONGEST: Duration = Duration::from_secs(2);
 
-/// Reads values one by one, from another member after a failure.
+/// Reads one value at a time, and switches to another member after a failure.
 pub(crate) struct TaskReader<C> {
     client: C,
     runtime: Runtime,

@@ -44,7 +44,7 @@ impl Restarts {
         start.filter(|start| now.since(*start) >= MIN_GAP)
     }
 
-    /// The same for all clients, at the end of a load.
+    /// Marks all clients as back at the end of a load. If that ends a gap, returns its start.
     pub(super) fn end_all(&mut self, now: Monotonic) -> Option<Monotonic> {
         (0..self.missing).filter_map(|_| self.end(now)).min()
     }

@@ -6,17 +6,17 @@ use super::Failure;
 use crate::event_loop::members::MemberAddresses;
 use crate::job::LoadJob;
 
-/// Which member a client with a connection of its own talks to. It never leaves the servers of its job.
+/// Selects the member for a client with its own connection. It selects only among the job's servers.
 #[derive(Debug)]
 pub(crate) struct Route {
     servers: Vec<SocketAddr>,
     current: SocketAddr,
-    /// Whether a member has sent it here. That is newer than what the watch of the leader knows.
+    /// Whether a redirect chose the current server. A redirect is more recent than the leader watch's information.
     was_sent: bool,
 }
 
 impl Route {
-    /// Starts at the server with this number, counted in a circle.
+    /// Starts at the server with index `first`, modulo the number of servers.
     pub(crate) fn new(servers: &[SocketAddr], first: usize) -> Route {
         Route {
             servers: servers.to_vec(),
@@ -25,7 +25,7 @@ impl Route {
         }
     }
 
-    /// One for each client of a job.
+    /// Returns a route for each client of `job`.
     pub(crate) fn of_clients(job: &LoadJob) -> impl Iterator<Item = Route> {
         let clients = 0..job.workload.clients.get() as usize;
         clients.map(|client| Route::new(&job.servers, if job.to_leader { 0 } else { client }))
@@ -40,7 +40,7 @@ impl Route {
         self.current
     }
 
-    /// Leaves a member that does not lead, for the one that it named as `host:port` or else for the next.
+    /// Follows a redirect to the member `named` as `host:port`, or else moves to the next member.
     pub(crate) fn redirect(&mut self, named: Option<&str>) -> Failure {
         let members = MemberAddresses::new(&self.servers);
         let leader = named
@@ -58,7 +58,7 @@ impl Route {
         Failure::new(ErrorKind::Redirect, to)
     }
 
-    /// Goes on to the next member if this one cannot serve anybody.
+    /// Moves to the next member if the error means that the current one is unavailable.
     pub(crate) fn failed(&mut self, kind: ErrorKind) {
         if matches!(
             kind,

@@ -1,4 +1,4 @@
-//! The driver for the authors' Copilot replicas, against replicas that only look like them.
+//! Tests the driver for the authors' Copilot implementation against mock replicas.
 
 #![expect(clippy::unwrap_used, reason = "what fails here fails the test")]
 
@@ -21,14 +21,14 @@ use vocab::units::{Share, Span};
 
 use replicas::Replicas;
 
-/// What a load reported.
+/// The reports of a load.
 struct Reported {
     totals: LoadTotals,
     operations: Vec<Operation>,
     notices: Vec<(NoticeKind, String)>,
 }
 
-/// Loads the replicas for so many milliseconds, while something happens.
+/// Runs a load for `millis` milliseconds, and calls `happens` meanwhile.
 fn load(replicas: &Replicas, millis: u64, happens: impl FnOnce()) -> Reported {
     let job = LoadJob {
         hold: false,
@@ -152,7 +152,7 @@ fn clients_follow_the_pilots() {
 fn without_a_leader_clients_leave_a_silent_replica() {
     let replicas = Replicas::start(Protocol::Epaxos);
     let reported = load(&replicas, 2000, || replicas.silence(1));
-    // Those that it had, once each.
+    // Each client of the silent replica times out once.
     let late = reported.totals.errors[&ErrorKind::Timeout];
     assert!((1..=16).contains(&late), "{:?}", reported.totals);
     reported.assert_linearizable();

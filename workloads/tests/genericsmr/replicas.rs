@@ -1,5 +1,5 @@
-//! A supervisor and three replicas that share one store. They keep to the rules of the authors' replicas, and note clients
-//! that do not.
+//! A mock supervisor and three mock replicas that share one store. They follow the protocol of the authors' replicas, and record
+//! violations by clients.
 
 use std::collections::{HashMap, HashSet};
 use std::io::{Read, Write};
@@ -20,7 +20,7 @@ struct Group {
     view: u32,
     next_client: u32,
     store: HashMap<u64, u64>,
-    /// What came of each command, by client and operation.
+    /// The result of each command, by client and operation.
     executed: HashMap<(u32, i32), u64>,
     replicas: Vec<Replica>,
     broken_rules: Vec<String>,
@@ -30,9 +30,9 @@ struct Group {
 struct Replica {
     is_silent: bool,
     connections: Vec<TcpStream>,
-    /// Where replies to a client go.
+    /// The connection for each client's replies.
     clients: HashMap<u32, TcpStream>,
-    /// What it has answered, or has been asked while it was silent.
+    /// The commands that the replica has answered, or has received while it was silent.
     seen: HashSet<(u32, i32)>,
 }
 
@@ -75,7 +75,7 @@ impl Replicas {
         self.lock().addresses[index]
     }
 
-    /// From now on a replica does nothing.
+    /// Makes a replica unresponsive.
     pub(crate) fn silence(&self, index: usize) {
         self.lock().replicas[index].is_silent = true;
     }
@@ -217,7 +217,7 @@ impl Group {
                 .push(format!("command {id:?} would take effect twice"));
         }
         if self.replicas[index].is_silent {
-            // Once awake, a pilot does what it is sent again; the others what they were sent.
+            // After waking, a pilot must accept a retry of this command. The other protocols must not receive it again.
             if has_pilots {
                 self.replicas[index].seen.remove(&id);
             }
@@ -231,7 +231,7 @@ impl Group {
         match (takes_commands, has_pilots) {
             (true, _) if is_first => {
                 let value = self.execute(command);
-                // One that has ended has no clients any more.
+                // A replica that has exited has no clients.
                 if let Some(to) = self.replicas[index].clients.get(&command.client) {
                     reply(to, 1, command.op, value);
                 }

@@ -1,4 +1,4 @@
-//! Servers to load, and the worker's reports as values.
+//! Test servers, and access to the worker's parsed reports.
 
 #![expect(
     clippy::unwrap_used,
@@ -25,7 +25,7 @@ use results::{ErrorKind, Interval, OpKind};
 use vocab::ids::Phase;
 use vocab::units::{Share, Span};
 
-/// A program that ends with this value.
+/// A server process that is killed on drop.
 pub(crate) struct Server {
     process: Child,
     pub(crate) address: SocketAddr,
@@ -58,7 +58,7 @@ impl Server {
         panic!("{program} does not listen at {address}");
     }
 
-    /// Stops it for a while.
+    /// Suspends the server for `millis` milliseconds.
     pub(crate) fn stall(&self, millis: u64) {
         let process = Pid::from_raw(self.process.id() as i32);
         kill(process, Signal::SIGSTOP).unwrap();
@@ -119,7 +119,7 @@ pub(crate) struct Running {
     reports: Receiver<LoadReport>,
 }
 
-/// What a worker reported, in its order.
+/// A worker's reports, in order.
 #[derive(Debug)]
 pub(crate) struct Reported(pub(crate) Vec<LoadReport>);
 
@@ -143,7 +143,7 @@ pub(crate) fn run(job: LoadJob) -> Reported {
     reported
 }
 
-/// The reports of a load after its start, during which something happens.
+/// Runs a load, calls `happens` once it has started, and returns the reports from then on.
 pub(crate) fn run_while(job: LoadJob, happens: impl FnOnce()) -> Reported {
     let running = Running::start(job);
     let limit = Duration::from_secs(20);

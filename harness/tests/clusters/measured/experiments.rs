@@ -33,7 +33,7 @@ faults:
     on: {role: follower}
 ",
     );
-    // A line a second of throughput and p99, with the phase.
+    // The progress output has one line per second, with the phase, the throughput and p99.
     ended.expect(0).says(&[
         "baseline",
         "fault",
@@ -84,7 +84,7 @@ faults:
     assert_self_contained(&out.join("report.html"));
 }
 
-/// Every file of a trial with one fault is there, can be read, and tells of the same trial.
+/// Asserts that all files of a trial with one fault exist, can be parsed, and are consistent with each other.
 fn assert_complete(trial: &TrialDir) {
     let phases = |found: BTreeSet<String>| {
         let all = ["baseline", "fault", "recovery", "warmup"].map(str::to_owned);
@@ -147,9 +147,9 @@ fn assert_complete(trial: &TrialDir) {
     }
 }
 
-/// It opens anywhere: nothing in it is to be fetched from elsewhere.
+/// Asserts that the report loads no external resources.
 fn assert_self_contained(report: &Path) {
-    // The name of a namespace is no address.
+    // An XML namespace looks like a URL but is never fetched.
     let html = fs::read_to_string(report)
         .unwrap()
         .replace(r#"<link rel="icon" href="data:,">"#, "")
@@ -164,7 +164,7 @@ fn assert_self_contained(report: &Path) {
     }
 }
 
-/// Runs with these faults in turn.
+/// Returns an experiment that sweeps over these faults.
 fn with_faults(kinds: &[&str]) -> String {
     format!(
         "cluster: {{local: {{servers: 3, clients: 1}}}}
@@ -214,7 +214,7 @@ fn other_faults_are_felt_and_go() {
     assert!(reading(contended, ProbeMoment::During, "contention_share") > 1.0);
 }
 
-/// Between a limit without effect and one that kills there is little, and it depends on the machine's speed.
+/// The range between a limit without effect and a fatal one is narrow, and depends on the machine's speed.
 #[test]
 fn one_of_several_memory_limits_is_felt() {
     let _swap = MachineLock::swap();
@@ -235,7 +235,7 @@ fn one_of_several_memory_limits_is_felt() {
     assert!(hits.expect("a limit that is felt") > 0.0);
 }
 
-/// `experiments/copilot-faults.yaml` in short.
+/// A short version of `experiments/copilot-faults.yaml`.
 #[test]
 fn a_slow_pilot_stops_nobody() {
     let Some(lab) = Lab::as_root("slowpilot").map(Lab::alone) else {
@@ -272,7 +272,7 @@ sweep: {faults.slow.type: [{cpu.quota: {share: 5%}}, {net.delay: {delay: 40ms}}]
     }
 }
 
-/// The replica that the fault was on says so itself, when it is asked at the end of the trial.
+/// Asserts that the faulty replica reports its own slowness when it is queried at the end of the trial.
 fn assert_reports_its_slowness(events: &[TrialEvent]) {
     let of_kind = |kind| events.iter().filter(move |event| event.kind == kind);
     let slow = of_kind(EventKind::FaultEffective).next().unwrap();

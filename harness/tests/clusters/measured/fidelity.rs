@@ -4,7 +4,7 @@ use std::fs;
 
 use crate::support::lab::Lab;
 
-/// The command, for one type of fault, with its table in a file.
+/// Returns the arguments that benchmark one type of fault and write the table to `csv`.
 fn bench<'a>(hold: &'a str, csv: &'a str) -> [&'a str; 8] {
     let kind = "process.pause";
     [
@@ -25,7 +25,7 @@ fn what_was_asked_is_held_against_what_the_node_got() {
     let lines = fs::read_to_string(&csv).unwrap();
     let lines: Vec<&str> = lines.lines().collect();
     assert!(lines[0].starts_with("fault,beside,quantity,unit,asked,got,"));
-    // A cut is whole however busy the machine is.
+    // A partition drops all packets, however busy the machine is.
     let cut = lines.iter().find(|line| line.starts_with("net.partition"));
     assert!(cut.unwrap().contains(",100.000,"), "{lines:?}");
     assert_eq!(lines.len(), 5, "{lines:?}");

@@ -10,7 +10,7 @@ use vocab::units::Span;
 use crate::runs::stretches;
 use crate::support::lab::Lab;
 
-/// The part that a quota leaves of a machine, from what was set in absolute values.
+/// Computes a quota's share of the machine from the absolute values in an event's detail.
 fn share_of_machine(detail: &str) -> f64 {
     let number_after = |text: &str| -> f64 {
         let rest = detail.split_once(text).unwrap().1;
@@ -51,13 +51,13 @@ faults:
             .all(|pair| pair[0].1 <= pair[1].0 && pair[0].2 != pair[1].2),
         "{ramp:?}"
     );
-    // Never early; how late depends on the machine.
+    // The steps are never early. How late they are depends on the machine.
     assert!(
         ramp[0].0 >= 2.0 && ramp[1].0 >= 3.0 && ramp[2].0 >= 4.0,
         "{ramp:?}"
     );
     assert!(ramp[2].1 >= 8.0, "{ramp:?}");
-    // The first is the file's from the first moment on.
+    // The first step has the configured severity from the very start.
     let shares: Vec<f64> = shown
         .iter()
         .map(|detail| share_of_machine(detail))
@@ -74,7 +74,7 @@ faults:
     assert_eq!(stutter.len(), 3, "{stutter:?}");
     assert!(stutter.iter().all(|(from, to, _)| from < to), "{stutter:?}");
     assert!(stutter[0].0 >= 3.0 && stutter[2].1 >= 8.0, "{stutter:?}");
-    // Each stretch is a band of the figure.
+    // Each period of a fault is a band in the figure.
     let figure = fs::read_dir(lab.out().join("figures"))
         .unwrap()
         .map(|entry| entry.unwrap().path())

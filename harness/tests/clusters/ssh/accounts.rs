@@ -1,4 +1,4 @@
-//! Machines that the playbook prepared, and accounts with as few rights as it gives.
+//! Tests machines that the playbook has prepared, and the minimal privileges that it grants.
 
 use std::fs;
 use std::path::Path;
@@ -8,13 +8,13 @@ use super::hosts::{Hosts, change};
 use crate::support::lab::LIGHT;
 use crate::support::{PROGRAM, needs_program};
 
-/// An account whose home is as good as new at every start.
+/// Creates an account whose home directory is empty after every boot.
 pub(super) const ACCOUNT: &str = "echo 'bench:x:2345:2345::/run/bench:/bin/sh' >> /etc/passwd
 echo 'bench:x:2345:' >> /etc/group
 echo 'bench:*:20000:0:99999:7:::' >> /etc/shadow
 mkdir -p /run/bench && chown 2345:2345 /run/bench";
 
-/// The lists of packages are this machine's, and nothing here reaches where newer ones are: old ones will do.
+/// Marks this machine's package lists as up to date, because the hosts cannot reach a mirror.
 const LISTS_ARE_NEW: &str = "mkdir /run/periodic && touch /run/periodic/update-success-stamp &&
 mount --bind /run/periodic /var/lib/apt/periodic";
 
@@ -22,10 +22,10 @@ mount --bind /run/periodic /var/lib/apt/periodic";
 const APT_HAS_A_CACHE: &str = r#"echo 'Dir::Cache { pkgcache "/run/pkgcache.bin"; srcpkgcache "/run/srcpkgcache.bin"; };' \
 > /etc/apt/apt.conf.d/zz-cache"#;
 
-/// What the inventory says to others, and is nobody's business in the results.
+/// A secret in the inventory that is meant for other tools and must not appear in the results.
 const SECRET: &str = "hunter2-of-the-registry";
 
-/// No file below `dir` contains one of these.
+/// Asserts that no file below `dir` contains any of the secrets.
 fn assert_tells_nothing_of(dir: &Path, secrets: &[&str]) {
     for entry in fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
@@ -88,7 +88,7 @@ fn prepared_with_ansible() {
         ),
     );
     let play = |book: &str| {
-        // In their folder, where their `ansible.cfg` holds.
+        // Run the playbooks in their own folder, so that its `ansible.cfg` applies.
         let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../ansible");
         let inventory = inventory.to_str().unwrap();
         let uncompressed = "ANSIBLE_SSH_ARGS=-o ControlMaster=auto -o ControlPersist=60s";
@@ -155,7 +155,7 @@ fn an_account_becomes_root_with_doas() {
             .expect(4)
             .says(&["h1", "doas: ", "`permit nopass` for this account"]);
     }
-    // Where only root may keep anything.
+    // Make the state directory accessible only to root.
     hosts.on(1, "echo 'permit nopass bench as root' > /etc/doas.conf");
     hosts.on(1, "chmod 700 /var/lib/depbench");
     hosts.check(&file).expect(0);

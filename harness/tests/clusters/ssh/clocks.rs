@@ -1,4 +1,4 @@
-//! Machines whose clocks have nothing to do with each other: the results are in the controller's time.
+//! Tests that results use the controller's time, even if the machines' clocks are unrelated.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -9,7 +9,7 @@ use vocab::time::TrialTime;
 use super::hosts::Hosts;
 use crate::support::{Missing, skip};
 
-/// By how many seconds the clock of a host is ahead: the server's, and that of the load, whose start is zero.
+/// The clock offsets in seconds of the server's host and of the load's host. The start of the load defines time zero.
 const AHEAD: [(usize, u64); 2] = [(1, 86_400), (2, 250_000)];
 
 const PAUSED: &str = "targets: [{depfast-raft: {}}]
@@ -18,7 +18,7 @@ phases: {warmup: 0s, baseline: 1s, fault: 2s}
 faults: [{name: slow, type: {process.pause: {for: 200ms, period: 500ms}}, on: {node: h1, allow_majority: true}}]
 ";
 
-/// Much longer than the trial, much shorter than any clock is ahead.
+/// A bound that is much longer than the trial and much shorter than any clock offset.
 const NEAR: f64 = 3600.0;
 
 #[test]
@@ -33,7 +33,7 @@ fn times_are_the_controllers_whatever_the_machines_clocks_say() {
     let file = hosts.experiment("clocks", PAUSED);
     let run = hosts.run_valid(&file);
 
-    // The truth is known, and the error must cover what was measured.
+    // The true offset is known, and must lie within the error bound of the measured one.
     for (host, seconds) in AHEAD {
         let mut nodes = run.environment().nodes.iter();
         let node = nodes.find(|node| node.node.as_str() == format!("h{host}"));
@@ -54,7 +54,7 @@ fn times_are_the_controllers_whatever_the_machines_clocks_say() {
             .unwrap_or_else(|| panic!("no {kind:?} in {events:?}"))
             .at
     };
-    // What machines say is between what the controller says.
+    // The machines' events must be ordered correctly among the controller's events.
     let order = [
         EventKind::TrialStarted,
         EventKind::LoadStarted,

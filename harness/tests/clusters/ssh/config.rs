@@ -1,9 +1,9 @@
-//! What people's configurations of ssh and accounts hold besides the way to a machine.
+//! Tests ssh configurations and accounts with settings beyond those that are needed to connect.
 
 use super::QUIET;
 use super::hosts::{Hosts, change};
 
-/// For a person at a terminal, most of it to be had once only, on this machine or there.
+/// Settings for interactive use. Most claim a local or remote resource that only one connection can have.
 const FOR_TERMINALS: &str = "Host *
     LocalForward 10.78.0.1:8080 localhost:80
     RemoteForward 8081 localhost:80
@@ -24,7 +24,7 @@ const FOR_TERMINALS: &str = "Host *
     LogLevel QUIET
 ";
 
-/// As csh, which takes no line break in quotes.
+/// A shell that rejects line breaks within quotes, as csh does.
 const ODD_SHELL: &str = r#"case "$2" in
 *"
 "*) echo "Unmatched '''." >&2; exit 1 ;;
@@ -48,7 +48,7 @@ fn what_is_meant_for_a_terminal_is_no_trouble() {
     assert!(!witness.exists());
     hosts.assert_no_masters();
 
-    // Even then it is said why.
+    // A failure is still explained with these settings.
     hosts.on(2, ": > /run/authorized_keys");
     let refused = hosts.check(&file);
     refused.expect(4).says(&[
@@ -63,7 +63,7 @@ fn what_is_meant_for_a_terminal_is_no_trouble() {
 fn addresses_at_which_nobody_is_reached_are_told() {
     let Some(hosts) = Hosts::up(3) else { return };
     for (node, fields, parts) in [
-        // As behind forwarded ports.
+        // Two nodes share an address, as they do behind forwarded ports.
         (
             "h2",
             "host: h1",
@@ -72,7 +72,7 @@ fn addresses_at_which_nobody_is_reached_are_told() {
                 "`data_address`",
             ],
         ),
-        // One that counts only together with an interface,
+        // A link-local address is valid only together with an interface.
         (
             "h1",
             "data_address: 'fe80::1'",
@@ -81,7 +81,7 @@ fn addresses_at_which_nobody_is_reached_are_told() {
                 "`data_address`",
             ],
         ),
-        // and one that leads to the machine and is not its own.
+        // This address is not assigned to the machine.
         (
             "h1",
             "data_address: 10.78.0.99",

@@ -18,7 +18,7 @@ fn every_fault_is_in_and_out_again() {
     let nodes = ["h1", "h2", "h3"].map(str::to_owned);
     inject_all(&kinds, &nodes, |arguments| hosts.start(arguments));
     let ended = run.interrupt();
-    // Whether its only trial was valid is no question here.
+    // The validity of the trial does not matter here.
     assert!(matches!(ended.status.code(), Some(0 | 2)), "{ended}");
     for host in 1..=4 {
         hosts.assert_gone("every-fault", host);

@@ -10,12 +10,12 @@ use crate::support::lab::LIGHT;
 use crate::support::live::kill_at_once;
 use crate::support::program::Program;
 
-/// A server on one host and its load on another; `more` faults besides those of processor, disk and network.
+/// Writes an experiment with a server on one host and its load on another. It has CPU, disk and network faults, plus `more`.
 fn experiment(hosts: &Hosts, name: &str, server: usize, more: &[&str]) -> PathBuf {
     let kinds = [
         "cpu.quota: {share: 5%}",
         "disk.throughput: {rate: 100KB/s}",
-        // By a delay line, whose process ends with the others: nothing gets through any more but control.
+        // This uses a delay line. Its process dies with the others, after which only control traffic gets through.
         "net.delay: {delay: 20ms}",
     ];
     let kinds = kinds.iter().chain(more).enumerate();
@@ -63,7 +63,7 @@ fn agents(hosts: &Hosts, host: usize) -> Vec<i32> {
 fn healing_one_host_leaves_the_run_on_another_alone() {
     let _swap = MachineLock::swap();
     let Some(hosts) = Hosts::up(4) else { return };
-    // The swap of one is there for all.
+    // Swap space that one host adds is shared by all of them.
     let dead_file = experiment(&hosts, "dead", 1, &["memory.limit: {bytes: 256MiB}"]);
     let mut dead = hosts.start_run(&dead_file);
     until_faulty(&mut dead, &dead_file, 4);
@@ -71,7 +71,7 @@ fn healing_one_host_leaves_the_run_on_another_alone() {
     let mut live = hosts.start_run(&live_file);
     until_faulty(&mut live, &live_file, 3);
 
-    // Its controller, and everybody who could undo anything on its server's host.
+    // Kill the controller, and every process on the server's host that could clean up.
     let on_host = hosts.programs(1).into_iter().map(|(pid, _)| pid);
     kill_at_once(&on_host.chain([dead.pid()]).collect::<Vec<_>>());
     drop(dead);

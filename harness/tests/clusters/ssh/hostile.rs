@@ -1,4 +1,4 @@
-//! Machines that say what nobody expects: it is neither interpreted nor obeyed.
+//! Tests that unexpected output from a machine is neither interpreted nor executed.
 
 use std::fs;
 
@@ -12,12 +12,12 @@ printf 'DEPBENCH-SURVEY\nsystem=Plan9\narch=`touch /tmp/witness`\nuid=99\nhome=/
 printf '\n\002DEPBENCH\000\377\376' ; printf 'complaint \033[2J\n' >&2
 "#;
 
-/// What a machine says it is.
+/// A replacement for `uname` that reports a hostile architecture name.
 const ARCHITECTURE: &str = r#"[ "$1" = -s ] && exec /usr/bin/uname -s
 printf 'vax\033[31m"$(touch /tmp/witness)`touch /tmp/witness`\047; touch /tmp/witness; \047'
 "#;
 
-/// Neither here nor there.
+/// Asserts that no injected command ran on the host or locally, and that no escape sequence was printed.
 fn assert_not_obeyed(hosts: &Hosts, said: &str) {
     for witness in [hosts.dir().join("h1/tmp/witness"), "/tmp/witness".into()] {
         assert!(!witness.exists(), "{}: {said}", witness.display());
@@ -36,7 +36,7 @@ fn a_talkative_shell_is_no_trouble() {
             Missing::Setup("root's shell reads no .bashrc"),
         );
     }
-    // Uploaded, started, and asked; then healed.
+    // `check` uploads, starts and queries the agent. `heal` runs afterwards.
     let checked = hosts.check(&file);
     checked.expect(0);
     for said in [checked.said(), hosts.heal("talkative")] {
@@ -57,7 +57,7 @@ fn what_a_machine_says_of_itself_is_shown_and_not_obeyed() {
     ]);
     assert_not_obeyed(&hosts, &refused.said());
 
-    // Also what the agent's end says.
+    // The agent's last output must be sanitised too.
     hosts.on(1, "rm /usr/local/bin/uname");
     hosts.instead(1, "odd", "cat /tmp/last-words >&2; exit 1");
     let last_words = "\u{1b}[31m$(touch /tmp/witness)\u{7}\n";

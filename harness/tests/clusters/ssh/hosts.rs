@@ -1,4 +1,4 @@
-//! Hosts of the project's own script, and controllers that reach them.
+//! Test hosts that `scripts/testhosts.sh` creates, and controllers that can reach them.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -18,7 +18,7 @@ use crate::support::{
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/testhosts.sh");
 
-/// Arguments: a run's name and a host.
+/// A script that lists cgroups and loop disks. Its arguments are a run's name and a host.
 const GROUPS_AND_DISKS: &str = r#"
 run=$1 host=$2 PATH="$PATH:/usr/sbin:/sbin"
 find /sys/fs/cgroup -maxdepth 2 -type d -name "*$run-2*-$host" 2>/dev/null
@@ -26,7 +26,7 @@ losetup --list --noheadings --output NAME,BACK-FILE | tr -s " " | grep -- "$run-
 true
 "#;
 
-/// Argument: a host's network.
+/// A script that lists leftover qdiscs, links and firewall rules. Its argument is a host's network namespace.
 const IN_NETWORK: &str = r#"
 PATH="$PATH:/usr/sbin:/sbin"
 nsenter --net="$1" tc qdisc show | grep -vE 'qdisc (noqueue|pfifo_fast|fq_codel) '
@@ -35,15 +35,15 @@ nsenter --net="$1" iptables-save | grep DEPBENCH
 true
 "#;
 
-/// Some hosts, removed with this value. By then nothing may be left on them.
+/// A set of test hosts. Dropping it asserts that they are clean, and removes them.
 pub(crate) struct Hosts {
     temp: TempDir,
     count: usize,
 }
 
 impl Hosts {
-    /// Makes hosts `h1` to `h<count>` which have this program already, as after an earlier run; `None` where that is not
-    /// possible.
+    /// Creates the hosts `h1` to `h<count>` with depbench already cached, as after an earlier run. Returns `None` if this machine
+    /// cannot create hosts.
     pub(crate) fn up(count: usize) -> Option<Hosts> {
         let hosts = Hosts::bare(count)?;
         for host in 1..=count {
@@ -54,26 +54,26 @@ impl Hosts {
         Some(hosts)
     }
 
-    /// The same, but nothing has ever been brought to them.
+    /// Creates hosts that have no cached copy of depbench.
     pub(crate) fn bare(count: usize) -> Option<Hosts> {
         let test = "hosts that are reached over SSH";
         let programs = ["sshd", "ssh", "nsenter", "script"];
         if !needs_root(test) || !programs.iter().all(|program| needs_program(test, program)) {
             return None;
         }
-        // Short, because sockets lie below it.
+        // The path must be short, because it contains Unix sockets.
         let temp = tempfile::Builder::new().prefix("dbh-").tempdir().unwrap();
         let hosts = Hosts { temp, count };
         hosts.script(&["up", &count.to_string()]);
         Some(hosts)
     }
 
-    /// Cuts or joins the link of a host, or its power.
+    /// Disconnects, reconnects, crashes or boots a host, depending on `verb`.
     pub(crate) fn link(&self, verb: &str, host: usize) {
         self.script(&[verb, &host.to_string()]);
     }
 
-    /// The name of an experiment on these hosts. They share this machine's groups and disks with others.
+    /// Returns an experiment name that is unique to these hosts, because all tests share this machine's cgroups and disks.
     pub(crate) fn name(&self, experiment: &str) -> String {
         format!("{experiment}-{}", self.tag().trim_start_matches("dbt"))
     }
@@ -103,7 +103,7 @@ impl Hosts {
         self.file(&format!("{name}.yaml"), &text)
     }
 
-    /// The same, but the first server's node has these fields besides.
+    /// Writes an experiment in which the first server's node has these additional fields.
     pub(crate) fn experiment_with(&self, name: &str, fields: &str, rest: &str) -> PathBuf {
         let file = self.experiment(name, rest);
         let first = "{name: h1, roles: [server]";
@@ -139,7 +139,7 @@ impl Hosts {
         ])
     }
 
-    /// Runs an experiment until all its trials are valid; gives the results.
+    /// Runs an experiment until all its trials are valid, and returns the results.
     pub(crate) fn run_valid(&self, file: &Path) -> RunDir {
         let out = file.with_extension("out");
         let mut left = TRIES;
@@ -157,8 +157,8 @@ impl Hosts {
         }
     }
 
-    /// Heals what a run left, by the experiment file of its name; gives all that was said. The hosts share this machine's
-    /// groups: each is told what is left of others, until those are healed, and that is not for this one to undo.
+    /// Runs `depbench heal` on the named experiment and returns all output. The hosts share this machine's cgroups, so each also
+    /// reports the leftovers of other hosts until they are healed, but must not undo them.
     pub(crate) fn heal(&self, experiment: &str) -> String {
         let file = self.temp.path().join(format!("{experiment}.yaml"));
         let own = format!("/depbench-{}-", self.name(experiment));
@@ -182,7 +182,7 @@ impl Hosts {
         Program::start(command, self.temp.path()).end()
     }
 
-    /// Runs a line of shell on a host, as root; gives what it printed.
+    /// Runs a shell command as root on a host, and returns its output.
     pub(crate) fn on(&self, host: usize, line: &str) -> String {
         let config = self.ssh_config();
         let ssh = ["-F", config.to_str().unwrap(), &format!("h{host}"), line];
@@ -191,7 +191,7 @@ impl Hosts {
         ran.out
     }
 
-    /// Has a host find this script before the program of the same name.
+    /// Installs a script on a host that shadows `program`.
     pub(crate) fn instead(&self, host: usize, program: &str, script: &str) {
         let path = self.dir().join(format!("h{host}/tmp/{program}"));
         fs::write(path, format!("#!/bin/sh\n{script}\n")).unwrap();
@@ -221,13 +221,13 @@ impl Hosts {
         command
     }
 
-    /// Has a host tell its next boot by another identity than this machine's.
+    /// Gives a host a new boot ID for its next boot.
     pub(crate) fn next_boot(&self, host: usize) {
         let fresh = fs::read_to_string("/proc/sys/kernel/random/uuid").unwrap();
         fs::write(self.dir().join(format!("h{host}/boot_id")), fresh).unwrap();
     }
 
-    /// Starts a host again with clocks since boot that are so many seconds ahead of this machine's.
+    /// Reboots a host with its time since boot `seconds` ahead of this machine's.
     pub(crate) fn boot_ahead(&self, host: usize, seconds: u64) {
         self.link("crash", host);
         let clock = self.dir().join(format!("h{host}/clock"));
@@ -246,12 +246,12 @@ impl Hosts {
         });
     }
 
-    /// Where a host keeps what survives its processes.
+    /// Returns a host's state directory.
     pub(crate) fn state(&self, host: usize) -> PathBuf {
         self.dir().join(format!("h{host}/state"))
     }
 
-    /// Entries of journals, and directories of nodes, on any host.
+    /// Returns the journal entries and node directories that remain on all hosts.
     pub(crate) fn left(&self) -> Vec<PathBuf> {
         let mut left = Vec::new();
         for host in 1..=self.count {
@@ -264,15 +264,14 @@ impl Hosts {
         left
     }
 
-    /// The same, but for one host.
+    /// Returns the journal entries and node directories on all hosts except `host`.
     pub(crate) fn left_but_on(&self, host: usize) -> Vec<PathBuf> {
         let mut left = self.left();
         left.retain(|path| !path.starts_with(self.state(host)));
         left
     }
 
-    /// What a run has on a host besides files and processes: control groups and loop disks, which are this machine's, and
-    /// what is in the host's network, whosever that is.
+    /// Returns a run's cgroups and loop disks for `host`, and any leftovers in the host's network, whichever run made them.
     pub(crate) fn traces(&self, experiment: &str, host: usize) -> Vec<String> {
         let (run, network) = (self.name(experiment), self.network(host));
         let mut traces = lines(GROUPS_AND_DISKS, &[&run, &format!("h{host}")]);
@@ -290,7 +289,7 @@ impl Hosts {
         });
     }
 
-    /// The processes in a host's network but for sshd: their numbers here, and their command lines.
+    /// Returns the PIDs and command lines of the processes in a host's network namespace, except for sshd.
     pub(crate) fn programs(&self, host: usize) -> Vec<(i32, String)> {
         let identity = |path: &Path| fs::metadata(path).map(|found| (found.dev(), found.ino()));
         let network = identity(&self.network(host)).unwrap();
@@ -299,7 +298,7 @@ impl Hosts {
             let own = identity(Path::new(&format!("/proc/{pid}/ns/net")));
             let line = texts(pid, "cmdline");
             let is_host = line.starts_with("sshd: ") || line.starts_with("unshare ");
-            // One that is about to be gone has no command line.
+            // An exiting process has no command line.
             if own.is_ok_and(|own| own == network) && !is_host && !line.is_empty() {
                 programs.push((pid, line));
             }
@@ -322,7 +321,7 @@ impl Hosts {
         wait_until_none("journals or directories", || self.left());
     }
 
-    /// The ssh programs, masters above all, that have connections to the hosts.
+    /// Returns the ssh processes, mainly control masters, that are connected to the hosts.
     pub(crate) fn masters(&self) -> Vec<String> {
         let config = format!(" -F {}", self.temp.path().display());
         let lines = pids().map(|pid| texts(pid, "cmdline"));
@@ -349,7 +348,7 @@ impl Hosts {
 
 impl Drop for Hosts {
     fn drop(&mut self) {
-        /// Removes them also when something is found on them.
+        /// Removes the hosts even if an assertion about leftovers fails.
         struct Down<'a>(&'a Hosts);
         impl Drop for Down<'_> {
             fn drop(&mut self) {
@@ -365,7 +364,7 @@ impl Drop for Hosts {
     }
 }
 
-/// Replaces what must be in a file, wherever it is there.
+/// Replaces every occurrence of `from` in a file, and panics if nothing changes.
 pub(crate) fn change(file: &Path, from: &str, to: &str) {
     let text = fs::read_to_string(file).unwrap();
     let changed = text.replace(from, to);
@@ -373,7 +372,7 @@ pub(crate) fn change(file: &Path, from: &str, to: &str) {
     fs::write(file, changed).unwrap();
 }
 
-/// What tells this build from others.
+/// Returns the fingerprint that identifies this build.
 fn fingerprint() -> &'static str {
     static OF_PROGRAM: OnceLock<String> = OnceLock::new();
     OF_PROGRAM.get_or_init(|| {
@@ -382,7 +381,7 @@ fn fingerprint() -> &'static str {
     })
 }
 
-/// What a script prints.
+/// Runs a script and returns the lines of its output.
 fn lines(script: &str, arguments: &[&str]) -> Vec<String> {
     let mut shell = Command::new("/bin/sh");
     let ran = shell.args(["-c", script, "sh"]).args(arguments).output();

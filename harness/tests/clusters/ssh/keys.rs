@@ -1,4 +1,4 @@
-//! Keys of machines: unknown ones, known ones, and those that have changed.
+//! Tests unknown, known and changed host keys.
 
 use std::fs;
 
@@ -57,7 +57,7 @@ fn an_unknown_key_is_refused_unless_new_ones_are_accepted_and_a_changed_one_alwa
     }
     assert_eq!(fs::read_to_string(&known).unwrap(), changed);
 
-    // What becomes of unknown ones is as the configuration of ssh says, unless the file does.
+    // The ssh configuration decides how unknown keys are handled, unless the experiment file overrides it.
     change(&own, known.to_str().unwrap(), "/dev/null");
     let sane = fs::read_to_string(&own).unwrap();
     fs::write(&own, sane + "Host *\n    StrictHostKeyChecking no\n").unwrap();

@@ -1,4 +1,4 @@
-//! Machines that lack something that an experiment needs: the programs of network faults, and room.
+//! Tests machines that lack disk space, or the programs that network faults need.
 
 use super::hosts::Hosts;
 
@@ -27,7 +27,7 @@ fn a_program_of_network_faults_that_is_missing_on_one_machine_is_told() {
     ] {
         let file = hosts.experiment("lacking", &slow(kind));
         hosts.check(&file).expect(0);
-        // What is mounted here is there for this host only.
+        // These mounts are visible only on this host.
         let each = |does: &str| {
             format!(
                 "for program in {programs}; do file=$(PATH=$PATH:/usr/sbin:/sbin command -v $program) && {does}; done"
@@ -41,7 +41,7 @@ fn a_program_of_network_faults_that_is_missing_on_one_machine_is_told() {
     }
 }
 
-/// No room for its directories, for a word more, and for the server's data.
+/// The cases leave no space for the node's directories, for any further write, and for the server's data.
 #[test]
 fn a_full_state_directory_is_told() {
     let Some(hosts) = Hosts::up(2) else { return };

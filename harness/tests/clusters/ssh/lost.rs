@@ -12,11 +12,11 @@ use super::{reasons, slow};
 use crate::support::program::Program;
 use crate::support::wait_until;
 
-/// The lease is 15 s: this much shorter is survived on a busy machine too.
+/// This is far enough below the lease of 15 s to be survived on a busy machine.
 const STALL: Duration = Duration::from_secs(5);
 
-/// An experiment whose nodes are soon given up. Its first trial lasts until the test ends it, however late a busy machine lets
-/// the test act; the second is short. The default seed keeps this order.
+/// An experiment with a short lease. Its first trial lasts until the test ends it, however late a busy machine lets the test act;
+/// the second is short. The default seed keeps this order.
 fn experiment(hosts: &Hosts, name: &str) -> PathBuf {
     let rest = slow("600s") + "sweep: {phases.fault: [600s, 3s]}\n";
     let file = hosts.experiment(name, &rest);
@@ -25,13 +25,13 @@ fn experiment(hosts: &Hosts, name: &str) -> PathBuf {
     file
 }
 
-/// Waits until a host is slow; gives its number.
+/// Waits until a host is slow, and returns its number.
 fn slow_host(run: &mut Program) -> usize {
     run.until_slow()[1..].parse().unwrap()
 }
 
-/// The node was lost in the first trial, and has a new agent for the second; gives what was said, and what the second
-/// trial's events say of the node.
+/// Asserts that the node was lost in the first trial and has a new agent in the second. Returns the run's output, and what the
+/// second trial's events record about the node.
 fn assert_lost_once(run: Program, out: &Path, slow: usize) -> (String, String) {
     let ended = run.end();
     ended.expect(2);
@@ -57,7 +57,7 @@ fn a_link_is_cut_for_longer_than_the_lease() {
     let mut run = hosts.start_run(&file);
     let slow = slow_host(&mut run);
     hosts.link("cut", slow);
-    // The node cannot be told anything: it must find out by itself.
+    // The node is unreachable, so it must detect the loss of its controller by itself.
     wait_until("the cut-off host healed itself", || {
         hosts.left().len() == hosts.left_but_on(slow).len()
     });
@@ -93,9 +93,9 @@ fn it_is_interrupted_while_a_host_cannot_be_reached() {
         "interrupted",
         "run --resume ",
     ]);
-    // It has seen to the others itself.
+    // The controller has cleaned up the reachable hosts itself.
     assert_eq!(hosts.left_but_on(away), Vec::<PathBuf>::new(), "{ended}");
-    // The one that cannot be reached has the lease.
+    // The unreachable host cleans up when its lease expires.
     hosts.assert_clean();
     hosts.link("join", away);
 }
@@ -111,7 +111,7 @@ fn a_host_loses_its_power_and_starts_again() {
         hosts.left().len() > hosts.left_but_on(slow).len(),
         "nothing could undo anything there"
     );
-    // Control groups are this machine's, and not gone with the host's power.
+    // The cgroups belong to this machine, so they survive the host's simulated power loss.
     hosts.remove_groups("power", slow);
     hosts.next_boot(slow);
     hosts.link("boot", slow);

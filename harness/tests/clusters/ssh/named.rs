@@ -1,4 +1,4 @@
-//! What an experiment names of a machine: its interface, its device, and a disk to be formatted.
+//! Tests the settings that name a machine's network interface, its block device, and a disk to format.
 
 use std::fs::File;
 use std::path::PathBuf;
@@ -64,14 +64,13 @@ impl SpareDisk {
         &self.0
     }
 
-    /// What `blkid` knows of it.
+    /// Returns the output of `blkid` for the disk.
     fn holds(&self) -> String {
         let told = Command::new("blkid").args(["-p", self.name()]).output();
         String::from_utf8_lossy(&told.unwrap().stdout).into_owned()
     }
 
-    /// Whether anybody has it mounted, in whatever namespace; asked without opening it, which would be in the way of the
-    /// one who is about to mount it.
+    /// Returns whether the disk is mounted in any namespace. It does not open the disk, which could make a concurrent mount fail.
     fn is_mounted(&self) -> bool {
         let device = format!(" {} ", self.name());
         pids().any(|pid| texts(pid, "mountinfo").contains(&device))
@@ -107,7 +106,7 @@ fn a_disk_is_formatted_only_if_that_is_confirmed_and_nothing_is_lost() {
     let full = format!("h1:{name}");
     let confirmed = |out: &'static str| ["run", path, "--out", out, "--yes-format", &full];
 
-    // Not named, or another one named.
+    // The confirmation is missing, or names another disk.
     let confirm = format!("--yes-format h1:{name}");
     let run = ["run", path, "--out", "no"];
     hosts.depbench(&run).expect(3).says(&["h1", &confirm]);
@@ -117,7 +116,7 @@ fn a_disk_is_formatted_only_if_that_is_confirmed_and_nothing_is_lost() {
     hosts.check(&file).expect(0).says(&["h1", &confirm]);
     assert_eq!(disk.holds(), "");
 
-    // Somebody's.
+    // The disk holds someone else's data.
     for (program, arguments) in [
         ("mkfs.ext4", &["-q", "-L", "data"][..]),
         ("mkswap", &["-L", "depbench"][..]),
@@ -134,7 +133,7 @@ fn a_disk_is_formatted_only_if_that_is_confirmed_and_nothing_is_lost() {
         disk.does("wipefs", &["--all"]);
     }
 
-    // Nobody's.
+    // The disk is blank.
     hosts.depbench(&confirmed("yes")).expect(0);
     let held = disk.holds();
     assert!(held.contains("LABEL=\"depbench\""), "{held}");
@@ -144,7 +143,7 @@ fn a_disk_is_formatted_only_if_that_is_confirmed_and_nothing_is_lost() {
     let h1 = nodes.find(|node| node.node.as_str() == "h1").unwrap();
     assert_eq!(h1.disk, format!("{name}, formatted for the run: ext4"));
 
-    // In use, even if it was made here.
+    // A mounted disk is refused, even if depbench formatted it.
     let mounted: PathBuf = hosts.dir().join("mounted");
     std::fs::create_dir(&mounted).unwrap();
     let mounted = mounted.to_str().unwrap();
@@ -152,7 +151,7 @@ fn a_disk_is_formatted_only_if_that_is_confirmed_and_nothing_is_lost() {
         let done = Command::new(program).args(arguments).status();
         assert!(done.unwrap().success(), "{program} {arguments:?}");
     };
-    // On a thread of its own, because the hosts must be removed in the namespace in which they were made.
+    // Use a separate thread, because the hosts must be removed in the namespace in which they were made.
     std::thread::scope(|scope| {
         scope.spawn(|| {
             enter_private_mount_namespace();
@@ -163,7 +162,7 @@ fn a_disk_is_formatted_only_if_that_is_confirmed_and_nothing_is_lost() {
         });
     });
 
-    // Made here and free: formatted again, and let go when the controller is killed.
+    // An unmounted disk that depbench formatted is formatted again, and is released when the controller is killed.
     let mut controller = hosts.start(&confirmed("killed"));
     controller.wait_until("the disk is mounted", || disk.is_mounted());
     controller.kill();
@@ -171,7 +170,7 @@ fn a_disk_is_formatted_only_if_that_is_confirmed_and_nothing_is_lost() {
     wait_until("the disk is let go", || !disk.is_mounted());
 }
 
-/// A file system of several layers does not tell its disk: it must be named, and is what the fault limits.
+/// An overlay file system does not reveal its disk, so the experiment must name the disk for the fault to limit.
 #[test]
 fn a_fault_is_on_the_disk_that_is_named() {
     let Some(hosts) = Hosts::up(2) else { return };

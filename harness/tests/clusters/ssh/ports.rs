@@ -24,7 +24,7 @@ fn a_port_in_use_is_told_with_the_words_of_the_server_and_their_place() {
         (out, reasons)
     };
 
-    // The port for the other members: only the server itself finds out.
+    // Only the server itself notices that its peer port is in use.
     occupy(&hosts, 7000);
     let (out, reasons) = run("peers");
     for (trial, reason) in (1..).zip(reasons) {
@@ -38,12 +38,12 @@ fn a_port_in_use_is_told_with_the_words_of_the_server_and_their_place() {
         ] {
             assert!(reason.contains(part), "{part}: {reason}");
         }
-        // The second trial has the words of its own server only.
+        // The second trial's log contains only its own server's output.
         let log = fs::read_to_string(log).unwrap();
         assert_eq!(log.matches("in use").count(), 1, "{log}");
     }
 
-    // The one for clients: that server would get the load.
+    // If the client port is in use, the other server would receive the load.
     hosts.on(1, "kill $(cat /run/other.pid)");
     occupy(&hosts, 6379);
     for reason in run("clients").1 {

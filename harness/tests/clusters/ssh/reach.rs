@@ -1,4 +1,4 @@
-//! What keeps machines from being reached, and the program from getting there.
+//! Tests failures to connect to a machine or to upload depbench to it.
 
 use std::fs;
 use std::path::Path;
@@ -50,7 +50,7 @@ fn nothing_from_the_file_reaches_a_shell() {
         "/tmp/a > WITNESS",
     ] {
         let hostile = hostile.replace("WITNESS", &outside);
-        // Odd, but a path like others; there is no program, account or host of that name.
+        // The string is an unusual but valid path. No program, account or host has that name.
         let fields = [
             ("login: {state_dir: HOSTILE}", [0, 4]),
             ("login: {identity: HOSTILE}", [0, 4]),
@@ -64,7 +64,7 @@ fn nothing_from_the_file_reaches_a_shell() {
             let check = hosts.start(&["check", file.to_str().unwrap()]);
             (field, codes, check)
         });
-        // All at once, because each only waits.
+        // The checks mostly wait, so they run concurrently.
         let checks: Vec<_> = checks.collect();
         for (field, codes, check) in checks {
             let ended = check.end();
@@ -97,7 +97,7 @@ fn what_keeps_the_program_from_a_machine_is_explained() {
     }
 }
 
-/// The header of a program for Linux on 32-bit processors of Intel's kind, and nothing behind it.
+/// The start of an ELF header for 32-bit x86, with nothing after it.
 const FOREIGN: &[u8] = b"\x7fELF\x01\x01\x01\0\0\0\0\0\0\0\0\0\x02\0\x03\0\x01\0\0\0";
 
 #[test]
@@ -120,7 +120,7 @@ fn a_machine_of_another_architecture_needs_a_program_of_its_own() {
         hosts.check(&file)
     };
 
-    // What is named for an architecture is what its machines get: another build than the controller's, here.
+    // Machines receive the build that is configured for their architecture, which here differs from the controller's.
     let mut program = fs::read(PROGRAM).unwrap();
     program.extend(b"another build");
     let build = hosts.file("build", "");
@@ -132,7 +132,7 @@ fn a_machine_of_another_architecture_needs_a_program_of_its_own() {
     };
     assert!(fs::read(brought.path()).unwrap() == program);
 
-    // The kernel tells a process of this personality that it is a machine of the other architecture.
+    // With this personality, the kernel reports the other architecture to the process.
     let key = fs::read_to_string(hosts.dir().join("key.pub")).unwrap();
     let forced = r#"command="exec setarch i686 sh -c \"$SSH_ORIGINAL_COMMAND\"" "#;
     fs::write(hosts.dir().join("h1/tmp/keys"), format!("{forced}{key}")).unwrap();
@@ -185,7 +185,7 @@ fn a_program_that_is_missing_on_one_machine_is_told() {
         .never_says(&["target etcd on h1: "]);
 }
 
-/// One that listens elsewhere and accepts another key.
+/// Starts a second sshd, which listens on another port and accepts another key.
 const OTHER_SSHD: &str = "cat /tmp/other.pub > /run/other_keys && : > /run/authorized_keys
 /usr/sbin/sshd -f /dev/null -h /run/hostkey -p 2222 -o UsePAM=no -o PidFile=none \
     -o AuthorizedKeysFile=/run/other_keys -o StrictModes=no";
@@ -218,11 +218,11 @@ fn the_file_says_how_to_log_in() {
             .expect(4)
             .says(&["cannot start node h1: ", "identity"]);
     }
-    // An account that is root already becomes nobody.
+    // An account that is already root needs no privilege escalation.
     let file = with(&format!("port: 2222, {identity}, become: none"));
     let ended = hosts.start_run(&file).end();
     ended.says(&["fault-effective h1: cgroup quota"]);
-    // Whether a server that does little feels it is no question here.
+    // It does not matter here whether the fault affects the lightly loaded server.
     assert!(matches!(ended.status.code(), Some(0 | 2)), "{ended}");
     hosts.heal("login");
 }

@@ -1,4 +1,4 @@
-//! What machines are there for: several that drive load, and one that does everything.
+//! Tests the roles of machines: several client machines, and one machine with both roles.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -11,7 +11,7 @@ use super::hosts::{Hosts, change};
 #[test]
 fn load_comes_from_several_machines() {
     let Some(hosts) = Hosts::up(3) else { return };
-    // Closed, so that every client does something.
+    // A closed loop ensures that every client sends requests.
     let load = "workload: {clients: 4, connections: 2, write: 50%, sample_keys: 20, keys: {uniform: {count: 20}}}\n";
     let rest =
         format!("targets: [{{depfast-raft: {{}}}}]\n{load}phases: {{warmup: 0s, baseline: 2s}}\n");
@@ -32,7 +32,8 @@ fn load_comes_from_several_machines() {
     assert_eq!(clients, BTreeSet::from(["h2", "h3"]));
     let trial = &run.trials().unwrap()[0];
     assert_eq!(trial.record().validity(), Validity::Valid);
-    // Begun together and put together: each of the two seconds has its writes and its reads once.
+    // The workers start together and their intervals are merged, so each of the two seconds has one row for writes and one for
+    // reads.
     let intervals = trial.intervals().unwrap();
     assert_eq!(intervals.len(), 4, "{intervals:?}");
     let history = fs::read_to_string(trial.path().join("history.jsonl")).unwrap();

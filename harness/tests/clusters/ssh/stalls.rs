@@ -1,4 +1,4 @@
-//! Machines on which sshd answers and something else does not, or answers less than it should.
+//! Tests machines on which sshd responds, but a later step hangs or gives incomplete information.
 
 use super::QUIET;
 use super::hosts::{Hosts, change};
@@ -10,7 +10,7 @@ fn a_shell_that_hangs_is_told() {
     let Some(hosts) = Hosts::up(2) else { return };
     let file = hosts.experiment("hung", QUIET);
     hosts.instead(1, "uname", "exec sleep 100000");
-    // At the same time, because each waits as long.
+    // Both commands wait for the same timeout, so they run concurrently.
     let verbs = ["heal", "check"].map(|verb| hosts.start(&[verb, file.to_str().unwrap()]));
     for verb in verbs {
         verb.end().expect(4).says(&[
@@ -21,13 +21,13 @@ fn a_shell_that_hangs_is_told() {
     }
 }
 
-/// Nobody needs the connection to the other one until then, for longer than idle ones last.
+/// Meanwhile, the connection to the other machine is unused for longer than its idle timeout.
 #[test]
 fn a_machine_that_takes_the_program_late_is_waited_for() {
     let Some(hosts) = Hosts::up(2) else { return };
     let file = hosts.experiment("late", QUIET);
     hosts.on(1, "rm /root/.cache/depbench/*");
-    // What reads standard input is the upload.
+    // Only the upload runs `cat` on standard input.
     let late = "[ $# -gt 0 ] || sleep 25\nexec /bin/cat \"$@\"";
     hosts.instead(1, "cat", late);
     hosts.check(&file).expect(0);

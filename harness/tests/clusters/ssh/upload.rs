@@ -1,4 +1,4 @@
-//! The program on its way to a machine: shown, interrupted, continued, and found damaged.
+//! Tests the upload of depbench: its progress display, interruption, resumption and integrity check.
 
 use std::env::consts::ARCH;
 use std::fs;
@@ -8,7 +8,7 @@ use super::QUIET;
 use super::hosts::{Hosts, change};
 use crate::support::{PROGRAM, wait_until};
 
-/// What the other end takes before it takes no more.
+/// The number of bytes that the host reads before it stalls.
 const TAKEN: usize = 5_000_000;
 
 /// Where the first host keeps programs.
@@ -20,7 +20,7 @@ fn mebibytes(bytes: usize) -> String {
     format!("{:.1} MiB", bytes as f64 / f64::from(1 << 20))
 }
 
-/// Whether a share of an upload is on the screen.
+/// Returns whether the screen shows an upload's percentage.
 fn shows_share(screen: &str) -> bool {
     let mut after = screen.split("uploading depbench to h").skip(1);
     after.any(|text| {
@@ -31,7 +31,7 @@ fn shows_share(screen: &str) -> bool {
     })
 }
 
-/// What stalls also holds the file open until the host goes.
+/// The stalled process also keeps the file open until the host is removed.
 #[test]
 fn a_first_upload_is_interrupted_at_once_and_goes_on_where_it_stopped() {
     let Some(hosts) = Hosts::bare(2) else { return };
@@ -92,7 +92,7 @@ fn an_upload_that_broke_off_goes_on_where_it_stopped() {
         .says(&[&told, "depbench has been uploaded to h1\n"]);
     assert!(fs::read(&whole).unwrap() == program && !part.exists());
 
-    // What was there is used, or damage in it would not be found; and it is not in the way the next time.
+    // Detecting the damage proves that the partial upload is reused. It must not block the next attempt.
     fs::remove_file(&whole).unwrap();
     let mut damaged = half.to_vec();
     *damaged.last_mut().unwrap() ^= 1;

@@ -1,4 +1,4 @@
-//! Looking into machines while a run holds them, and faults on demand there.
+//! Tests inspecting the machines of a running cluster, and injecting faults into them on demand.
 
 use super::QUIET;
 use super::hosts::Hosts;
@@ -19,7 +19,7 @@ fn a_cluster_is_looked_into() {
         ("h1\nh1 10.78.0.11\n", "two\n")
     );
 
-    // Several pieces, all of them, in order.
+    // Output that spans several chunks arrives completely and in order.
     let sum = |made: &str| {
         hosts
             .run("/bin/sh", &["-c", &format!("{made} | cksum")])
@@ -38,7 +38,7 @@ fn a_cluster_is_looked_into() {
         hosts.depbench(&exec).expect(code).says(&[expected]);
     }
 
-    // A program ends with the one that wanted it.
+    // A remote program ends with the `depbench exec` that started it.
     let sleep = ["exec", "h1", "--", "sleep", "98765"];
     let is_asleep = || hosts.runs(1, "sleep 98765");
     let mut wanted = hosts.start(&sleep);
@@ -58,7 +58,7 @@ fn a_cluster_is_looked_into() {
     let nowhere = [&["inject", "--node", "h9"], &fault[..]].concat();
     hosts.depbench(&nowhere).expect(4).says(&["/h1"]);
 
-    // Until they go down.
+    // `logs --follow` runs until the nodes shut down.
     let mut follower = hosts.start(&["logs", "h1", "--follow"]);
     let marked = hosts.depbench(&["exec", "h1", "--", "echo", "the last word"]);
     marked.expect(0);

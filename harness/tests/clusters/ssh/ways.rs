@@ -1,4 +1,4 @@
-//! Ways to machines: over a jump host, and between them over another network than the one that control takes.
+//! Tests network layouts: a jump host, and separate networks for data and control.
 
 use std::fs;
 use std::path::Path;
@@ -17,14 +17,14 @@ fn partition(host: &str, length: &str) -> String {
     )
 }
 
-/// The partition of the one trial is over this interface.
+/// Asserts that the trial's partition was applied to `interface`.
 fn assert_cut(out: &Path, interface: &str) {
     let events = fs::read_to_string(out.join("trials/depfast-raft/1/events.csv")).unwrap();
     let told = format!("packets over {interface} to and from everyone are dropped");
     assert!(events.contains(&told), "{events}");
 }
 
-/// The connection that a machine must not lose is then the one from the jump host.
+/// With a jump host, its connection is the one that a partition must spare.
 #[test]
 fn machines_behind_a_jump_host() {
     let Some(hosts) = Hosts::up(5) else { return };
@@ -34,7 +34,7 @@ fn machines_behind_a_jump_host() {
         let rule = "bench ALL=(root) NOPASSWD: ALL";
         hosts.on(2, &format!("echo '{rule}' > /etc/sudoers.d/bench"));
     }
-    // The first host is the way to the others, and the only one.
+    // The other hosts are reachable only through the first.
     let config = hosts.ssh_config();
     let direct = fs::read_to_string(&config).unwrap();
     let own = hosts.file(
@@ -50,7 +50,7 @@ fn machines_behind_a_jump_host() {
     let experiment = |name: &str, victim: &str| {
         let file = hosts.experiment(name, &partition(victim, "2s"));
         if sudo {
-            // What becomes root forgets the connection that it came by.
+            // A process that becomes root through sudo loses the information about its SSH connection.
             change(&file, "{name: h2, ", "{name: h2, login: {user: bench}, ");
         }
         file
@@ -69,7 +69,7 @@ fn machines_behind_a_jump_host() {
         hosts.run("ssh", &brought).says(&["depbench-"]);
     }
 
-    // A jump host that is a server itself: what hit it would hit the connections to the others.
+    // If the jump host is also a server, a fault on it would break the connections to the other hosts.
     let told = "on h1: the ssh connections to h2, h3, h4, h5 go through h1";
     let among = experiment("among", "h1");
     through(&among);
@@ -78,7 +78,7 @@ fn machines_behind_a_jump_host() {
     through(&beside);
     hosts.check(&beside).expect(0).never_says(&[told]);
 
-    // A jump host whose own key is unknown: ssh tells the one behind it nothing.
+    // The jump host's own key is unknown, and ssh does not pass its options on to the jump connection.
     let known = hosts.dir().join("known_hosts");
     let keys = fs::read_to_string(&known).unwrap();
     let others = keys.lines().filter(|line| !line.starts_with("10.78.0.11 "));
@@ -92,8 +92,8 @@ fn machines_behind_a_jump_host() {
     ]);
 }
 
-/// Servers and load talk over the second network, and there faults go; the first host's address is one of no link to
-/// others, so that its link must be named.
+/// The servers and the load use the second network, so faults must apply there. The first host's data address is on its loopback
+/// interface, so the experiment must name the interface to use.
 #[test]
 fn data_take_another_network_than_control() {
     let Some(hosts) = Hosts::up(4) else { return };

@@ -21,7 +21,7 @@ impl Bystander {
         self.0.id().to_string()
     }
 
-    /// Its groups, and whether it is stopped.
+    /// Returns the process's cgroups, and whether it is stopped.
     pub fn condition(&self) -> (String, bool) {
         let read = |file: &str| fs::read_to_string(format!("/proc/{}/{file}", self.pid())).unwrap();
         let stopped = read("status").contains("State:\tT");
@@ -32,7 +32,7 @@ impl Bystander {
         wait_until("it is stopped", || self.condition().1);
     }
 
-    /// Waits until its condition is this one.
+    /// Waits until the process's condition equals `wanted`.
     pub fn until(&self, wanted: &(String, bool)) {
         wait_until_none("another condition", || {
             Some(self.condition()).filter(|now| now != wanted)

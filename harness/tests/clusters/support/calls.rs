@@ -33,7 +33,7 @@ fn call_a_server() {
     println!("ANSWERED");
 }
 
-/// A test of this file that runs on a node and is ignored otherwise.
+/// Returns a job that runs one of this file's ignored tests on a node.
 fn job(name: &str, test: &str, address: &str) -> Spawn {
     let argv = helper(&format!("{}::{test}", module_path!()));
     let mut job = spawn(name, &argv.iter().map(String::as_str).collect::<Vec<_>>());

@@ -82,7 +82,7 @@ pub fn audit(bed: &Testbed<'_>) {
     ])
     .expect(1)
     .says(&["*.wal", "Outage with each sync of db"])
-    // With a hanging log it is replaced, although it goes on saying that it leads.
+    // A leader with a hanging log is replaced, although it still claims to lead.
     .never_says(&["Outage with each sync of *.wal"]);
     let page = fs::read_to_string(bed.dir.join("out/report.html")).unwrap();
     assert!(page.contains("timeline-killed-leader"));

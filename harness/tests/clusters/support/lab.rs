@@ -1,4 +1,4 @@
-//! Runs of the program as a person makes them: an experiment file, a directory for everything, and what came of it.
+//! Runs depbench as a user would, with an experiment file in a temporary directory, and gives access to the results.
 
 use std::fs;
 use std::os::unix::fs::chown;
@@ -31,7 +31,7 @@ pub fn report_repeat(reason: &str) {
     println!("repeated: {reason}");
 }
 
-/// An experiment of a test's own, everything it makes, and what must not be left of it.
+/// A test's experiment, with its working directory, its results, and checks for leftovers.
 pub struct Lab {
     name: String,
     dir: TempDir,
@@ -46,18 +46,18 @@ impl Lab {
         lab
     }
 
-    /// For tests that need root; `None` without it.
+    /// Creates a lab for a test that needs root, or returns `None` without root.
     pub fn as_root(test: &str) -> Option<Lab> {
         needs_root(test).then(|| Lab::new(test))
     }
 
-    /// Waits until no other test of this machine is alone: two that measure would take each other's CPU.
+    /// Takes a machine-wide lock, because two tests that measure would compete for the CPU.
     pub fn alone(mut self) -> Lab {
         self._alone = Some(MachineLock::acquire("cpu"));
         self
     }
 
-    /// Another experiment at the same time and with the same state directory.
+    /// Creates a lab for a concurrent experiment that shares this state directory.
     pub fn neighbour(&self, test: &str) -> Lab {
         Lab::beside(test, &self.state)
     }
@@ -77,7 +77,7 @@ impl Lab {
         }
     }
 
-    /// The experiment's name, with which those of its runs begin.
+    /// Returns the experiment's name, which is the prefix of its runs' names.
     pub fn name(&self) -> &str {
         &self.name
     }
@@ -86,7 +86,7 @@ impl Lab {
         self.dir.path()
     }
 
-    /// Where everything lies that must outlive the program's processes.
+    /// Returns the state directory.
     pub fn state(&self) -> &Path {
         &self.state
     }
@@ -96,7 +96,7 @@ impl Lab {
         self.path().join("out")
     }
 
-    /// Writes an experiment file; `body` is all of it but the name.
+    /// Writes an experiment file that consists of the lab's name and `body`.
     pub fn file(&self, body: &str) -> PathBuf {
         let path = self.path().join("experiment.yaml");
         fs::write(&path, format!("name: {}\n{body}", self.name)).unwrap();
@@ -108,7 +108,7 @@ impl Lab {
         self.start_with(&[], body)
     }
 
-    /// The same with more options.
+    /// Starts a run with additional command-line options.
     pub fn start_with(&self, options: &[&str], body: &str) -> Program {
         let (file, out) = (self.file(body), self.out());
         let run = [
@@ -129,7 +129,7 @@ impl Lab {
         })
     }
 
-    /// Runs an experiment until all its trials are valid. Nothing may be left of it.
+    /// Runs an experiment until all its trials are valid, and asserts that it leaves nothing behind.
     pub fn run_valid(&self, body: &str) -> Ended {
         self.until_valid(|| {
             let ended = self.start(body).end();
@@ -143,7 +143,7 @@ impl Lab {
     pub fn until_valid<T>(&self, run: impl Fn() -> T) -> T {
         let mut left = TRIES;
         loop {
-            // Of the run before.
+            // Remove the results of the previous attempt.
             let _none = fs::remove_dir_all(self.out());
             let done = run();
             let reasons = self.reasons();
@@ -156,7 +156,7 @@ impl Lab {
         }
     }
 
-    /// Starts what is missing of the run.
+    /// Resumes the run.
     pub fn resume(&self) -> Program {
         self.depbench(&["run", "--resume", self.out().to_str().unwrap()])
     }
@@ -172,7 +172,7 @@ impl Lab {
         Program::start(self.command(PROGRAM, arguments), self.path())
     }
 
-    /// Any program, in this directory.
+    /// Returns a command that runs `program` in the lab's directory.
     pub fn command(&self, program: &str, arguments: &[&str]) -> Command {
         let mut command = Command::new(program);
         command
@@ -182,7 +182,7 @@ impl Lab {
         command
     }
 
-    /// The program, run by a user without any rights who owns this directory.
+    /// Starts depbench as the user `nobody`, who is made the owner of the lab's directory.
     pub fn as_nobody(&self, arguments: &[&str]) -> Program {
         let program = self.path().join("depbench");
         if !program.exists() {
@@ -190,7 +190,7 @@ impl Lab {
             chown(self.path(), Some(NOBODY), Some(NOBODY)).unwrap();
         }
         let (user, group) = (format!("--reuid={NOBODY}"), format!("--regid={NOBODY}"));
-        // A user who gave up some priority cannot have it back.
+        // An unprivileged user cannot raise a lowered priority again.
         let mut command = self.command("nice", &["setpriv", &user, &group, "--clear-groups"]);
         command.arg(program).args(arguments);
         command.env("HOME", self.path());
@@ -202,7 +202,7 @@ impl Lab {
         RunDir::open(&self.out()).unwrap()
     }
 
-    /// What became of each trial that was begun, in the order of the experiment.
+    /// Returns the validity of each trial that was begun, in the order of the experiment.
     pub fn validities(&self) -> Vec<Validity> {
         let trials = self.results().trials().unwrap();
         trials
@@ -211,31 +211,31 @@ impl Lab {
             .collect()
     }
 
-    /// Why trials are invalid.
+    /// Returns the reasons of all invalid trials.
     fn reasons(&self) -> Vec<String> {
         let validities = self.validities();
         let reasons = validities.iter().filter_map(Validity::reason);
         reasons.map(str::to_owned).collect()
     }
 
-    /// All these trials ran to their end and are valid, and nothing is left.
+    /// Asserts that the run succeeded with this many valid trials and left nothing behind.
     pub fn assert_sound(&self, ended: &Ended, trials: usize) {
         ended.expect(0);
         assert_eq!(self.validities(), vec![Validity::Valid; trials], "{ended}");
         self.assert_clean();
     }
 
-    /// What is there of the experiment's runs.
+    /// Returns the leftovers of the experiment's runs.
     pub fn leftovers(&self) -> Leftovers {
         leftovers::find(&self.name, &self.state)
     }
 
-    /// Nothing is there of the experiment's runs.
+    /// Asserts that the experiment's runs have left nothing behind.
     pub fn assert_clean(&self) {
         assert_eq!(self.leftovers(), Leftovers::new());
     }
 
-    /// Nothing is left soon, because agents undo everything once their controller is gone.
+    /// Waits until nothing is left. Agents undo everything once their controller is gone.
     pub fn assert_clean_soon(&self) {
         wait_until_none("of the run", || self.leftovers());
     }

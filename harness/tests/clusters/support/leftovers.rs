@@ -1,4 +1,4 @@
-//! What a run could leave on this machine: looked for after everything that must leave nothing.
+//! Finds the resources that a run has left on this machine.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 
 use node::tag;
 
-/// What is left, each thing as a line for a person.
+/// A readable description of each leftover resource.
 pub type Leftovers = BTreeSet<String>;
 
-/// Everything that is there now of runs whose names begin with `run`, and which keep their state in `state`.
+/// Finds the resources of all runs whose names start with `run` and whose state directory is `state`.
 pub fn find(run: &str, state: &Path) -> Leftovers {
     let tag = format!("{}{run}-", tag::PREFIX);
     let mut left = Leftovers::new();
@@ -26,7 +26,7 @@ pub fn find(run: &str, state: &Path) -> Leftovers {
     left.extend(ours.map(|line| format!("mount {line}")));
     let nodes = entries(&state.join("nodes")).filter(|path| name(path).starts_with(&tag));
     left.extend(nodes.map(|path| format!("node directory {}", path.display())));
-    // An owner with nothing to undo is no more than an empty directory, for the next heal.
+    // An owner with nothing to undo leaves only an empty directory, which the next heal removes.
     let owners = entries(&state.join("journal"))
         .filter(|path| name(path).starts_with(&format!("{run}-")))
         .flat_map(|owner| entries(&owner))
@@ -47,19 +47,19 @@ fn name(path: &Path) -> String {
         .into_owned()
 }
 
-/// The numbers of all processes that are not dead.
+/// Returns the PIDs of all live processes.
 pub fn pids() -> impl Iterator<Item = i32> {
     let pids = entries(Path::new("/proc")).filter_map(|path| name(&path).parse().ok());
     pids.filter(|pid| !is_dead(*pid))
 }
 
-/// A file of a process with several texts, separated by spaces; empty if the process has gone.
+/// Reads a file in `/proc/PID`, with spaces in place of NUL bytes. The result is empty if the process is gone.
 pub fn texts(pid: i32, file: &str) -> String {
     let bytes = fs::read(format!("/proc/{pid}/{file}")).unwrap_or_default();
     String::from_utf8_lossy(&bytes).replace('\0', " ")
 }
 
-/// An agent has the run's name in its arguments, what it starts has it in its environment.
+/// An agent has the run's name in its arguments, and its children have it in their environment.
 fn processes(run: &str, left: &mut Leftovers) {
     let names_run = |text: &str, before: &str, after: char| {
         let named = text.split(before).skip(1);
@@ -86,7 +86,7 @@ fn cgroups(dir: &Path, tag: &str, depth: usize, left: &mut Leftovers) {
     }
 }
 
-/// The network, PID and mount namespaces in which a process of this machine is.
+/// Returns the network, PID and mount namespaces of a process.
 pub fn namespaces_of(pid: i32) -> Vec<String> {
     ["net", "pid", "mnt"]
         .iter()
@@ -104,7 +104,7 @@ pub fn processes_in(namespaces: &[String]) -> Vec<i32> {
     pids().filter(is_inside).collect()
 }
 
-/// Whether a process is gone, or only waits for its parent (perhaps the machine's first process) to ask how it ended.
+/// Returns whether a process is gone or is a zombie.
 pub fn is_dead(pid: i32) -> bool {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     stat.rsplit_once(')')

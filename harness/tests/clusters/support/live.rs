@@ -1,4 +1,4 @@
-//! The processes of a cluster that is up, to be killed.
+//! Finds the processes of a running cluster, so that tests can kill them.
 
 use std::path::Path;
 
@@ -14,14 +14,14 @@ use super::{wait_until, wait_until_none};
 
 /// The nodes of a cluster that is up.
 pub struct Live {
-    /// Name and agent of each.
+    /// The name of each node and the PID of its agent.
     nodes: Vec<(String, i32)>,
-    /// Everybody in their namespaces; those have names that the kernel soon gives to others.
+    /// All processes in the nodes' namespaces. The namespaces' own IDs are not kept, because the kernel soon reuses them.
     inside: Vec<ProcessId>,
 }
 
 impl Live {
-    /// The cluster of the only run whose name begins so: its servers, its client, and the hub where there is one.
+    /// The cluster of the only run whose name starts with `run`: its servers, its client, and the hub where there is one.
     pub fn find(state: &Path, run: &str) -> Live {
         let nodes = running::list(&StateDir::at(state).unwrap()).unwrap();
         let is_its = |name: &str| name == run || name.starts_with(&format!("{run}-"));
@@ -63,10 +63,10 @@ impl Live {
         self.agents().into_iter().map(parent).collect()
     }
 
-    /// Nobody is left of those who were in a namespace of the cluster. One that is being killed may be seen a moment longer.
+    /// Waits until all processes from the cluster's namespaces are gone. A killed process may remain visible for a moment.
     pub fn assert_all_gone(&self) {
         wait_until_none("processes of the cluster", || {
-            // One that is dead but was not asked for is nobody's any more.
+            // A zombie does not count as a leftover.
             let lives = |one: &&ProcessId| one.is_alive() && !is_dead(one.pid);
             self.inside
                 .iter()
@@ -77,7 +77,7 @@ impl Live {
     }
 }
 
-/// Kills all of them before any can do something about it, and waits until they are dead.
+/// Kills all the processes before any of them can react, and waits until they are dead.
 pub fn kill_at_once(pids: &[i32]) {
     let send = |pid: &i32, signal| kill(Pid::from_raw(*pid), signal);
     for pid in pids {

@@ -1,4 +1,4 @@
-//! A load of which every operation is recorded, and what it says of the system.
+//! A load that records every operation, and checks on its history.
 
 use std::fs::{self, File};
 use std::net::SocketAddr;
@@ -15,7 +15,7 @@ use workloads::{
     Credentials, DriverKind, Keys, LoadError, LoadJob, LoadReport, PhaseSegment, ReadBack, Workload,
 };
 
-/// All of them are watched.
+/// The number of keys, all of which are sampled.
 pub const KEYS: u32 = 50;
 
 pub fn job(driver: DriverKind, servers: Vec<SocketAddr>, length: Span) -> LoadJob {
@@ -53,7 +53,7 @@ pub fn start(job: LoadJob, out: &Path) -> JoinHandle<Result<(), LoadError>> {
     std::thread::spawn(move || workloads::run_worker(&job, out))
 }
 
-/// What a load that has ended saw.
+/// The results of a finished load.
 pub struct Recorded {
     pub operations: Vec<Operation>,
     pub start: Monotonic,
@@ -92,7 +92,7 @@ impl Recorded {
             .count()
     }
 
-    /// Reads every key once more, each of which was written, and adds that to the operations.
+    /// Reads every key once more, asserts that it has a value, and adds the reads to the history.
     pub fn read_back(&mut self, driver: DriverKind, servers: &[SocketAddr], timeout: Duration) {
         let kept = workloads::read_back(ReadBack {
             settings: &Default::default(),

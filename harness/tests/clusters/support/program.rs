@@ -1,4 +1,4 @@
-//! Programs that a test starts, and what came of them.
+//! Child processes of a test, and their output.
 
 use std::fs::{self, File};
 use std::io::Write as _;
@@ -12,7 +12,7 @@ use nix::unistd::Pid;
 
 use super::{wait_for, wait_until};
 
-/// A program that runs; it is killed with this value.
+/// A running program, which is killed on drop.
 pub struct Program {
     child: Child,
     out: PathBuf,
@@ -20,12 +20,12 @@ pub struct Program {
 }
 
 impl Program {
-    /// Starts it without input. What it says goes to files in `dir`.
+    /// Starts `command` with an empty standard input. Its output goes to files in `dir`.
     pub fn start(command: Command, dir: &Path) -> Program {
         Program::reading(Stdio::null(), command, dir)
     }
 
-    /// Starts a command line as at a terminal; standard output has what a person sees.
+    /// Starts a command line in a pseudo-terminal, whose content goes to standard output.
     pub fn at_terminal(mut script: Command, line: &str, dir: &Path) -> Program {
         script.args(["-qefc", line, "/dev/null"]);
         Program::reading(Stdio::piped(), script, dir)
@@ -48,7 +48,7 @@ impl Program {
         }
     }
 
-    /// Interrupts every process of its terminal, as a person does.
+    /// Types Ctrl-C, which interrupts every process of the terminal.
     pub fn press_ctrl_c(&mut self) {
         let keyboard = self.child.stdin.as_mut().expect("it is at a terminal");
         keyboard.write_all(b"\x03").unwrap();
@@ -58,12 +58,12 @@ impl Program {
         self.child.id() as i32
     }
 
-    /// Waits until it has said `words` on standard error so many times; gives all it said there.
+    /// Waits until `words` has appeared `times` times on standard error, and returns that output.
     pub fn until(&mut self, words: &str, times: usize) -> String {
         self.until_in(&self.err.clone(), words, times)
     }
 
-    /// The same on standard output.
+    /// Waits until `words` has appeared `times` times on standard output, and returns that output.
     pub fn until_printed(&mut self, words: &str, times: usize) -> String {
         self.until_in(&self.out.clone(), words, times)
     }
@@ -80,14 +80,14 @@ impl Program {
         })
     }
 
-    /// Waits until its first fault is in force; gives the node that is slow.
+    /// Waits until the first fault is in effect, and returns the name of its node.
     pub fn until_slow(&mut self) -> String {
         let said = self.until("fault-effective ", 1);
         let (_, from) = said.split_once("fault-effective ").unwrap();
         from.split_once(':').unwrap().0.to_owned()
     }
 
-    /// Waits until something is so while it runs.
+    /// Waits until a condition holds, and panics if the program exits first.
     pub fn wait_until(&mut self, what: &str, mut holds: impl FnMut() -> bool) {
         wait_until(what, || {
             let has_ended = self.has_ended();
@@ -109,13 +109,13 @@ impl Program {
         kill(Pid::from_raw(self.pid()), signal).unwrap();
     }
 
-    /// Interrupts it, as Ctrl-C does, and waits for its end.
+    /// Sends SIGINT and waits for the program to exit.
     pub fn interrupt(self) -> Ended {
         self.signal(Signal::SIGINT);
         self.end()
     }
 
-    /// Kills it.
+    /// Sends SIGKILL and waits for the program to exit.
     pub fn kill(self) {
         self.signal(Signal::SIGKILL);
         let ended = self.end();
@@ -126,7 +126,7 @@ impl Program {
         );
     }
 
-    /// Waits for its end.
+    /// Waits for the program to exit.
     pub fn end(mut self) -> Ended {
         let status = wait_for("the program ends", || self.child.try_wait().unwrap());
         Ended {
@@ -136,7 +136,7 @@ impl Program {
         }
     }
 
-    /// What it has said so far.
+    /// Returns the standard output and standard error so far.
     pub fn said(&self) -> String {
         read(&self.out) + &read(&self.err)
     }
@@ -175,18 +175,18 @@ impl std::fmt::Display for Ended {
 }
 
 impl Ended {
-    /// Both outputs.
+    /// Returns the standard output followed by the standard error.
     pub fn said(&self) -> String {
         self.out.clone() + &self.err
     }
 
-    /// It ended with this exit code.
+    /// Asserts that the program exited with `code`.
     pub fn expect(&self, code: i32) -> &Ended {
         assert_eq!(self.status.code(), Some(code), "{self}");
         self
     }
 
-    /// Its outputs contain all of these.
+    /// Asserts that the output contains all of `parts`.
     pub fn says(&self, parts: &[&str]) -> &Ended {
         for part in parts {
             assert!(self.said().contains(part), "`{part}` is not in: {self}");
@@ -194,7 +194,7 @@ impl Ended {
         self
     }
 
-    /// Its outputs contain none of these.
+    /// Asserts that the output contains none of `parts`.
     pub fn never_says(&self, parts: &[&str]) -> &Ended {
         for part in parts {
             assert!(!self.said().contains(part), "`{part}` is in: {self}");

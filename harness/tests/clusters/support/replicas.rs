@@ -12,10 +12,10 @@ use super::lab::Lab;
 use super::program::Program;
 use super::wait_for;
 
-/// Three durable replicas, each with its directory, which survives it.
+/// Three durable replicas, whose data directories survive restarts.
 pub struct Group<'a> {
     lab: &'a Lab,
-    /// What `depbench serve` calls the system.
+    /// The system's name in `depbench serve`.
     system: &'static str,
     target: TargetSpec,
     members: Vec<(SocketAddr, SocketAddr)>,
@@ -80,7 +80,7 @@ impl<'a> Group<'a> {
         self.members.iter().map(|(_, client)| *client).collect()
     }
 
-    /// Who has a role in the newest term, once one of those that run does.
+    /// Waits until a running replica has `role`, and returns the index of the one with the newest term.
     pub fn holder(&mut self, role: Role) -> usize {
         let target = self.target.target();
         wait_for(&format!("a replica is {role}"), || {

@@ -21,7 +21,7 @@ pub fn skip(test: &str, reason: Missing<'_>) {
     }
 }
 
-/// Leaves out a fault that is not possible here.
+/// Reports that a fault is skipped because this machine does not support it.
 pub fn skip_fault(kind: &FaultType, reason: &str) {
     let missing = match reason.contains("install the package") {
         true => Missing::Setup(reason),

@@ -1,15 +1,15 @@
-//! A file system in memory that holds next to nothing.
+//! A tiny in-memory file system.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 
-/// Mounted until it is dropped, and visible only to the mounting thread and what it starts. Needs root.
+/// A file system that is unmounted on drop. It is visible only to the mounting thread and its children, and needs root.
 pub struct SmallDisk(PathBuf);
 
 impl SmallDisk {
-    /// Mounts it at a new directory, with room for so many bytes.
+    /// Mounts a file system of `size` bytes at a new directory.
     pub fn mount(path: &Path, size: u64) -> SmallDisk {
         super::enter_private_mount_namespace();
         fs::create_dir(path).unwrap();
@@ -18,7 +18,7 @@ impl SmallDisk {
         disk
     }
 
-    /// Changes its size.
+    /// Changes the size of the file system.
     pub fn resize(&self, size: u64) {
         self.set(MsFlags::MS_REMOUNT, size);
     }

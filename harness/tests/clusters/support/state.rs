@@ -1,4 +1,4 @@
-//! Clusters that a test holds itself.
+//! Clusters for which the test itself is the controller.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -18,7 +18,7 @@ use super::{PROGRAM, wait_until_none};
 pub struct TestState {
     path: PathBuf,
     run: RunName,
-    /// `None` if another value or process removes it.
+    /// `None` if another value or process removes the directory.
     _dir: Option<TempDir>,
 }
 
@@ -84,12 +84,12 @@ impl TestState {
         leftovers::find(self.run.as_str(), &self.path)
     }
 
-    /// Nothing is there of the run.
+    /// Asserts that the run has left nothing behind.
     pub fn assert_clean(&self) {
         assert_eq!(self.leftovers(), Leftovers::new());
     }
 
-    /// Nothing is left soon, because agents undo everything once their controller is gone.
+    /// Waits until nothing is left. Agents undo everything once their controller is gone.
     pub fn assert_clean_soon(&self) {
         wait_until_none("of the run", || self.leftovers());
     }

@@ -1,16 +1,16 @@
-//! Waiting for what will come, however busy the machine is.
+//! Polls for conditions, with a timeout that suffices on a busy machine.
 
 use std::fmt::Debug;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-/// Longer than anything here takes, also on a machine that does much else.
+/// This is longer than any wait in these tests should take, even on a busy machine.
 pub const PATIENCE: Duration = Duration::from_secs(300);
 
-/// How often a condition is looked at.
+/// The polling interval.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Waits until there is something, and gives that.
+/// Polls until `look` returns a value, and returns that value.
 pub fn wait_for<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + PATIENCE;
     loop {
@@ -19,7 +19,7 @@ pub fn wait_for<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
             return found;
         }
         assert!(Instant::now() < deadline, "not within {PATIENCE:?}: {what}");
-        // A look that starts programs must leave the CPU to what it waits for.
+        // Poll less often if the check is expensive, so that it leaves the CPU to the process under test.
         sleep((began.elapsed() * 4).clamp(PAUSE, PAUSE * 10));
     }
 }
@@ -29,7 +29,7 @@ pub fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
     wait_for(what, || holds().then_some(()));
 }
 
-/// Waits until nothing is left of what `look` finds.
+/// Polls until `look` returns an empty result.
 pub fn wait_until_none<T: Debug + Default + PartialEq>(what: &str, mut look: impl FnMut() -> T) {
     let deadline = Instant::now() + PATIENCE;
     loop {

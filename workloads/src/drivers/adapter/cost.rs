@@ -4,14 +4,14 @@ use std::time::Duration;
 use results::Latency;
 use results::table::significant;
 
-/// What the adapters of a worker cost.
+/// The overhead of a worker's adapters.
 #[derive(Debug, Default)]
 pub(super) struct Cost {
     /// Describes the first reply that had no request. Earlier replies may then have been paired with the wrong requests.
     pub(super) extra_reply: Option<String>,
-    /// The times of lines that an idle adapter answers without a server.
+    /// The round-trip times of pings, which an idle adapter answers without contacting a server.
     pub(super) pings: Latency,
-    /// The CPU time of the processes that have ended, without that of their start.
+    /// The CPU time of the processes that have exited, excluding their start-up.
     pub(super) cpu: Duration,
     pub(super) requests: u64,
     pub(super) restarts: u64,

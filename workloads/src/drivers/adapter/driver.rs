@@ -66,7 +66,7 @@ async fn start_clients(
     }
     let mut starts =
         Route::of_clients(job).map(|route| AdapterClient::start(spec.clone(), route, cost.clone()));
-    // The first starts alone, so that a program that fails says so once, and its pings have the node to themselves.
+    // The first adapter starts alone, so that a broken program is reported only once and nothing disturbs the pings.
     let mut first = starts.next().expect("a load has a client").await?;
     first.time_pings().await?;
     let mut others = JoinSet::new();

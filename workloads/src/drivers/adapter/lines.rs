@@ -1,4 +1,4 @@
-//! The lines between depbench and an adapter. Keys and values have no blanks, so nothing is quoted.
+//! The line protocol between depbench and an adapter. Keys and values contain no spaces, so nothing is quoted.
 
 use std::net::SocketAddr;
 
@@ -20,17 +20,17 @@ pub(super) fn operation(call: &Call) -> Vec<u8> {
     }
 }
 
-/// What an adapter answered.
+/// An adapter's reply.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Answer {
-    /// It is done; a read found the value of this write.
+    /// The operation succeeded. For a read, this holds the write whose value was found.
     Done(Option<Found>),
-    /// With the leader's `host:port`, if the adapter knows it.
+    /// The member is not the leader. This holds the leader's `host:port`, if the adapter knows it.
     NotLeader(Option<String>),
     Failed(Failure),
 }
 
-/// An adapter's text, made fit for a message.
+/// Truncates an adapter's text and replaces its control characters, for use in a message.
 pub(super) fn shown(text: &str) -> String {
     format!("{text:.200}").replace(char::is_control, " ")
 }
@@ -40,7 +40,7 @@ pub(super) fn is_answer(line: &str) -> bool {
     answer(PING, line).is_ok() || answer(b"read ", line).is_ok()
 }
 
-/// Reads the answer to a request. After an error, nobody knows to which request the next line belongs.
+/// Parses the reply to `request`. After an error, later lines can no longer be matched to their requests.
 pub(super) fn answer(request: &[u8], line: &str) -> Result<Answer, Failure> {
     let line = line.trim();
     let (word, rest) = line

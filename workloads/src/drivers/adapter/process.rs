@@ -23,15 +23,15 @@ use crate::task_loop::Failure;
 /// A worker has 30 s to get ready.
 const START_WITHIN: Duration = Duration::from_secs(20);
 
-/// The longest value of a workload has 1 MiB.
+/// A workload's values are at most 1 MiB long.
 const LONGEST_LINE_MIB: u64 = 2;
 
-/// The most pings that are timed, and the time after which no further one is sent.
+/// The maximum number of pings that are timed, and the time after which no further one is sent.
 const PINGS: (usize, Duration) = (100, Duration::from_millis(200));
 
-/// A running adapter. It is killed with this value, together with all that it has started.
+/// A running adapter. Its whole process group is killed on drop.
 pub(super) struct AdapterProcess {
-    /// Nobody waits for it before it is dropped, so `pid` stays its own.
+    /// The child is not reaped before it is dropped, so `pid` cannot be reused.
     _child: Child,
     pid: Pid,
     input: ChildStdin,
@@ -41,7 +41,7 @@ pub(super) struct AdapterProcess {
 }
 
 impl AdapterProcess {
-    /// Starts one, and waits until it answers.
+    /// Starts an adapter and waits until it responds.
     pub(super) async fn start(
         spec: &AdapterSpec,
         cost: Rc<RefCell<Cost>>,
@@ -77,7 +77,7 @@ impl AdapterProcess {
         Ok(process)
     }
 
-    /// Measures how long a line takes there and back.
+    /// Measures the round-trip time of a line.
     pub(super) async fn time_pings(&mut self) -> Result<(), String> {
         let began = Instant::now();
         for _ in (0..PINGS.0).take_while(|_| began.elapsed() < PINGS.1) {
@@ -100,7 +100,7 @@ impl AdapterProcess {
         }
     }
 
-    /// Sends a line and reads the answer. After an error the process is useless.
+    /// Sends a line and reads the answer. After an error the process must not be used again.
     pub(super) async fn ask(&mut self, request: &[u8]) -> Result<Answer, Failure> {
         self.check_silent()?;
         let mut line = Vec::new();

@@ -22,7 +22,7 @@ pub struct AdapterSpec {
 }
 
 impl AdapterSpec {
-    /// Why a load has too many clients for adapters, if it has.
+    /// Returns an error message if the workload has too many clients for adapters.
     pub fn clients_problem(workload: &Workload) -> Option<String> {
         (workload.clients.get() > MAX_CLIENTS).then(|| {
             format!(

@@ -8,10 +8,10 @@ use serde_json::{Map, Value, json};
 
 use crate::spec::Workload;
 
-/// Of the first server. The others have the next ones, because each listens on all addresses.
+/// The port of the first server. The others use the following ports, because each server listens on all addresses.
 const FIRST_PORT: u16 = 8100;
 
-/// In seconds, for how long its client makes requests: longer than any trial.
+/// The run time of the artifact's client in seconds, which is longer than any trial.
 const DURATION: &str = "90000";
 
 /// The replication protocol that the servers run.
@@ -25,19 +25,19 @@ pub enum CppProtocol {
     Copilot,
 }
 
-/// A user's build of the artifact, and what it is to run.
+/// A user's build of the artifact, and the protocol to run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CppBuild {
-    /// The checkout in which it was built.
+    /// The checkout in which the artifact was built.
     pub folder: PathBuf,
     /// The replication protocol that the servers run.
     pub protocol: CppProtocol,
 }
 
-/// What a process of the artifact is.
+/// The role of one of the artifact's processes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CppSite {
-    /// The server of this member, from 0.
+    /// The server of the member with this zero-based index.
     Server(usize),
     /// The client.
     Client,
@@ -52,10 +52,10 @@ impl CppSite {
     }
 }
 
-/// Where a process takes control RPCs. A server listens there once it is connected to its peers.
+/// Returns the port on which a process accepts control RPCs. A server listens there once it is connected to its peers.
 pub fn control_port(site: CppSite) -> u16 {
     match site {
-        // The distance is compiled in.
+        // The artifact hard-codes this offset.
         CppSite::Server(index) => FIRST_PORT + index as u16 + 10_000,
         CppSite::Client => 5555,
     }
@@ -67,16 +67,16 @@ impl CppBuild {
         self.folder.join("build/deptran_server")
     }
 
-    /// The file with the numbers of its RPCs, which every build draws anew.
+    /// The path of the header that defines the RPC numbers, which differ in every build.
     pub fn header(&self) -> PathBuf {
         self.folder.join("src/deptran/rcc_rpc.h")
     }
 
-    /// Writes the configuration of a process into its working directory, and gives its arguments. Of the workload a server
-    /// takes only the number of keys.
+    /// Writes a process's configuration to its working directory and returns its arguments. A server uses only the number of keys
+    /// from the workload.
     ///
     /// # Errors
-    /// When the file cannot be written.
+    /// Fails if the file cannot be written.
     pub fn configure(
         &self,
         site: CppSite,
@@ -104,7 +104,7 @@ impl CppBuild {
         Ok(arguments.map(str::to_owned).into())
     }
 
-    /// In JSON, which is YAML. Each site has a process and a host of the same name.
+    /// Returns the configuration as JSON, which is valid YAML. Each site has a process and a host of the same name.
     fn configuration(&self, members: &[IpAddr], workload: &Workload) -> Value {
         let servers = (0..members.len()).map(|index| CppSite::Server(index).name());
         let client = (CppSite::Client.name(), json!(Ipv4Addr::LOCALHOST));

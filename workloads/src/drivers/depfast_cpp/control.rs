@@ -1,4 +1,4 @@
-//! The control RPC of the artifact's client. Numbers are little-endian, except for counts, which have a form of their own.
+//! The control RPC of the artifact's client. Numbers are little-endian, except for counts, which have a variable-length encoding.
 
 use std::io;
 use std::net::SocketAddr;
@@ -83,21 +83,21 @@ impl ControlConnection {
         })
     }
 
-    /// Waits until it has reached all servers, and lets it begin.
+    /// Waits until the client has connected to all servers, and then starts its load.
     pub(super) fn start(&mut self) -> io::Result<()> {
         self.call(self.procedures.ready, &[])?;
         self.call(self.procedures.start, &[]).map(drop)
     }
 
     pub(super) fn progress(&mut self) -> io::Result<Vec<EndedRequests>> {
-        // A dependency: its name and number.
+        // The argument is a dependency, which consists of a name and a number.
         let reply = self.call(self.procedures.response, b"\x03dep\0\0\0\0\0\0\0\0")?;
         read_progress(&reply, &mut self.failed)
             .ok_or_else(|| invalid("its statistics cannot be read"))
     }
 
     fn call(&mut self, procedure: u32, arguments: &[u8]) -> io::Result<Vec<u8>> {
-        // A length, and the number of the call, which is always 1.
+        // The header holds a length and the call number, which is always 1.
         let mut request = [&[0, 0, 0, 0, 1][..], &procedure.to_le_bytes(), arguments].concat();
         set_length(&mut request, 0, 4);
         let parse =
@@ -120,7 +120,7 @@ fn read_progress(mut rest: &[u8], failed_before: &mut [u32; 2]) -> Option<Vec<En
         let numbers: &[[u8; 4]; 6] = items(rest, 6)?.first_chunk()?;
         let [kind, _started, ended, _tries, committed, _exhausted] =
             numbers.map(u32::from_le_bytes);
-        // Of five lists of latencies, the fourth has all that succeeded.
+        // The fourth of the five lists holds the latencies of all successful requests.
         let [_, _, _, millis, _] = [
             list(rest)?,
             list(rest)?,
@@ -129,7 +129,7 @@ fn read_progress(mut rest: &[u8], failed_before: &mut [u32; 2]) -> Option<Vec<En
             list(rest)?,
         ];
         let _tries = list::<4>(rest)?;
-        // It reads the wall clock, which may step back.
+        // The artifact uses the wall clock, which may jump backwards.
         let latency = |ms: &[u8; 8]| {
             Duration::try_from_secs_f64(f64::from_le_bytes(*ms) / 1e3).unwrap_or_default()
         };
@@ -148,7 +148,7 @@ fn read_progress(mut rest: &[u8], failed_before: &mut [u32; 2]) -> Option<Vec<En
     Some(all)
 }
 
-/// Big-endian, behind a one bit for each further byte.
+/// Parses a big-endian count whose first byte has a leading one bit for each additional byte.
 fn count(rest: &mut &[u8]) -> Option<usize> {
     let first = *rest.split_off_first()?;
     let further = Some(first.leading_ones() as usize).filter(|further| *further < 4)?;

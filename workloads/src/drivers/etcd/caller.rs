@@ -11,9 +11,9 @@ use crate::task_loop::{Call, Failure, TaskClient};
 /// One client of the load.
 pub(super) struct Caller {
     connection: Rc<SharedConnection>,
-    /// Where its latest call went.
+    /// The channel that the latest call used.
     member: Rc<MemberChannel>,
-    /// The channel that counts as its connection of the workload.
+    /// The channel that counts as this client's connection in the workload.
     own: Rc<MemberChannel>,
 }
 
@@ -64,7 +64,7 @@ impl TaskClient for Caller {
     async fn recover(&mut self, kind: ErrorKind) {
         match kind {
             ErrorKind::Connection => self.member.clone().broke(),
-            // As with all other drivers, so that TCP's growing pauses do not outlast a partition.
+            // Reconnect, as all other drivers do, so that TCP's retransmission backoff does not outlast a partition.
             ErrorKind::Timeout => self.member.renew(),
             _ => {}
         }

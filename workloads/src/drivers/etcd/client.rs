@@ -21,7 +21,7 @@ const RANGE: &str = "/etcdserverpb.KV/Range";
 const STATUS: &str = "/etcdserverpb.Maintenance/Status";
 const AUTHENTICATE: &str = "/etcdserverpb.Auth/Authenticate";
 
-/// Calls one member over one connection, which reconnects by itself; clones share it.
+/// A client for one member. Clones share its connection, which reconnects automatically.
 #[derive(Debug, Clone)]
 pub(super) struct EtcdClient {
     grpc: Grpc<Channel>,
@@ -36,7 +36,7 @@ impl EtcdClient {
         }
     }
 
-    /// Gets a token for its user, if it has one and no other client has got it before.
+    /// Fetches a token if a user is configured and no other client has fetched one yet.
     pub(super) async fn log_in(&mut self) -> Result<(), Status> {
         match self.login.clone() {
             Some(login) => login.token(self).await.map(|_| ()),
@@ -44,7 +44,7 @@ impl EtcdClient {
         }
     }
 
-    /// A token for the user, which the other members know as well.
+    /// Requests a token for `user`. The other members accept it too.
     pub(super) async fn authenticate(&mut self, user: &User) -> Result<String, Status> {
         let request = AuthenticateRequest {
             name: user.name.clone(),
@@ -63,7 +63,7 @@ impl EtcdClient {
         self.range(key, Vec::new(), 0).await
     }
 
-    /// Gets the keys from `key` to before `range_end`, at most `limit` unless that is 0; gives the last value.
+    /// Reads up to `limit` keys in `key..range_end` and returns the last value. A limit of 0 means no limit.
     pub(super) async fn range(
         &mut self,
         key: Vec<u8>,
@@ -117,7 +117,7 @@ impl EtcdClient {
     }
 }
 
-/// What an error comes from in the end: transports wrap it several times, and say nothing of it themselves.
+/// Returns the root cause of an error. The transport wraps it several times, and the wrappers' messages omit it.
 pub(super) fn root(error: &dyn Error) -> String {
     let mut root = error;
     while let Some(cause) = root.source() {
@@ -126,13 +126,13 @@ pub(super) fn root(error: &dyn Error) -> String {
     root.to_string()
 }
 
-/// Why a call failed, in words.
+/// Describes why a call failed.
 pub(super) fn reason(status: &Status) -> String {
     let message = || status.message().to_owned();
     status.source().map_or_else(message, root)
 }
 
-/// What kind of error a call failed with.
+/// Classifies the error of a failed call.
 pub(super) fn kind(status: &Status) -> ErrorKind {
     if status.source().is_some() {
         return ErrorKind::Connection;

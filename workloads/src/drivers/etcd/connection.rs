@@ -6,11 +6,11 @@ use std::time::Duration;
 use super::client::EtcdClient;
 use super::connector::Connector;
 
-/// The first pause of gRPC before it connects again.
+/// gRPC's initial backoff before it reconnects.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
-/// What one instance of etcd's own client is: a channel to every member, with gRPC's policy `round_robin`. It skips a member
-/// whose connection is broken, but not one that is slow or silent.
+/// The equivalent of one instance of etcd's own client: a channel to every member, with gRPC's policy `round_robin`. It skips a
+/// member whose connection is broken, but not one that is slow or silent.
 #[derive(Debug)]
 pub(super) struct SharedConnection {
     channels: Vec<Rc<MemberChannel>>,
@@ -27,7 +27,7 @@ pub(super) struct MemberChannel {
 }
 
 impl SharedConnection {
-    /// Its first request goes to the member `first` of `servers`, counted in a circle.
+    /// Creates a connection whose first request goes to the server at index `first`, modulo the number of servers.
     pub(super) fn new(
         servers: &[SocketAddr],
         first: usize,
@@ -47,7 +47,7 @@ impl SharedConnection {
         }
     }
 
-    /// The channel with this number, counted in a circle, without taking a turn.
+    /// Returns the channel at index `number`, modulo the number of channels, without advancing the rotation.
     pub(super) fn channel(&self, number: usize) -> Rc<MemberChannel> {
         self.channels[number % self.channels.len()].clone()
     }
@@ -80,12 +80,12 @@ impl MemberChannel {
         Ok(())
     }
 
-    /// Has the next call connect again. Calls in flight end on the old connection.
+    /// Makes the next call reconnect. Calls in flight finish on the old connection.
     pub(super) fn renew(&self) {
         self.client.take();
     }
 
-    /// Takes it out of the turns until it has connected again.
+    /// Removes the channel from the rotation until it has reconnected.
     pub(super) fn broke(self: Rc<Self>) {
         if !self.is_broken.replace(true) {
             self.renew();

@@ -9,7 +9,7 @@ use super::login::Login;
 use crate::credentials::{Credentials, Tls};
 use crate::error::LoadError;
 
-/// Makes clients with the same credentials.
+/// Creates clients that share the same credentials.
 #[derive(Debug, Clone)]
 pub(crate) struct Connector {
     /// How long connecting may take.
@@ -51,13 +51,13 @@ impl Connector {
         })
     }
 
-    /// A client that connects with its first call; needs a tokio runtime around it.
+    /// Creates a client that connects on its first call. This must be called within a tokio runtime.
     pub(super) fn lazy(&self, server: SocketAddr) -> EtcdClient {
         let channel = self.endpoint(server).connect_lazy();
         EtcdClient::new(channel, self.login.clone())
     }
 
-    /// A client that is connected and logged in; or why it is not.
+    /// Creates a client that is connected and logged in.
     pub(super) async fn connect(&self, server: SocketAddr) -> Result<EtcdClient, String> {
         let channel = self.endpoint(server).connect().await;
         let channel = channel.map_err(|error| root(&error))?;

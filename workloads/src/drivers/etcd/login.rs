@@ -5,7 +5,7 @@ use tonic::metadata::{Ascii, MetadataValue};
 use super::client::EtcdClient;
 use crate::credentials::User;
 
-/// A user, and the token that stands for it; all clients of a load share it.
+/// A user and its authentication token, which all clients of a load share.
 #[derive(Debug)]
 pub(super) struct Login {
     user: User,
@@ -20,7 +20,8 @@ impl Login {
         }
     }
 
-    /// The token, got by `client` if there is none. Others wait for it meanwhile: etcd takes its time for a password.
+    /// Returns the token, and fetches it with `client` if necessary. Other callers wait for that token, because etcd is slow to
+    /// check a password.
     pub(super) async fn token(
         &self,
         client: &mut EtcdClient,
@@ -36,7 +37,7 @@ impl Login {
         Ok(new)
     }
 
-    /// Forgets a token that was refused, unless there is a newer one: members that were started again know none.
+    /// Discards a rejected token, unless it has already been replaced. Members forget all tokens when they restart.
     pub(super) async fn forget(&self, refused: &MetadataValue<Ascii>) {
         self.token.lock().await.take_if(|token| token == refused);
     }

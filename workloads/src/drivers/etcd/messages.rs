@@ -1,4 +1,4 @@
-//! The part of etcd's `rpc.proto` that is spoken.
+//! The subset of etcd's `rpc.proto` that the driver uses.
 
 use prost::Message;
 

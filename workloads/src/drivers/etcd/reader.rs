@@ -10,10 +10,10 @@ use super::connector::Connector;
 use crate::driver::ReadOne;
 use crate::load::{Found, read_value};
 
-/// One silent member must not use up the time for all.
+/// Limits each attempt, so that one unresponsive member cannot use up the whole timeout.
 const LONGEST: Duration = Duration::from_secs(1);
 
-/// Reads values one by one, from the next member after a failure.
+/// Reads one value at a time, and switches to the next member after a failure.
 #[derive(Debug)]
 pub(crate) struct EtcdReader<'s> {
     servers: &'s [SocketAddr],

@@ -6,40 +6,40 @@ use super::connector::Connector;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// What a member says of itself.
+/// The status that a member reports.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MemberStatus {
-    /// The cluster that it belongs to.
+    /// The ID of the member's cluster.
     pub cluster: u64,
     /// The member that answered.
     pub member: u64,
-    /// The member it takes for the leader; none during an election.
+    /// The leader according to this member, or `None` during an election.
     pub leader: Option<u64>,
-    /// The Raft term it is in.
+    /// The member's current Raft term.
     pub term: u64,
-    /// The version of etcd it runs.
+    /// The member's version of etcd.
     pub version: String,
-    /// The alarms that it has raised itself, such as `NOSPACE`; the cluster refuses writes as long as there is one.
+    /// The alarms that this member has raised, such as `NOSPACE`. The cluster rejects writes while an alarm is active.
     pub alarms: Vec<String>,
 }
 
 impl MemberStatus {
-    /// Whether the member takes itself for the leader.
+    /// Returns whether the member considers itself the leader.
     pub fn is_leader(&self) -> bool {
         self.leader == Some(self.member)
     }
 }
 
-/// Asks the member that serves clients at `server`; it answers for itself, without asking the others. Bounded in time by
-/// the caller.
+/// Queries the member whose client address is `server`. It responds without consulting the others. The caller must apply a
+/// timeout.
 ///
 /// # Errors
-/// Why it could not be asked.
+/// Fails if the member cannot be queried.
 pub async fn member_status(server: SocketAddr) -> Result<MemberStatus, String> {
     member_status_by(&Connector::new(CONNECT_TIMEOUT), server).await
 }
 
-/// The same for clients with credentials.
+/// Queries a member's status with the credentials of `connector`.
 pub(crate) async fn member_status_by(
     connector: &Connector,
     server: SocketAddr,
@@ -61,8 +61,8 @@ pub(crate) async fn member_status_by(
     })
 }
 
-/// The alarms of a member among the errors that any member lists: `memberID:1234 alarm:NOSPACE`. How many blanks are in
-/// between differs from call to call.
+/// Extracts the alarms of `member` from the errors in a status, such as `memberID:1234 alarm:NOSPACE`. The number of spaces
+/// between the fields varies from call to call.
 fn alarms(errors: &[String], member: u64) -> Vec<String> {
     let alarm = |error: &String| {
         let field = |name| {

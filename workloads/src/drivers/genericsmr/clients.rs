@@ -14,7 +14,7 @@ use crate::event_loop::pilots::Pilots;
 use crate::load::{Found, InFlight, LoadRequest, OperationOutcome, Requests, ServiceRecord};
 use crate::report::SILENCE;
 
-/// A request that neither pilot has answered is sent to both again after this, as the authors' clients do.
+/// The time after which a request that neither pilot has answered is resent to both, as in the authors' clients.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Clients that share a connection to each replica.
@@ -23,19 +23,20 @@ pub(super) struct ReplicaClients {
     protocol: Protocol,
     ids: ClientIds,
     state: SessionState,
-    /// By the ids of the replicas.
+    /// The connections, indexed by replica id.
     connections: Vec<ReplicaConnection>,
     /// The replicas that get the requests: both pilots, or one.
     route: Vec<usize>,
-    /// Requests from here on went this way.
+    /// The sequence number of the first request that used the current route.
     routed_since: u64,
-    /// Whether all replicas knew these clients once; one that breaks later does not hold up the others.
+    /// Whether the clients have registered with all replicas. It stays set, so a replica that fails later does not block the
+    /// others.
     enrolled: bool,
     service: ServiceRecord,
 }
 
 impl ReplicaClients {
-    /// Clients that connect at `now`. Without a leader, they start at replica `home`.
+    /// Creates clients that connect at `now`. In a leaderless protocol, they start at replica `home`.
     pub(super) fn new(
         enrolment: &Enrolment,
         clients: Vec<u32>,
@@ -62,7 +63,7 @@ impl ReplicaClients {
         }
     }
 
-    /// Sends what comes next to the next replica that can be reached.
+    /// Routes future requests to the next reachable replica.
     fn turn_to_next_replica(&mut self) {
         let (from, all) = (self.route[0], self.connections.len());
         let mut others = (1..all).map(|step| (from + step) % all);
@@ -74,7 +75,7 @@ impl ReplicaClients {
         self.route = vec![next];
     }
 
-    /// Gives requests up that were not answered in time.
+    /// Fails the requests that have timed out.
     fn give_up(&mut self, now: Monotonic, timeout: Duration, context: &mut Context<'_>) {
         let mut home_is_late = false;
         for seq in self.state.overdue(now, timeout) {
@@ -89,7 +90,7 @@ impl ReplicaClients {
         }
     }
 
-    /// Sends requests again that neither pilot has answered.
+    /// Resends the requests that neither pilot has answered.
     fn repeat(&mut self, now: Monotonic, context: &mut Context<'_>) {
         let retries = self.state.take_retries(now, RETRY_INTERVAL);
         if let Some(discovery) = &mut context.pilot_discovery
@@ -103,12 +104,12 @@ impl ReplicaClients {
         }
     }
 
-    /// Whether the next request would be taken for one that was executed.
+    /// Returns whether the next request would be mistaken for one that was already executed.
     fn is_used_up(&self) -> bool {
         self.protocol.has_pilots() && self.ids.are_used_up(self.state.next())
     }
 
-    /// Reports replicas that do not do their part.
+    /// Reports unresponsive replicas.
     fn report_silence(&mut self, now: Monotonic, context: &mut Context<'_>) {
         let recorder = &mut context.generator.recorder;
         for replica in &mut self.connections {
@@ -140,7 +141,7 @@ impl ClientGroup for ReplicaClients {
         &mut self.connections[index].connection
     }
 
-    /// Late requests are given up one by one; a new connection would get no replies.
+    /// Requests time out individually instead of closing the connection, because a new connection would get no replies.
     fn waits_since(&self, _: usize) -> Option<Monotonic> {
         None
     }
@@ -188,7 +189,7 @@ impl ClientGroup for ReplicaClients {
         let (mut succeeded, mut refused) = (false, false);
         let replica = &mut self.connections[connection];
         let result = replica.receive(bytes, now, &mut self.state, |state, seq, reply| {
-            // A refusal does not say what it refuses: the oldest.
+            // A rejection does not identify its request, so it is attributed to the oldest one.
             let (seq, outcome) = match reply.ok {
                 true => (seq, OperationOutcome::Ok(reply.found.map(Found::Write))),
                 false => (
@@ -217,7 +218,7 @@ impl ClientGroup for ReplicaClients {
         result
     }
 
-    /// It stays closed. Another replica may do what was sent to this one, but only pilots can be asked again.
+    /// Closes the connection permanently. Another replica may still execute its requests, but only pilots can be sent them again.
     fn reconnect(&mut self, connection: usize, _: SocketAddr, now: Monotonic) -> Vec<InFlight> {
         self.connections[connection].close();
         if self.protocol.has_pilots() || self.route != [connection] {

@@ -11,13 +11,13 @@ use crate::event_loop::buffers::Buffers;
 use crate::event_loop::connection::ClientConnection;
 use crate::report::SILENCE;
 
-/// No more is encoded while that much waits to be written: a replica that lags may not need to be sent it at all.
+/// Encoding pauses while this many bytes are unwritten, because a lagging replica may never need the later requests.
 const MAX_UNWRITTEN: usize = 64 << 10;
 
-/// How long a replica gets to note the ids of clients. It may crash if it does so while it executes commands.
+/// The time that a replica is given to register client ids. It may crash if it does so while it executes commands.
 pub(super) const REGISTERED_WITHIN: Duration = Duration::from_millis(500);
 
-/// A command has so many bits for its number; Copilot's replicas keep a table of them for each client.
+/// The number of bits in a command's number. Copilot's replicas keep a table of these numbers for each client.
 const OP_BITS: u32 = 21;
 
 /// The ids of the clients of one connection, which are used up one after the other.
@@ -25,34 +25,35 @@ const OP_BITS: u32 = 21;
 pub(super) struct ClientIds(pub(super) Vec<u32>);
 
 impl ClientIds {
-    /// The client and the operation that request `seq` goes by.
+    /// Returns the client id and the operation number of request `seq`.
     fn command(&self, seq: u64) -> (u32, i32) {
         let turn = (seq >> OP_BITS) as usize % self.0.len().max(1);
         let client = self.0.get(turn).copied().unwrap_or_default();
         (client, (seq & ((1 << OP_BITS) - 1)) as i32)
     }
 
-    /// Whether request `seq` would be taken for an earlier one.
+    /// Returns whether request `seq` would be mistaken for an earlier one.
     pub(super) fn are_used_up(&self, seq: u64) -> bool {
         seq >> OP_BITS >= self.0.len() as u64
     }
 }
 
-/// The request that an answer belongs to, if all before `below` are answered.
+/// Returns the sequence number of operation `op`, given that all requests before `below` are answered.
 pub(super) fn request_of(op: i32, below: u64) -> u64 {
     let ahead = u64::from(op as u32).wrapping_sub(below) & ((1 << OP_BITS) - 1);
     below + ahead
 }
 
-/// A connection to a replica. When it breaks it stays so: the replica has ended, and none can be started again.
+/// A connection to a replica. It never reconnects, because a broken connection means that the replica has exited, and replicas
+/// cannot be restarted.
 #[derive(Debug)]
 pub(super) struct ReplicaConnection {
     pub(super) connection: ClientConnection,
-    /// When the replica was told whose replies to send here.
+    /// The time at which the client ids were registered on this connection.
     registered: Option<Monotonic>,
-    /// Requests from here on were not sent on it.
+    /// The sequence number of the first request that has not been sent on this connection.
     pub(super) cursor: u64,
-    /// Requests to be sent once more.
+    /// The requests to resend.
     retries: VecDeque<u64>,
     debt: Option<Outstanding>,
     buffers: Buffers,
@@ -61,9 +62,9 @@ pub(super) struct ReplicaConnection {
 /// The requests that a replica has not answered yet.
 #[derive(Debug, Clone, Copy)]
 struct Outstanding {
-    /// The last request that was sent to it.
+    /// The last request that was sent to the replica.
     last: u64,
-    /// When its silence is reported next.
+    /// The next time at which the replica is reported as unresponsive.
     report_at: Monotonic,
 }
 
@@ -80,7 +81,7 @@ impl ReplicaConnection {
         }
     }
 
-    /// Whether the replica has had the time to note the ids.
+    /// Returns whether the replica has had time to register the ids.
     pub(super) fn is_registered(&self, now: Monotonic) -> bool {
         let registered = self.registered;
         registered.is_some_and(|since| now.since(since) >= REGISTERED_WITHIN)
@@ -96,14 +97,15 @@ impl ReplicaConnection {
         self.buffers.clear();
     }
 
-    /// Has a request sent once more.
+    /// Queues a request to be resent.
     pub(super) fn retry(&mut self, seq: u64) {
         if seq < self.cursor && !self.retries.contains(&seq) {
             self.retries.push_back(seq);
         }
     }
 
-    /// Whether it was sent something a while ago, and has answered nothing since; says so once for each while.
+    /// Returns whether the replica has had outstanding requests for `SILENCE` without responding. It is true once per such
+    /// period.
     pub(super) fn is_silent(&mut self, now: Monotonic) -> bool {
         let debt = self.debt.as_mut().filter(|debt| debt.report_at <= now);
         debt.is_some_and(|debt| {
@@ -112,7 +114,7 @@ impl ReplicaConnection {
         })
     }
 
-    /// Encodes the ids once, and then the requests that are pending and were not sent here.
+    /// Encodes the retries and the pending requests that have not been sent on this connection.
     pub(super) fn encode(&mut self, state: &mut SessionState, ids: &ClientIds, now: Monotonic) {
         let out = self.buffers.out();
         self.cursor = self.cursor.max(state.below());
@@ -139,7 +141,7 @@ impl ReplicaConnection {
         }
     }
 
-    /// Tells the replica whose replies to send here, once.
+    /// Registers the client ids once, so that the replica sends their replies on this connection.
     pub(super) fn register(&mut self, ids: &ClientIds, now: Monotonic) {
         if self.is_open() && self.registered.is_none() {
             self.registered = Some(now);
@@ -149,12 +151,12 @@ impl ReplicaConnection {
         }
     }
 
-    /// Writes what fits now.
+    /// Writes as much as possible without blocking.
     pub(super) fn write(&mut self) -> io::Result<()> {
         self.connection.socket.write(&mut self.buffers)
     }
 
-    /// Reads `bytes` and gives each reply to `answered`, with the number of its request.
+    /// Parses `bytes` and passes each reply to `answered`, with the sequence number of its request.
     pub(super) fn receive(
         &mut self,
         bytes: &[u8],

@@ -44,21 +44,22 @@ impl Protocol {
     }
 }
 
-/// What a load worker must know of a group of replicas. The supervisor of the first one tells it, in JSON.
+/// The description of a replica group for a load worker. The first replica's supervisor provides it as JSON.
 ///
-/// It gives each id out once: replies go to the connection that used an id first, for as long as the replicas live.
+/// The supervisor allocates each id only once, because replies go to the connection that used an id first, for as long as the
+/// replicas live.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Enrolment {
     /// The replication protocol that the servers run.
     pub protocol: Protocol,
-    /// Where they take requests of clients, in the order of their ids.
+    /// The client addresses of the replicas, ordered by replica id.
     pub replicas: Vec<SocketAddr>,
-    /// Ids for clients that nobody else has.
+    /// The client ids that are reserved for this worker.
     pub clients: Vec<u32>,
 }
 
 impl Enrolment {
-    /// Asks a supervisor for `count` ids; blocks.
+    /// Requests `count` ids from a supervisor, and blocks until it responds.
     pub(super) fn request(supervisor: SocketAddr, count: usize) -> io::Result<Enrolment> {
         let mut stream = TcpStream::connect_timeout(&supervisor, TIMEOUT)?;
         stream.set_read_timeout(Some(TIMEOUT))?;

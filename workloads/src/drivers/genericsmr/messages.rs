@@ -17,17 +17,17 @@ const GET_VIEW_REPLY: u8 = 11;
 const PUT: u8 = 1;
 const GET: u8 = 2;
 
-/// In bytes, with the type.
+/// The length in bytes, including the type.
 const PROPOSE_REPLY_LENGTH: usize = 22;
 const GET_VIEW_REPLY_LENGTH: usize = 14;
 
-/// Has replies to commands of `client` sent to this connection.
+/// Encodes a request to send the replies for `client` on this connection.
 pub(super) fn register(out: &mut Vec<u8>, client: u32) {
     out.push(REGISTER_CLIENT_ID);
     out.extend_from_slice(&client.to_le_bytes());
 }
 
-/// Asks for `request` as operation `op` of `client`. Keys and values are integers of 8 bytes.
+/// Encodes `request` as operation `op` of `client`. Keys and values are integers of 8 bytes.
 pub(super) fn propose(out: &mut Vec<u8>, client: u32, op: i32, request: &LoadRequest) {
     let (operation, value) = match request.op {
         // A key that was never written has the value 0.
@@ -48,16 +48,16 @@ pub(super) fn propose(out: &mut Vec<u8>, client: u32, op: i32, request: &LoadReq
 /// The answer to a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct ProposeReply {
-    /// Whether the replica did it. If not, it does not say which command it means.
+    /// Whether the replica executed the command. A rejection does not identify its command.
     pub(super) ok: bool,
-    /// Which operation it was.
+    /// The operation number.
     pub(super) op: i32,
     /// The write whose value a read found.
     pub(super) found: Option<u64>,
 }
 
 impl ProposeReply {
-    /// The reply that `bytes` start with, and its length; `None` while it is not complete.
+    /// Parses the reply at the start of `bytes` and returns it with its length, or `None` if it is incomplete.
     pub(super) fn parse(bytes: &[u8]) -> io::Result<Option<(ProposeReply, usize)>> {
         match bytes.first() {
             None => return Ok(None),
@@ -79,21 +79,23 @@ impl ProposeReply {
     }
 }
 
-/// Which replica a replica takes for a pilot.
+/// A replica's view of which replica is a pilot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PilotView {
-    /// Grows with every change.
+    /// The view number, which increases with every change.
     pub view: i32,
     /// The id of the pilot.
     pub replica: i32,
 }
 
-/// Asks one of Copilot's replicas who is pilot 0 or 1; `None` while that changes. Bounded in time by the caller.
+/// Asks one of Copilot's replicas which replica is pilot 0 or 1. Returns `None` during a view change. The caller must apply a
+/// timeout.
 ///
-/// The connection must not be one for commands: a replica writes the answers to these from another thread, and mixes both up.
+/// The connection must not also carry commands. A replica writes their replies from another thread, so the two kinds of reply
+/// would be interleaved.
 ///
 /// # Errors
-/// When the connection breaks, or something else is answered.
+/// Fails if the connection breaks, or the reply has another type.
 pub async fn pilot_view(stream: &mut TcpStream, pilot: i32) -> io::Result<Option<PilotView>> {
     let mut request = vec![GET_VIEW];
     request.extend_from_slice(&pilot.to_le_bytes());

@@ -8,14 +8,14 @@ use super::messages::{self, ProposeReply};
 use crate::driver::ReadOne;
 use crate::load::{Found, LoadRequest};
 
-/// One silent replica must not use up the time for all.
+/// Limits each attempt, so that one unresponsive replica cannot use up the whole timeout.
 const LONGEST: Duration = Duration::from_secs(1);
 
-/// Reads values one by one, from the next replica after a failure.
+/// Reads one value at a time, and switches to the next replica after a failure.
 #[derive(Debug)]
 pub(crate) struct SmrReader<'s> {
     supervisors: &'s [SocketAddr],
-    /// Connected when the first value is read: most loads read none.
+    /// The connections are opened on the first read, because most loads read nothing back.
     replicas: Option<Replicas>,
 }
 
@@ -95,7 +95,7 @@ impl Replicas {
         })
     }
 
-    /// Asks one replica, and the next one the next time if it fails.
+    /// Reads from the current replica, and switches to the next one after a failure.
     fn read(&mut self, key: u64, limit: Duration) -> Result<Option<u64>, String> {
         self.op += 1;
         let request = LoadRequest::of(results::OpKind::Read, key, 0);
@@ -112,7 +112,7 @@ impl Replicas {
 }
 
 impl ReaderConnection {
-    /// Sends a read and waits for its answer; earlier ones may come before it.
+    /// Sends a read and waits for its reply, skipping the replies to earlier reads.
     fn ask(&mut self, request: &[u8], op: i32, limit: Duration) -> io::Result<Option<u64>> {
         let give_up = Instant::now() + limit;
         self.stream.write_all(request)?;

@@ -1,4 +1,4 @@
-//! What an answer says about its request.
+//! Interprets HTTP responses.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -13,7 +13,7 @@ use crate::error::LoadError;
 use crate::load::{Access, Found, read_value};
 use crate::task_loop::{Failure, Route};
 
-/// The rules of a target, ready to be applied.
+/// A target's compiled rules for responses.
 pub(super) struct Answers {
     rules: Vec<(HttpAnswerRule, Option<Regex>)>,
     value: HttpValue,
@@ -81,7 +81,7 @@ impl Answers {
         }
     }
 
-    /// What an answer means, and the leader that its body names.
+    /// Returns the meaning of a response, and the leader that its body names.
     fn meaning<'b>(&self, status: u16, body: &'b str) -> (HttpMeaning, Option<&'b str>) {
         let mut rules = self
             .rules
@@ -135,7 +135,7 @@ impl Answers {
 fn usual_meaning(status: u16) -> HttpMeaning {
     match status {
         200..=299 => HttpMeaning::Success,
-        // Not 303, which may follow a write that took effect.
+        // 303 is excluded, because it may follow a write that took effect.
         301 | 302 | 307 | 308 => HttpMeaning::NotLeader,
         404 => HttpMeaning::NotFound,
         429 => HttpMeaning::Overloaded,

@@ -1,4 +1,4 @@
-//! What can be wrong with the field `http`.
+//! Validates the field `http`.
 
 use hyper::header::{HeaderName, HeaderValue};
 use hyper::{Method, Uri};

@@ -26,7 +26,7 @@ const LONGEST_BODY_MIB: usize = 8;
 pub(super) struct HttpClient {
     api: Rc<(HttpSpec, Answers)>,
     route: Route,
-    /// A call takes it and puts it back, so that one that runs out of time closes it.
+    /// The idle connection. A call takes it and puts it back afterwards, so a call that times out closes it.
     idle: Option<(SocketAddr, SendRequest<String>)>,
 }
 
@@ -54,7 +54,7 @@ impl HttpClient {
             .handshake(TokioIo::new(stream))
             .await;
         let (sender, connection) = handshake.map_err(io::Error::other)?;
-        // It ends with the sender, to which it also passes its errors.
+        // The task ends when the sender is dropped, and reports its errors through the sender.
         tokio::spawn(connection);
         Ok(sender)
     }

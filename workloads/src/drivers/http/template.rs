@@ -1,4 +1,4 @@
-//! Fills keys and values into requests, in such a way that they stay data.
+//! Substitutes keys and values into request templates, with the escaping that each position needs.
 
 use std::borrow::Cow;
 use std::net::SocketAddr;
@@ -14,7 +14,7 @@ use crate::task_loop::Call;
 
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'~');
 
-/// How a key or a value is written at its place.
+/// The escaping of a substituted key or value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Escaping {
     None,
@@ -22,7 +22,7 @@ pub(super) enum Escaping {
     JsonString,
 }
 
-/// Fills in a template, or says which placeholder it cannot have.
+/// Fills in a template. The error names the placeholder that is not allowed.
 pub(super) fn fill(template: &str, call: &Call, escaping: Escaping) -> Result<String, String> {
     vocab::placeholders::fill(template, |found| {
         let text = match (found.name, call.op) {
@@ -49,7 +49,7 @@ pub(super) fn fill(template: &str, call: &Call, escaping: Escaping) -> Result<St
 }
 
 impl HttpRequest {
-    /// The bodies that it names, each with its field. A checked request has at most one.
+    /// Returns the configured bodies with their field names. A valid request has at most one.
     pub(super) fn bodies(&self) -> impl Iterator<Item = (&'static str, &str, Escaping)> {
         let all = [
             ("body", &self.body, Escaping::None),

@@ -1,4 +1,4 @@
-//! As much of BSON as the driver needs, without allocations.
+//! The subset of BSON that the driver needs, implemented without allocations.
 
 use std::io;
 

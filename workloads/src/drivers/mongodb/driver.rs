@@ -14,7 +14,7 @@ impl Driver for MongodbDriver {
             url_schemes: &[("mongodb", Some(27017))],
             paces_requests: true,
             any_member_serves: false,
-            // The server would serve them one after the other.
+            // The server would process pipelined requests sequentially.
             shares_connections: false,
             scans: true,
             inserts: true,

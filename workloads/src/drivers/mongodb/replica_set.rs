@@ -15,7 +15,7 @@ pub const SET_NAME: &str = "depbench";
 /// A replica set in which all secondaries copy from the primary: in a chain, a slow one would slow those behind it.
 #[derive(Debug, Clone, Copy)]
 pub struct ReplicaSet<'a> {
-    /// Where its members listen.
+    /// The addresses of the members.
     pub members: &'a [SocketAddr],
     /// Whether a majority syncs a write to its journal before it is acknowledged.
     pub journaled: bool,
@@ -24,10 +24,10 @@ pub struct ReplicaSet<'a> {
 }
 
 impl ReplicaSet<'_> {
-    /// Forms it, with the first member as its primary. Bounded in time by the caller.
+    /// Initiates the replica set, with the first member as its primary. The caller must apply a timeout.
     ///
     /// # Errors
-    /// When that member does not answer, or refuses.
+    /// Fails if that member does not answer, or refuses.
     pub async fn initiate(self) -> io::Result<()> {
         let hosts: Vec<String> = self.members.iter().map(ToString::to_string).collect();
         let members = (0..).zip(&hosts);
@@ -50,7 +50,7 @@ impl ReplicaSet<'_> {
         ];
         let first = self.members[0];
         administer(first, ("replSetInitiate", Doc(&configuration)), |_| Ok(())).await?;
-        // Saves the wait for the first election. It is refused until the others have the configuration.
+        // Stepping up avoids the wait for the first election. It is rejected until the other members have the configuration.
         while administer(first, ("replSetStepUp", Int(1)), |_| Ok(()))
             .await
             .is_err()
@@ -61,10 +61,10 @@ impl ReplicaSet<'_> {
     }
 }
 
-/// Asks a member what it is. Bounded in time by the caller.
+/// Asks a member for its role. The caller must apply a timeout.
 ///
 /// # Errors
-/// When it does not answer as MongoDB does.
+/// Fails if it does not answer as MongoDB does.
 pub async fn member_role(server: SocketAddr) -> io::Result<Option<Role>> {
     let read = |reply: Document<'_>| {
         let role = match (
@@ -80,10 +80,10 @@ pub async fn member_role(server: SocketAddr) -> io::Result<Option<Role>> {
     administer(server, ("hello", Int(1)), read).await
 }
 
-/// Asks a member whom it takes for the primary of its replica set. Bounded in time by the caller.
+/// Asks a member which member it considers the primary of its replica set. The caller must apply a timeout.
 ///
 /// # Errors
-/// When it does not answer as MongoDB does.
+/// Fails if it does not answer as MongoDB does.
 pub async fn known_primary(server: SocketAddr) -> io::Result<Option<String>> {
     let read = |reply: Document<'_>| {
         let primary = reply.text("primary")?;

@@ -12,7 +12,7 @@ impl Driver for MysqlDriver {
             url_schemes: &[("mysql", Some(3306))],
             paces_requests: true,
             any_member_serves: true,
-            // The server would serve them one after the other.
+            // The server would process pipelined requests sequentially.
             shares_connections: false,
             scans: true,
             inserts: true,

@@ -14,7 +14,7 @@ impl Driver for PostgresDriver {
             by_hand: true,
             url_schemes: &[("postgres", Some(5432)), ("postgresql", Some(5432))],
             paces_requests: true,
-            // A standby takes only reads, but other systems with this protocol take everything everywhere.
+            // A standby accepts only reads, but other systems with this protocol accept all requests at every member.
             any_member_serves: true,
             shares_connections: false,
             scans: true,

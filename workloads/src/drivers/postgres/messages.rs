@@ -4,19 +4,19 @@ use std::io;
 
 use crate::exchange::invalid;
 
-/// A longer message is taken for bytes of another protocol. The longest value of a workload has 1 MiB.
+/// A longer message is assumed to belong to another protocol. A workload's values are at most 1 MiB long.
 const LONGEST_MESSAGE: usize = 4 << 20;
 
-/// All that a server sends until it is ready for the next query.
+/// The messages that a server sends until it is ready for the next query.
 #[derive(Debug, Default)]
 pub(super) struct Reply<'b> {
-    /// In bytes, on the wire.
+    /// The length on the wire, in bytes.
     pub(super) length: usize,
     /// The only column of the last row.
     pub(super) value: Option<&'b [u8]>,
     /// The SQLSTATE and the text of an error.
     pub(super) error: Option<(&'b [u8], &'b [u8])>,
-    /// It comes with the reply to a login.
+    /// The cancellation key, which is part of the reply to a login.
     pub(super) backend_key: Option<BackendKey>,
 }
 
@@ -42,7 +42,7 @@ pub(super) fn query(out: &mut Vec<u8>, sql: &str) {
 
 /// Prepares a statement, and leaves the types of its parameters to the server.
 pub(super) fn prepare(out: &mut Vec<u8>, name: u8, sql: &str) {
-    // An attempt that failed later on may have left one of this name.
+    // Close any statement of this name that an earlier, failed attempt has left behind.
     message(out, b"C", &[&[b'S', name, 0]]);
     message(out, b"P", &[&[name, 0], sql.as_bytes(), &[0; 3]]);
 }
@@ -118,7 +118,7 @@ pub(super) fn reply(bytes: &[u8]) -> io::Result<Option<Reply<'_>>> {
                     "the server asks for a password: let pg_hba.conf `trust` the user `depbench`",
                 ));
             }
-            // Behind the number of columns and the length of the first.
+            // Skip the number of columns and the length of the first column.
             b'D' => reply.value = body.get(6..),
             b'K' => reply.backend_key = body.try_into().ok(),
             b'E' => {

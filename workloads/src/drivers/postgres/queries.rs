@@ -1,4 +1,4 @@
-//! Single queries outside the load. Callers bound the asynchronous ones in time.
+//! Single queries outside the load. Callers must apply a timeout to the asynchronous ones.
 
 use std::io;
 use std::net::SocketAddr;
@@ -17,7 +17,7 @@ const IS_STANDBY: &str = "SELECT pg_is_in_recovery()";
 /// Asks a member whether it is the primary or a standby.
 ///
 /// # Errors
-/// When it cannot be asked.
+/// Fails if the member cannot be queried.
 pub async fn member_role(server: SocketAddr) -> io::Result<Option<Role>> {
     let is_standby = ask(&mut log_in(server).await?, IS_STANDBY).await? == "t";
     Ok(Some(if is_standby {
@@ -30,7 +30,7 @@ pub async fn member_role(server: SocketAddr) -> io::Result<Option<Role>> {
 /// Asks a member for the number that a primary shares with all its standbys.
 ///
 /// # Errors
-/// When it cannot be asked.
+/// Fails if the member cannot be queried.
 pub async fn system_identifier(server: SocketAddr) -> io::Result<String> {
     ask(
         &mut log_in(server).await?,
@@ -53,7 +53,7 @@ pub(super) fn primary_check() -> impl AsyncFnMut(SocketAddr) -> io::Result<bool>
     }
 }
 
-/// Makes sure of the table at the first server that has it or can create it.
+/// Creates the table if it does not exist, trying each server in turn.
 pub(super) fn create_table(servers: &[SocketAddr]) -> Result<(), LoadError> {
     let blocking = Blocking::new()?;
     let mut failures = Vec::new();

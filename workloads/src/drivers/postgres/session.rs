@@ -101,7 +101,7 @@ impl WireProtocol for PostgresSession {
 
 fn error_kind(state: &[u8]) -> ErrorKind {
     match state {
-        // A write at a standby; a server that starts or shuts down.
+        // A standby received a write, or the server is starting or shutting down.
         b"25006" | [b'5', b'7', b'P', ..] => ErrorKind::ClusterDown,
         // The class "insufficient resources".
         [b'5', b'3', ..] => ErrorKind::Overload,

@@ -8,7 +8,7 @@ use crate::exchange::{invalid, unsolicited};
 use crate::load::{Access, read_value};
 use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 
-/// In bytes, well above the longest value of a workload. Every connection keeps a reply until all of it is there.
+/// The limit in bytes is well above a workload's longest value. Every connection buffers a reply until it is complete.
 const LONGEST_REPLY: usize = 4 << 20;
 
 /// `SET` and `GET`.
@@ -62,7 +62,7 @@ impl WireProtocol for Resp {
     }
 }
 
-/// The error for a reply without a request. That is how Redis says why it takes no connection, such as in protected mode.
+/// Returns the error for an unsolicited reply. Redis sends one when it rejects a connection, for example in protected mode.
 fn unasked(bytes: &[u8]) -> io::Error {
     match parse_reply(bytes) {
         Ok(Some((error @ Reply::Error(_), _))) => invalid(reply_text(&error)),

@@ -26,7 +26,7 @@ impl<'s> RedisReader<'s> {
         }
     }
 
-    /// The complete reply to a GET.
+    /// Sends a GET and returns the complete reply.
     fn ask(&mut self, key: &[u8], limit: Duration) -> io::Result<Vec<u8>> {
         let mut stream = match self.stream.take() {
             Some(stream) => stream,
@@ -61,7 +61,7 @@ impl ReadOne for RedisReader<'_> {
 
     fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<Found>, String> {
         let server = self.server;
-        // One silent member must not use up the time for all.
+        // One unresponsive member must not use up the whole timeout.
         let limit = limit.min(Duration::from_secs(1));
         let answer = self.ask(key, limit);
         let failure = match &answer {

@@ -1,4 +1,4 @@
-//! Which server is the primary, in Redis's replication without a cluster. Its replicas refuse writes, but send nobody on.
+//! Finds the primary in Redis replication without cluster mode, where replicas reject writes but do not redirect clients.
 
 use std::io;
 use std::net::SocketAddr;
@@ -12,7 +12,7 @@ use crate::exchange::{Blocking, Exchange, invalid};
 use crate::job::LoadJob;
 use crate::leader_watch::LeaderWatch;
 
-/// How long a server may take to tell whether it is part of such a replication.
+/// The timeout for querying a server's replication role.
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 
 /// Keeps track of the primary, if the load is to go there and the first server that answers has a role.
@@ -36,16 +36,15 @@ pub(super) fn watch_primary(job: &LoadJob) -> Result<Option<LeaderWatch>, LoadEr
     role.map(|_| LeaderWatch::start(job, leads)).transpose()
 }
 
-/// What a server is in such a replication.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum ReplicationRole {
     Primary,
-    /// With the `host:port` of its primary.
+    /// A replica of the primary at this `host:port`.
     Replica(String),
 }
 
-/// Asks a server for its role. It has none if it is part of a cluster, or another system that speaks the protocol: those
-/// name their leader by `-MOVED`. Bounded in time by the caller.
+/// Asks a server for its role. It has none if it is part of a cluster, or another system that speaks the protocol: those name
+/// their leader by `-MOVED`. The caller must apply a timeout.
 async fn replication_role(server: SocketAddr) -> io::Result<Option<ReplicationRole>> {
     let mut request = Vec::new();
     encode::command(&mut request, [b"INFO"]);

@@ -1,10 +1,10 @@
 use resp::Reply;
 
-/// What a server said, for a message.
+/// Formats a reply for use in a message.
 pub fn reply_text(reply: &Reply<'_>) -> String {
     match reply {
         Reply::Simple(text) | Reply::Error(text) | Reply::Bulk(text) => {
-            // Enough for the long error of Redis's protected mode, which ends with its remedies.
+            // The limit leaves room for the long error of Redis's protected mode, which ends with its remedies.
             format!("{:.2000}", String::from_utf8_lossy(text))
         }
         Reply::Integer(number) => number.to_string(),

@@ -1,12 +1,11 @@
 //! Requests that are sent until they are answered, and take effect once: `DF.SESSION` and `DF.DO`.
 //!
-//! The clients of one connection share a session. Each of their requests has a number, and is sent again under it when
-//! the connection breaks, the server names another one, or says that it does not know what became of it. Only when no
-//! answer came in time is its outcome unknown.
+//! The clients of one connection share a session. Each of their requests has a number, and is sent again under it when the
+//! connection breaks, or when the server redirects it or reports an unknown outcome. Only a timeout leaves its outcome unknown.
 //!
-//! A session has one connection to the leader, or one to each of the two members that order requests side by side
-//! (Copilot's pilots). Then each request goes over both; the first answer counts and the later one is ignored. A
-//! connection that lags is not sent what the other one has brought an answer to already.
+//! A session has one connection to the leader, or one to each of the two members that order requests side by side (Copilot's
+//! pilots). Then each request goes over both; the first answer counts and the later one is ignored. A lagging connection skips
+//! the requests that were already answered on the other one.
 
 mod clients;
 mod connection;
@@ -35,7 +34,7 @@ pub(crate) enum Route {
     Pilots,
 }
 
-/// Makes the load of `job` until it is over.
+/// Runs the load of `job` to completion.
 pub(crate) fn run(
     job: &LoadJob,
     route: Route,

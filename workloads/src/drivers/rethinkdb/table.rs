@@ -21,11 +21,11 @@ const TABLE_CREATE: u32 = 60;
 const STATUS: u32 = 175;
 const WAIT: u32 = 177;
 
-/// Creates the table with one shard, as soon as there is a server for each replica. A majority of them acknowledges each
-/// write, if `synced` after syncing it. Bounded in time by the caller.
+/// Creates the table with one shard, as soon as there is a server for each replica. A majority of them acknowledges each write,
+/// if `synced` after syncing it. The caller must apply a timeout.
 ///
 /// # Errors
-/// When the server does not answer, or refuses.
+/// Fails if the server does not answer, or refuses.
 pub async fn create_table(server: SocketAddr, replicas: usize, synced: bool) -> io::Result<()> {
     let (mut exchange, _) = Exchange::open::<RethinkdbProtocol>(server).await?;
     let servers = json!([COUNT, [table("rethinkdb", "server_config")]]);
@@ -44,10 +44,10 @@ pub async fn create_table(server: SocketAddr, replicas: usize, synced: bool) -> 
     Ok(())
 }
 
-/// Asks a server what it is to the table. Bounded in time by the caller.
+/// Asks a server for its role in the table's replication. The caller must apply a timeout.
 ///
 /// # Errors
-/// When it does not answer as RethinkDB does.
+/// Fails if it does not answer as RethinkDB does.
 pub async fn member_role(server: SocketAddr) -> io::Result<Option<Role>> {
     let (mut exchange, _) = Exchange::open::<RethinkdbProtocol>(server).await?;
     let own = ask(&mut exchange, &json!([SERVER_INFO])).await?;

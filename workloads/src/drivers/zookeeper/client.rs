@@ -13,14 +13,14 @@ pub(super) struct ZookeeperClient {
     number: i32,
 }
 
-/// What came back: an error code, 0 if there is none, and what only the request can read.
+/// A reply, with its error code (0 on success) and the raw message, whose format depends on the request.
 pub(super) struct ZookeeperReply {
     pub(super) error: i32,
     received: Vec<u8>,
 }
 
 impl ZookeeperClient {
-    /// Opens a session; each step of it, and of every later request, may take `limit`.
+    /// Opens a session. `limit` is the timeout of each socket operation, both now and in later requests.
     pub(super) fn connect(server: SocketAddr, limit: Duration) -> io::Result<ZookeeperClient> {
         let mut stream = TcpStream::connect_timeout(&server, limit)?;
         stream.set_nodelay(true)?;
@@ -55,7 +55,7 @@ impl ZookeeperClient {
 }
 
 impl ZookeeperReply {
-    /// What follows the header.
+    /// Returns the body that follows the header.
     pub(super) fn content(&self) -> io::Result<JuteReader<'_>> {
         let mut content = content(&self.received)?;
         messages::reply_header(&mut content).map_err(invalid)?;
@@ -67,7 +67,7 @@ impl ZookeeperReply {
 fn receive(stream: &mut TcpStream) -> io::Result<Vec<u8>> {
     let mut received = vec![0; 4];
     stream.read_exact(&mut received)?;
-    // Refuses a length that is none.
+    // Reject an invalid length prefix.
     first_message(&received).map_err(invalid)?;
     let length = u32::from_be_bytes([received[0], received[1], received[2], received[3]]);
     received.resize(4 + length as usize, 0);
@@ -86,7 +86,7 @@ pub(super) fn invalid(malformed: MalformedJute) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, malformed)
 }
 
-/// The error of a request that was not done.
+/// Converts the error code of a rejected request.
 pub(super) fn refused(error: i32) -> io::Error {
     io::Error::other(describe(error).1)
 }

@@ -4,28 +4,28 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// In bytes; the answer has a few hundred.
+/// The limit in bytes. A real response has a few hundred.
 const MAX_ANSWER: u64 = 1 << 16;
 
-/// What a member says of itself.
+/// The status that a member reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MemberStatus {
-    /// What it does; none while it takes part in an election, and serves nobody.
+    /// The member's role, or `None` during an election, when it serves no clients.
     pub mode: Option<ServerMode>,
-    /// Counts the leaders there were, if it says that.
+    /// The leader epoch, if the member reports it.
     pub epoch: Option<u64>,
 }
 
-/// What a member does.
+/// The role of a member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ServerMode {
-    /// It orders the writes.
+    /// The member orders the writes.
     Leader,
-    /// It votes on them.
+    /// The member votes on writes.
     Follower,
-    /// It only learns them.
+    /// The member learns of writes without voting.
     Observer,
-    /// It is alone.
+    /// The server is not part of an ensemble.
     Standalone,
 }
 
@@ -36,11 +36,11 @@ impl MemberStatus {
     }
 }
 
-/// Asks the member that serves clients at `server` with the four-letter word `srvr`, which its settings must allow. It
-/// answers for itself, without asking the others. Bounded in time by the caller.
+/// Asks the member that serves clients at `server` with the four-letter word `srvr`, which its settings must allow. It answers
+/// for itself, without asking the others. The caller must apply a timeout.
 ///
 /// # Errors
-/// When it cannot be asked, or, as [`io::ErrorKind::InvalidData`], when it answers something else.
+/// Fails if the member cannot be queried. An unexpected response is reported as [`io::ErrorKind::InvalidData`].
 pub async fn member_status(server: SocketAddr) -> io::Result<MemberStatus> {
     let mut stream = TcpStream::connect(server).await?;
     stream.write_all(b"srvr").await?;

@@ -1,4 +1,4 @@
-//! The requests of ZooKeeper's clients that are used here, and what is read of the answers.
+//! Encodes the ZooKeeper requests that the driver uses, and decodes their replies.
 
 use std::time::Duration;
 
@@ -9,11 +9,11 @@ use super::wire::{JuteReader, MalformedJute, bytes, int, long, message};
 /// The parent of all keys.
 pub(super) const PARENT: &[u8] = b"/depbench";
 
-/// Numbers of requests that are answered out of their order: pings, and what a server tells by itself.
+/// The reserved request numbers of messages that arrive out of order: pings and notifications.
 pub(super) const PING: i32 = -2;
 pub(super) const NOTIFICATION: i32 = -1;
 
-/// The error codes with a meaning of their own here.
+/// The error codes that the driver handles specially.
 pub(super) const NO_NODE: i32 = -101;
 pub(super) const NODE_EXISTS: i32 = -110;
 
@@ -24,15 +24,15 @@ const SYNC: i32 = 9;
 const PING_TYPE: i32 = 11;
 const MULTI: i32 = 14;
 
-/// Ends the list of a `multi`, and stands for an error in that of its results.
+/// The type that terminates the requests of a `multi`, and that marks an error among its results.
 const NO_TYPE: i32 = -1;
 
-/// The start of every answer but the first.
+/// The header of every reply after the handshake.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct ReplyHeader {
     /// The number of the request.
     pub(super) number: i32,
-    /// 0, or why it was not done.
+    /// The error code, or 0 on success.
     pub(super) error: i32,
 }
 
@@ -42,13 +42,13 @@ pub(super) fn connect(out: &mut Vec<u8>, timeout: Duration) {
         int(out, 0); // version of the protocol
         long(out, 0); // the last transaction that was seen
         int(out, timeout.as_millis() as i32);
-        long(out, 0); // no session to go on with
-        bytes(out, &[0; 16]); // nor its password
-        out.push(0); // a member without a majority will not do
+        long(out, 0); // no session to resume
+        bytes(out, &[0; 16]); // no session password
+        out.push(0); // do not accept a read-only member
     });
 }
 
-/// Reads the answer to [`connect`]: after how long without a message the server ends the session.
+/// Parses the reply to [`connect`] and returns the negotiated session timeout.
 pub(super) fn session_timeout(mut content: JuteReader<'_>) -> Result<Duration, MalformedJute> {
     content.int()?;
     let timeout = content.int()?;
@@ -94,7 +94,7 @@ pub(super) fn set_data(out: &mut Vec<u8>, number: i32, key: &[u8], value: &[u8])
         header(out, number, SET_DATA);
         path(out, key);
         bytes(out, value);
-        int(out, -1); // whatever its version is
+        int(out, -1); // any version
     });
 }
 
@@ -120,13 +120,13 @@ pub(super) fn create_all(out: &mut Vec<u8>, number: i32, keys: impl Iterator<Ite
     });
 }
 
-/// The value in the answer to [`get_data`]; none in a znode that nobody has written since it was created.
+/// Parses the value in the reply to [`get_data`]. Returns `None` for a znode that has not been written since its creation.
 pub(super) fn found(mut content: JuteReader<'_>) -> Result<Option<&[u8]>, MalformedJute> {
     let value = content.bytes()?;
     Ok(Some(value).filter(|value| !value.is_empty()))
 }
 
-/// Reads what became of a `multi`: 0, or the error of the request that none was done for.
+/// Parses the result of a `multi`. Returns 0, or the error code of the request that aborted it.
 pub(super) fn multi_error(content: &mut JuteReader<'_>) -> Result<i32, MalformedJute> {
     loop {
         let kind = content.int()?;
@@ -139,7 +139,7 @@ pub(super) fn multi_error(content: &mut JuteReader<'_>) -> Result<i32, Malformed
             content.bytes()?; // the path that was created
             continue;
         }
-        // Those before the one that failed have none.
+        // The requests before the failed one have the code 0.
         let error = content.int()?;
         if error != 0 {
             return Ok(error);
@@ -152,7 +152,7 @@ fn header(out: &mut Vec<u8>, number: i32, kind: i32) {
     int(out, kind);
 }
 
-/// The header of a request in a `multi`, or its end.
+/// Encodes the header of a request in a `multi`, or the terminator.
 fn part(out: &mut Vec<u8>, kind: i32, done: bool) {
     int(out, kind);
     out.push(done.into());
@@ -166,17 +166,17 @@ fn path(out: &mut Vec<u8>, key: &[u8]) {
     out.extend(key);
 }
 
-/// An empty znode that stays, and that everybody may use.
+/// Encodes an empty, persistent znode with an open ACL.
 fn new_znode(out: &mut Vec<u8>) {
     bytes(out, b"");
-    int(out, 1); // one entry in the list of who may do what
-    int(out, 31); // everything
+    int(out, 1); // one ACL entry
+    int(out, 31); // all permissions
     bytes(out, b"world");
     bytes(out, b"anyone");
     int(out, 0); // neither ephemeral nor sequential
 }
 
-/// What an error code is called, and which kind of error it is.
+/// Returns the kind and the name of an error code.
 pub(super) fn describe(error: i32) -> (ErrorKind, &'static str) {
     match error {
         -4 => (ErrorKind::Connection, "ConnectionLoss"),
@@ -202,7 +202,7 @@ mod tests {
     use super::*;
     use crate::drivers::zookeeper::wire::{first_message, hex};
 
-    /// Requests that ZooKeeper 3.8.0 has carried out.
+    /// The expected bytes are requests that ZooKeeper 3.8.0 has executed.
     #[test]
     fn requests_are_written_as_zookeeper_reads_them() {
         let written = |write: &dyn Fn(&mut Vec<u8>)| {

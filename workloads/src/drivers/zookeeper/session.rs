@@ -7,10 +7,10 @@ use super::wire::{JuteReader, MalformedJute, first_message};
 use crate::load::{Access, read_value};
 use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 
-/// How long a session may last without a message, if the server agrees.
+/// The session timeout that the client requests.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The number of every `sync`. The read behind it has one of its own.
+/// The request number of every `sync`. The read that follows has its own number.
 const SYNC: i32 = 0;
 
 /// The state of a connection, which has one session.
@@ -24,7 +24,7 @@ pub(crate) struct ZookeeperSession {
     answered: i32,
 }
 
-/// The number after `last`: they stay above those with a meaning of their own.
+/// Returns the request number after `last`. It wraps around to 1, to avoid the reserved numbers.
 fn next(last: i32) -> i32 {
     last.checked_add(1).unwrap_or(1)
 }
@@ -73,7 +73,7 @@ impl WireProtocol for ZookeeperSession {
         let answer = if self.is_open() {
             self.read_answer(content, oldest)?
         } else {
-            // In time for a ping even if one is late.
+            // A third of the timeout keeps the session alive even if one ping is late.
             self.ping_interval = Some(messages::session_timeout(content)? / 3);
             None
         };
@@ -119,7 +119,7 @@ mod tests {
     use crate::drivers::zookeeper::wire::hex;
     use crate::load::Found;
 
-    /// What ZooKeeper 3.8.0 sent on one connection, in this order.
+    /// The messages that ZooKeeper 3.8.0 sent on one connection, in this order.
     const OPENED: &str =
         "0000002500000000000075300100001bac93000000000010af0556de10d7a4bfa5bd287dd945796400";
     const WRITTEN: &str = "0000005400000001000000000000000600000000000000000000000400000000000000060000\
@@ -210,7 +210,7 @@ mod tests {
         for second in 0..30 {
             session.keep_alive(Monotonic::from_nanos(second * 1_000_000_000), &mut pings);
         }
-        // One in each 10 s of the 30 s that the server gives it.
+        // There is one ping every 10 s, because the session timeout is 30 s.
         assert_eq!(pings, hex("00000008fffffffe0000000b").repeat(3));
     }
 }

@@ -1,10 +1,9 @@
-//! How ZooKeeper writes its messages (it calls that jute): numbers with the highest byte first, texts and bytes after
-//! their length, and the whole message after its own.
+//! Jute, ZooKeeper's wire format. Integers are big-endian, and strings, byte arrays and whole messages have a length prefix.
 
-/// No message that is spoken here is longer, in bytes: a value has 1 MiB at most.
+/// The maximum length of a message in bytes. A value is at most 1 MiB long.
 const MAX_MESSAGE: usize = 4 << 20;
 
-/// The server speaks another protocol, or one of the two has a bug.
+/// A protocol error. Either the server speaks another protocol, or the client or the server has a bug.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum MalformedJute {
     #[error("a message of {0} bytes is not valid in ZooKeeper's protocol")]
@@ -36,7 +35,7 @@ pub(super) fn long(out: &mut Vec<u8>, number: i64) {
     out.extend(number.to_be_bytes());
 }
 
-/// Appends bytes, or a text, after their length.
+/// Appends a length-prefixed byte array or string.
 pub(super) fn bytes(out: &mut Vec<u8>, bytes: &[u8]) {
     int(out, bytes.len() as i32);
     out.extend(bytes);
@@ -58,7 +57,7 @@ pub(super) fn first_message(
         .map(|content| (JuteReader(content), 4 + size)))
 }
 
-/// What is left of a message that is read from its front.
+/// A cursor over the unread part of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct JuteReader<'b>(&'b [u8]);
 
@@ -75,7 +74,7 @@ impl<'b> JuteReader<'b> {
         self.take().map(|[byte]| byte != 0)
     }
 
-    /// Bytes, or a text, after their length; none for a length below zero, which stands for null.
+    /// Reads a length-prefixed byte array or string. A negative length means null, which is returned as an empty slice.
     pub(super) fn bytes(&mut self) -> Result<&'b [u8], MalformedJute> {
         let length = usize::try_from(self.int()?).unwrap_or(0);
         let (bytes, rest) = self
@@ -93,7 +92,7 @@ impl<'b> JuteReader<'b> {
     }
 }
 
-/// The bytes that a text has two digits for each of.
+/// Decodes a hexadecimal string.
 #[cfg(test)]
 pub(super) fn hex(text: &str) -> Vec<u8> {
     let digits = text.as_bytes().chunks(2);

@@ -6,24 +6,24 @@ use super::client::{ZookeeperClient, invalid, refused};
 use super::messages::{self, NODE_EXISTS};
 use crate::error::LoadError;
 
-/// How many znodes are created at once: as one transaction they cost little more than one alone, and stay far below the
-/// megabyte that a request may have.
+/// The number of znodes per transaction. A batch costs little more than a single znode, and stays far below the limit of one
+/// megabyte per request.
 const BATCH: u64 = 1000;
 
-/// How long one step may take.
+/// The timeout of each socket operation.
 const STEP: Duration = Duration::from_secs(5);
 
-/// How long it may take to find a member that creates any.
+/// The timeout for finding a member that creates the first batch.
 const START_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long all may take: whoever started the worker waits 30 s for it to connect.
+/// The timeout for creating all znodes. The worker's parent waits 30 s for it to connect.
 const TIMEOUT: Duration = Duration::from_secs(25);
 
 /// The pause between attempts.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Creates an empty znode for each key that has none. Only whole batches are created, also of fewer keys: so each exists
-/// as a whole or not at all, whoever else does the same now or did before.
+/// Creates an empty znode for each key that has none. The number of keys is rounded up to whole batches, so each batch exists
+/// completely or not at all, even if other workers create znodes concurrently or did so earlier.
 pub(super) fn create(servers: &[SocketAddr], keys: u64) -> Result<(), LoadError> {
     let start = Instant::now();
     let mut created = 0;
@@ -49,7 +49,7 @@ pub(super) fn create(servers: &[SocketAddr], keys: u64) -> Result<(), LoadError>
     Err(LoadError::NoServers)
 }
 
-/// Goes on at one server, where another one failed.
+/// Creates znodes at `server`, resuming after the `created` znodes of earlier attempts.
 fn create_at(server: SocketAddr, keys: u64, created: &mut u64, give_up: Instant) -> io::Result<()> {
     let mut client = ZookeeperClient::connect(server, STEP)?;
     let parent = client.ask(messages::create_parent)?;
@@ -68,7 +68,7 @@ fn create_at(server: SocketAddr, keys: u64, created: &mut u64, give_up: Instant)
     Ok(())
 }
 
-/// A znode that exists is as good as one that was created now, and with it the others of its batch.
+/// Treats an existing znode as success, because the rest of its batch then exists too.
 fn accept(error: i32) -> io::Result<()> {
     match error {
         0 | NODE_EXISTS => Ok(()),

@@ -6,7 +6,7 @@ use super::since_start::{Counted, SinceStart};
 use crate::program::names::{is_counted_already, is_failure, is_sum};
 use crate::program::status::{Amount, OperationStatus, Told};
 
-/// It cuts the mean to whole microseconds, so the middle of what a printed one stands for lies this much higher.
+/// go-ycsb truncates the mean to whole microseconds, so adding this gives the midpoint of the possible values.
 const HALF_MICROSECOND: f64 = 0.0005;
 
 #[derive(Debug, Default)]
@@ -28,7 +28,7 @@ impl StatusFormat for GoYcsb {
         let added = self
             .0
             .added(name, Counted { count, mean }, HALF_MICROSECOND);
-        // It names failures from the first one on, so none are none.
+        // go-ycsb lists failures as soon as one occurs, so their absence means zero.
         let (some, none) = (Amount::New(added.count), Amount::New(0.0));
         told.statuses.push(match is_failure(name) {
             true => OperationStatus::new(name, none, Some(some)),

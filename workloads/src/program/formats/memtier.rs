@@ -1,10 +1,10 @@
-//! The line that memtier_benchmark renews every second.
+//! The line that memtier_benchmark updates every second.
 
 use super::number::{after, before};
 use super::{CommandLine, StatusFormat, Unreadable};
 use crate::program::status::{Amount, OperationStatus, Told};
 
-/// Its count of operations includes those that the server refused, but it also prints a line for each of them.
+/// memtier_benchmark's count of operations includes those that the server refused, but it also prints a line for each of them.
 #[derive(Debug, Default)]
 pub(super) struct Memtier {
     operations: f64,
@@ -13,7 +13,7 @@ pub(super) struct Memtier {
     refusals: f64,
 }
 
-/// How much a counter has grown. It starts again with each run.
+/// Returns the increase of a counter that resets with each run.
 fn growth(last: &mut f64, now: f64) -> f64 {
     let before = std::mem::replace(last, now);
     if before <= now { now - before } else { now }
@@ -33,7 +33,7 @@ impl StatusFormat for Memtier {
         self.refusals -= refused;
         let lost = before(line, " conn errors:").unwrap_or(0.0);
         let errors = refused + growth(&mut self.connection_errors, lost);
-        // The mean is of the refusals too.
+        // The printed mean includes refused requests.
         let mean = after(line, "/sec), ").filter(|_| refused == 0.0);
         let status = OperationStatus::new(
             "",
@@ -100,7 +100,7 @@ mod tests {
             );
             told(&mut format, &(refusal.repeat(refusals) + &status))
         };
-        // The fifth is printed before it is counted.
+        // The fifth refusal is printed before it is counted.
         assert_eq!(second(5, 4), ["all: 0 ok, 4 failed, ? ? ? ?"]);
         assert_eq!(second(0, 8), ["all: 3 ok, 1 failed, ? ? ? ?"]);
     }

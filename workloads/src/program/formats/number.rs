@@ -1,9 +1,9 @@
-//! Numbers as programs print them, which depends on the locale.
+//! Parses numbers whose format depends on the locale.
 
 use crate::program::spec::DecimalMark;
 
-/// A number of a program that is known not to group digits, so that a comma can only be the decimal mark. `None` for `nan`
-/// and for any other text.
+/// Parses a number without digit grouping, in which a comma can only be the decimal mark. Returns `None` for `nan` and for
+/// anything else that is not a finite, non-negative number.
 pub(super) fn ungrouped(text: &str) -> Option<f64> {
     let number: f64 = text.trim().replace(',', ".").parse().ok()?;
     (number.is_finite() && number >= 0.0).then_some(number)
@@ -20,7 +20,7 @@ pub(super) fn before(line: &str, label: &str) -> Option<f64> {
     ungrouped(line.split_once(label)?.0.split_whitespace().next_back()?)
 }
 
-/// A number of any program, in which commas and points may also group the thousands.
+/// A number from an arbitrary program, in which commas and points may also be thousands separators.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Written<'a>(&'a str);
 
@@ -30,7 +30,7 @@ impl<'a> Written<'a> {
         Written(text.trim().trim_end_matches([',', '.']))
     }
 
-    /// The decimal mark of the program, if this number can be read in one way only and has a mark at all.
+    /// Returns the program's decimal mark, if this number determines it unambiguously.
     pub(super) fn decimal_mark(self) -> Option<DecimalMark> {
         let last = self.0.rfind([',', '.'])?;
         let (whole, fraction) = (&self.0[..last], &self.0[last + 1..]);
@@ -47,12 +47,12 @@ impl<'a> Written<'a> {
         (!(may_be_thousands && may_be_group)).then_some(mark)
     }
 
-    /// Whether it has a comma of which nothing in it tells the meaning, as `1,234` has.
+    /// Returns whether the number has an ambiguous comma, as in `1,234`.
     pub(super) fn has_doubtful_comma(self) -> bool {
         self.0.contains(',') && self.decimal_mark().is_none()
     }
 
-    /// Its value. `usual` is the decimal mark in case the number itself does not tell.
+    /// Parses the number, with `usual` as the decimal mark if it is ambiguous.
     pub(super) fn value(self, usual: DecimalMark) -> Option<f64> {
         let grouping = match self.decimal_mark().unwrap_or(usual) {
             DecimalMark::Point => ',',

@@ -1,4 +1,4 @@
-//! Status lines of any program, by a pattern in the experiment file.
+//! Parses the status lines of any program with a pattern from the experiment file.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::program::names::{is_counted_already, is_failure, is_sum};
 use crate::program::spec::DecimalMark;
 use crate::program::status::{Amount, OperationStatus, Told};
 
-/// The groups that numbers of operations can have; one of the first three is needed.
+/// The capture groups for operation counts. One of the first three is required.
 const COUNTS: [&str; 6] = [
     "count",
     "total",
@@ -22,16 +22,16 @@ const COUNTS: [&str; 6] = [
     "error_rate",
 ];
 
-/// The groups of latencies, before their unit.
+/// The capture groups for latencies, without their unit suffix.
 const LATENCIES: [&str; 4] = ["mean", "p50", "p99", "max"];
 
 /// The units of latencies, and how many milliseconds each is.
 const UNITS: [(&str, f64); 3] = [("us", 0.001), ("ms", 1.0), ("s", 1000.0)];
 
-/// The group of the operation's name.
+/// The capture group for the operation's name.
 const OPERATION: &str = "operation";
 
-/// What programs print for a mean of nothing.
+/// Matches the text that programs print for the mean of zero samples.
 const NO_NUMBER: &str = r"(?i)[-+]?\b(nan|inf|infinity|n/a)\b";
 
 /// A regular expression whose groups say what the numbers in a line are.
@@ -43,17 +43,17 @@ pub(super) struct Pattern {
     declared_mark: Option<DecimalMark>,
     /// The decimal marks that the program's numbers have shown.
     shown_marks: BTreeSet<DecimalMark>,
-    /// Whether there were successes under names that are no sum, and whether there were such failures.
+    /// Whether successes and failures, respectively, have appeared under names other than a total.
     has_parts: [bool; 2],
-    /// Whether the program has names for failures, so that a line without them tells that there were none.
+    /// Whether the program lists failures by name, so that their absence means zero.
     names_failures: bool,
 }
 
 impl Pattern {
-    /// Reads a pattern.
+    /// Compiles a pattern.
     ///
     /// # Errors
-    /// When it is no regular expression, has groups without a meaning, or none for how many operations there were.
+    /// Fails if the regular expression is invalid, has an unknown group, or has no group for the number of operations.
     pub(super) fn new(
         text: &str,
         declared_mark: Option<DecimalMark>,
@@ -102,7 +102,7 @@ impl Pattern {
         })
     }
 
-    /// What a line tells, once for each place that matches.
+    /// Returns one status for each match in `line`.
     fn statuses(&mut self, line: &str, told: &mut Told) -> Vec<OperationStatus> {
         let mut found = Vec::new();
         for groups in self.regex.captures_iter(line) {
@@ -143,7 +143,7 @@ impl Pattern {
         found
     }
 
-    /// What a line tells that does not match only because it has `nan` for a latency. Such are the lines of an outage.
+    /// Parses a line that fails to match only because a latency is `nan`, as happens during an outage.
     fn without_latencies(&self, line: &str) -> Vec<OperationStatus> {
         let with = |number: &str| {
             let line = self.no_number.replace_all(line, number);
@@ -158,7 +158,8 @@ impl Pattern {
         if !self.no_number.is_match(line) {
             return Vec::new();
         }
-        // A pattern may want whole numbers or decimals. What changes with the number put in was not printed.
+        // The pattern may expect integers or decimals, so try both. A result that depends on the substitute was not really
+        // printed.
         let tried = [("0", "1"), ("0.0", "1.0")].into_iter();
         let mut tried = tried.map(|(zero, one)| (with(zero), with(one)));
         let found = tried.find(|(one, other)| !one.is_empty() && one == other);
@@ -287,7 +288,7 @@ mod tests {
             "read: 0 ok, 5 so far failed, ? ? ? ?",
         ];
         assert_eq!(found, expected);
-        // Without its parts the sum is all there is.
+        // The total is used if its parts are not listed.
         let found = told(&mut pattern(text), "TOTAL: 9511\nREAD_ERROR: 5");
         assert_eq!(found[0], "all: 9511 so far ok, 0 failed, ? ? ? ?");
     }

@@ -6,7 +6,7 @@ use crate::program::status::{Amount, OperationStatus, Told};
 
 #[derive(Debug, Default)]
 pub(super) struct Pgbench {
-    /// Clients that have given up since the last line. It does not count their transactions as failed.
+    /// The number of clients that have aborted since the last line. pgbench does not count their transactions as failed.
     aborted: f64,
 }
 
@@ -19,7 +19,7 @@ impl StatusFormat for Pgbench {
         let Some(rate) = before(line, " tps, lat ").filter(|_| line.contains("progress: ")) else {
             return false;
         };
-        // With `--latency-limit` it skips transactions that are too late already.
+        // With `--latency-limit`, pgbench skips transactions that are too late already.
         let unserved = std::mem::take(&mut self.aborted) + before(line, " skipped").unwrap_or(0.0);
         // Versions before 15 do not count failures.
         let errors = before(line, " failed").map(|failed| Amount::New(failed + unserved));
@@ -75,7 +75,7 @@ mod tests {
                  progress: 5.0 s, 12.0 tps, lat 2.000 ms stddev 0.500, 2 failed",
                 "all: 12/s ok, 3 failed, 2.000 ? ? ?",
             ),
-            // Of old versions.
+            // Old versions print this form.
             (
                 "progress: 4.0 s, 0.0 tps, lat -nan ms stddev -nan",
                 "all: 0/s ok, ? failed, ? ? ? ?",

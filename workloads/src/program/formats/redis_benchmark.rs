@@ -1,21 +1,22 @@
-//! The line that redis-benchmark 6.2 and later, and valkey-benchmark, renew four times a second.
+//! The line that redis-benchmark 6.2 and later, and valkey-benchmark, update four times a second.
 
 use super::number::after;
 use super::{CommandLine, StatusFormat, Unreadable};
 use crate::program::status::{Amount, OperationStatus, Told};
 
-/// It records any longer latency as 3 s. Its histogram has three digits, so a mean of such requests may be a little lower.
+/// redis-benchmark records any longer latency as 3 s. Its histogram has three digits, so a mean of such requests may be a little
+/// lower.
 const CUT_AT_MS: f64 = 2990.0;
 
-/// After so many lines without an answer, the requests in flight may have waited for 3 s.
+/// After this many lines without an answer, the requests in flight may have waited for 3 s.
 const LINES_UNTIL_CUT: u32 = 11;
 
-/// What it prints when a server has refused or redirected a request.
+/// The messages that redis-benchmark prints when a server has refused or redirected a request.
 const REFUSALS: [&str; 2] = ["Error from server", "slots configuration changed"];
 
 #[derive(Debug, Default)]
 pub(super) struct RedisBenchmark {
-    /// How many lines in a row have told of no answer.
+    /// The number of consecutive lines that reported no replies.
     idle_lines: u32,
 }
 
@@ -35,7 +36,7 @@ impl StatusFormat for RedisBenchmark {
         let Some(rate) = after(numbers, "").filter(|_| numbers.contains("avg_msec=")) else {
             return false;
         };
-        // When nothing was answered it is `nan`.
+        // The mean is `nan` if there were no replies.
         let mean = after(numbers, "avg_msec=");
         let mean = mean.filter(|mean| *mean < CUT_AT_MS && self.idle_lines < LINES_UNTIL_CUT);
         self.idle_lines = if rate > 0.0 { 0 } else { self.idle_lines + 1 };

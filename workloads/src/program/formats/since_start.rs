@@ -1,11 +1,11 @@
-//! Counts and mean latencies since the start of a program, turned into those since the line before.
+//! Converts cumulative counts and mean latencies to values since the previous line.
 
 use std::collections::BTreeMap;
 
 /// A mean is left out if the rounding of the printed ones could change it by more than this share.
 const MAX_UNCERTAINTY: f64 = 0.05;
 
-/// What a program has counted under one name since it started.
+/// The count and the mean latency of the operations with one name.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub(super) struct Counted {
     pub(super) count: f64,
@@ -13,15 +13,15 @@ pub(super) struct Counted {
     pub(super) mean: Option<f64>,
 }
 
-/// The last numbers of each name.
+/// The latest cumulative values for each name.
 #[derive(Debug, Default)]
 pub(super) struct SinceStart(BTreeMap<String, Counted>);
 
 impl SinceStart {
-    /// What was added since the last line of this name. The printed mean may be off by `rounding` milliseconds.
+    /// Returns the operations since the last line of this name. The printed mean may be off by `rounding` milliseconds.
     pub(super) fn added(&mut self, name: &str, now: Counted, rounding: f64) -> Counted {
         let before = self.0.insert(name.to_owned(), now);
-        // A program that begins again counts from zero.
+        // A restarted program counts from zero.
         let Some(before) = before.filter(|before| before.count <= now.count) else {
             return now;
         };

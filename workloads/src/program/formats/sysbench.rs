@@ -17,7 +17,7 @@ impl StatusFormat for Sysbench {
         // The report that its Lua scripts can call has no colon there.
         let errors = after(line, " err/s: ").or_else(|| after(line, " err/s "));
         let mut status = OperationStatus::new("", Amount::Rate(rate), errors.map(Amount::Rate));
-        // It prints one percentile, by default the 95th, which results have no place for.
+        // sysbench prints one percentile. The default is the 95th, which the results do not store.
         let percentile = |label| after(line, label).filter(|_| rate > 0.0);
         status.latency.p50 = percentile("(ms,50%):");
         status.latency.p99 = percentile("(ms,99%):");

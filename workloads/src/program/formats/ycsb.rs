@@ -18,19 +18,19 @@ use crate::program::ycsb_names::{COMBINED, Measurement, YcsbOutcome};
 /// YCSB-cpp rounds means to a hundredth of a microsecond.
 const CPP_ROUNDING_MS: f64 = 0.000_005;
 
-/// If the counts of so many lines in a row add up to all operations since the start, that is no coincidence.
+/// The counts are considered cumulative once they add up to the overall total in this many consecutive lines.
 const LINES_UNTIL_CUMULATIVE: u32 = 3;
 
 #[derive(Debug, Default)]
 pub(super) struct Ycsb {
-    /// The lines that came together. A combined `measurementtype` continues a status on further lines.
+    /// The lines of the current batch. A combined `measurementtype` continues a status on further lines.
     pending: Vec<String>,
     /// The seconds and the number of all operations in the last line.
     last: Option<(f64, f64)>,
     period: Option<Duration>,
-    /// Whether any line has counted an operation that is known here.
+    /// Whether any line has had a count for a recognised operation.
     has_counts: bool,
-    /// How many lines in a row have had counts that look like those since the start.
+    /// The number of consecutive lines whose counts look cumulative.
     cumulative_lines: u32,
     since_start: SinceStart,
     lacks_status_option: bool,
@@ -102,7 +102,7 @@ impl Ycsb {
             } else if total > 0.0 {
                 statuses.push(from_total(line, total - earlier, told));
             }
-            // The line at its start is out of step with those that follow, so the phases should not begin with it.
+            // YCSB's first line is out of step with those that follow, so the phases should not begin with it.
             if seconds == 0.0 && last.is_none() {
                 return;
             }
@@ -114,7 +114,7 @@ impl Ycsb {
         let mut found = BTreeMap::new();
         for section in sections {
             let Measurement { op, outcome, .. } = section.measured;
-            // YCSB names failures from the first one on, so none are none.
+            // YCSB lists failures as soon as one occurs, so their absence means zero.
             let nothing = || OperationStatus::new(op, Amount::New(0.0), Some(Amount::New(0.0)));
             let status = found.entry(op).or_insert_with(nothing);
             let (count, latency) = section.since_last_line(&mut self.since_start);
@@ -138,7 +138,7 @@ impl Ycsb {
         found.into_values().collect()
     }
 
-    /// Objects to a port of YCSB that writes its lines as YCSB does, but counts as YCSB-cpp does.
+    /// Raises an objection if a port of YCSB uses YCSB's format but cumulative counts, as YCSB-cpp has.
     fn check_counts(
         &mut self,
         sections: &[Section<'_>],
@@ -166,8 +166,8 @@ impl Ycsb {
     }
 }
 
-/// With `measurementtype` `histogram`, `timeseries` or `raw` only the growth of the total is known, and the names of what
-/// has happened in that time.
+/// With `measurementtype` `histogram`, `timeseries` or `raw` only the growth of the total is known, and the names of the
+/// operations in that time.
 fn from_total(line: &str, new: f64, told: &mut Told) -> OperationStatus {
     let words: Vec<&str> = line.split([' ', '[']).collect();
     let names = words.windows(2).filter_map(|pair| match *pair {
@@ -212,7 +212,7 @@ impl Section<'_> {
         })
     }
 
-    /// YCSB-cpp has no commas between its numbers, and all of them are since its start.
+    /// YCSB-cpp has no commas between its numbers, and all of them are cumulative.
     fn is_of_cpp(&self) -> bool {
         self.numbers.contains(" Max=") && !self.numbers.contains(", ")
     }
@@ -327,7 +327,7 @@ mod tests {
                     99.99=5] [READ-FAILED: Count=3, Max=9, Min=7, Avg=8, 90=9, 99=9, 99.9=9, 99.99=9] \
                     [Intended-READ: Count=1649, Max=974175, Min=604, Avg=2935.02, 90=3375, 99=9399, 99.9=91471, \
                     99.99=974175] [Intended-READ-FAILED: Count=3, Max=9, Min=7, Avg=8, 90=9, 99=9, 99.9=9, 99.99=9] ";
-        // Latencies from the due time say more.
+        // Latencies from the due time take precedence.
         assert_eq!(
             alone(line),
             ["read: 1649 ok, 3 failed, 2.935 ? 9.399 974.175"]
@@ -336,7 +336,7 @@ mod tests {
 
     #[test]
     fn a_second_measurement_of_scans_is_no_failure() {
-        // With a German locale, too.
+        // This line also uses a German locale.
         let line = "2026-12-26 15:37:25:211 2 sec: 395 operations; 200 current ops/sec; est completion in 1 second \
                     [SCAN-LATENCY-PER-RECORD: Count=193, Max=10799, Min=93, Avg=852,97, 50=298, 90=2491, 99=10719, \
                     99.9=10799, 99.99=10799] [SCAN: Count=179, Max=8375, Min=86, Avg=702,65, 50=271, 90=1780, 99=6271, \
@@ -417,7 +417,7 @@ mod tests {
         assert!(!runs_silently(
             "Command line: -t -s -db redis\nStarting test."
         ));
-        // A file of properties can also turn them on.
+        // A properties file can also enable status lines.
         assert!(!runs_silently(
             "Command line: -t -P mine\nStarting test.\n0 sec: 0 operations;"
         ));

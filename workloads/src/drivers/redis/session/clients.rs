@@ -15,14 +15,14 @@ use crate::event_loop::connection::ClientConnection;
 use crate::event_loop::pilots::Pilots;
 use crate::load::{InFlight, LoadRequest, OperationOutcome, Requests, ServiceRecord};
 
-/// A request that neither pilot has answered is sent to both again after this.
+/// The time after which a request that neither pilot has answered is resent to both.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Clients that share a session.
 #[derive(Debug)]
 pub(super) struct SessionClients {
     route: Route,
-    /// Gives sessions their numbers.
+    /// The source of session numbers.
     random: Xoshiro256PlusPlus,
     state: SessionState,
     connections: Vec<SessionConnection>,
@@ -30,7 +30,7 @@ pub(super) struct SessionClients {
 }
 
 impl SessionClients {
-    /// Clients whose session is to be opened at `now`.
+    /// Creates clients that open their session at `now`.
     pub(super) fn new(
         route: Route,
         mut random: Xoshiro256PlusPlus,
@@ -64,7 +64,7 @@ impl SessionClients {
         }
     }
 
-    /// Goes to the server that was named; what is pending is sent to it again.
+    /// Follows a redirect. Pending requests are resent to the new server.
     fn redirect(
         &mut self,
         connection: usize,
@@ -101,7 +101,7 @@ impl ClientGroup for SessionClients {
         self.connections[connection].waits_since()
     }
 
-    /// Gives up requests that were not answered in time, and sends those to both pilots again that neither has answered.
+    /// Fails the requests that have timed out, and resends those that neither pilot has answered to both.
     fn maintain(&mut self, now: Monotonic, timeout: Duration, context: &mut Context<'_>) {
         for seq in self.state.overdue(now, timeout) {
             if let Some(flight) = self.state.finish(seq) {
@@ -203,7 +203,7 @@ impl ClientGroup for SessionClients {
             // A member that is cut off never learns of the leader that the others have elected.
             current.reconnect(members.after(server), now);
         } else if retries.contains(&None) {
-            // Nothing can be asked here before the connection is bound.
+            // No request can be sent until the connection is bound to the session.
             current.reconnect(server, now);
         } else if !retries.is_empty() {
             current.connection.pause(now);
@@ -213,7 +213,7 @@ impl ClientGroup for SessionClients {
         Ok(())
     }
 
-    /// What is pending is sent again on the next connection, so no request is lost.
+    /// Pending requests are resent on the next connection, so none is lost.
     fn reconnect(
         &mut self,
         connection: usize,
@@ -252,7 +252,7 @@ impl ClientGroup for SessionClients {
     }
 }
 
-/// Which pilot each of two connections goes to: one that is connected to a pilot stays there.
+/// Assigns a pilot to each of two connections. A connection that already leads to a pilot keeps it.
 fn assign(current: Pilots, pilots: Pilots) -> Pilots {
     let other = |taken| pilots[usize::from(taken == pilots[0])];
     if pilots.contains(&current[0]) {

@@ -11,7 +11,7 @@ use crate::event_loop::buffers::Buffers;
 use crate::event_loop::connection::ClientConnection;
 use crate::load::{Access, Found, Requests, read_value};
 
-/// No more is encoded while that much waits to be written: a connection that lags may not need to send it at all.
+/// Encoding pauses while this many bytes are unwritten, because a lagging connection may never need to send the later requests.
 const MAX_UNWRITTEN: usize = 64 << 10;
 
 /// One connection of a session.
@@ -20,29 +20,29 @@ pub(super) struct SessionConnection {
     pub(super) connection: ClientConnection,
     /// Whether the server has bound this connection to the session.
     bound: bool,
-    /// What is sent and not answered: requests, or `None` for the binding itself.
+    /// The unanswered requests and their send times. `None` stands for the request that binds the session.
     expected: VecDeque<(Option<u64>, Monotonic)>,
     /// The largest number of requests in flight.
     window: usize,
-    /// Requests from here on were not sent on this connection.
+    /// The sequence number of the first request that has not been sent on this connection.
     cursor: u64,
-    /// Requests to be sent once more.
+    /// The requests to resend.
     retries: VecDeque<u64>,
     buffers: Buffers,
 }
 
-/// What a server said about a request.
+/// A server's reply to a request in a session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum SessionReply<'b> {
-    /// It is done; a read found this.
+    /// The request succeeded. For a read, this holds the result.
     Done(Option<Found>),
-    /// Another server takes it: this one, `host:port`.
+    /// The request is redirected to this `host:port`.
     Moved(&'b str),
-    /// It is not known to be done, for the reason in the text; to be sent again.
+    /// The request is not known to have succeeded and must be resent. The text gives the reason.
     Retry(&'b [u8]),
-    /// The session is gone, and with it the knowledge of what became of its requests.
+    /// The session no longer exists, so the outcomes of its requests are unknown.
     SessionLost,
-    /// It is refused for good, for the reason in the text.
+    /// The request was rejected permanently. The text gives the reason.
     Refused(ErrorKind, &'b [u8]),
 }
 
@@ -60,17 +60,17 @@ impl SessionConnection {
         }
     }
 
-    /// Whether requests can be sent on it now.
+    /// Returns whether requests can be sent now.
     pub(super) fn is_ready(&self) -> bool {
         self.bound && self.connection.is_ready()
     }
 
-    /// Since when something that was sent on it waits for its answer.
+    /// Returns the send time of the oldest unanswered request.
     pub(super) fn waits_since(&self) -> Option<Monotonic> {
         self.expected.front().map(|(_, sent)| *sent)
     }
 
-    /// Closes it; it connects to `server` later.
+    /// Closes the connection and schedules a reconnect to `server`.
     pub(super) fn reconnect(&mut self, server: SocketAddr, now: Monotonic) {
         self.connection.reconnect(server, now);
         self.bound = false;
@@ -80,14 +80,14 @@ impl SessionConnection {
         self.buffers.clear();
     }
 
-    /// Has a request sent once more.
+    /// Queues a request to be resent.
     pub(super) fn retry(&mut self, seq: u64) {
         if seq < self.cursor && !self.retries.contains(&seq) {
             self.retries.push_back(seq);
         }
     }
 
-    /// Writes what fits now of the requests that are pending and were not sent here.
+    /// Writes the pending requests that have not been sent on this connection, as far as possible without blocking.
     pub(super) fn write(
         &mut self,
         state: &mut SessionState,
@@ -155,10 +155,10 @@ impl SessionConnection {
         }
     }
 
-    /// Reads `bytes` and gives each reply to `answered`, with the number of its request.
+    /// Parses `bytes` and passes each reply to `answered`, with the sequence number of its request.
     ///
     /// # Errors
-    /// Bytes that are no reply, or a reply without a request: the connection is useless.
+    /// Fails on a malformed or unsolicited reply, after which the connection is unusable.
     pub(super) fn receive(
         &mut self,
         bytes: &[u8],
@@ -225,7 +225,7 @@ fn written_by(reply: &[u8]) -> Option<Found> {
     }
 }
 
-/// What an error reply means for its request.
+/// Classifies an error reply.
 fn classify(error: &[u8]) -> SessionReply<'_> {
     let text = match ErrorReply::read(error) {
         ErrorReply::Moved { address, .. } => return SessionReply::Moved(address),

@@ -13,7 +13,7 @@ use crate::event_loop::poller::Poller;
 
 /// How often members are asked who the pilots are.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// How often while requests wait for an answer.
+/// The polling interval while requests are waiting for a reply.
 const URGENT_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a member may take to answer.
 const TIMEOUT: Duration = Duration::from_millis(300);
@@ -25,7 +25,7 @@ pub(crate) struct InfoDiscovery {
     asked: Option<Monotonic>,
     next: Monotonic,
     input: Vec<u8>,
-    /// The highest view that a member reported; what an older one says is out of date.
+    /// The highest view that a member has reported. Reports from older views are stale.
     term: u64,
 }
 
@@ -49,13 +49,13 @@ impl InfoDiscovery {
             self.asked = Some(now);
             let mut request = Buffers::default();
             encode::command(request.out(), [b"INFO"]);
-            // So short a request fits in an idle connection whole.
+            // The request is short enough to be written to an idle connection in one call.
             self.connection.socket.write(&mut request)?;
         }
         Ok(())
     }
 
-    /// The answer to INFO, when all of it has arrived.
+    /// Returns the reply to `INFO` once it is complete.
     fn read_info(&mut self, now: Monotonic, buffer: &mut [u8]) -> io::Result<Option<String>> {
         self.connection.socket.finish_connecting(now)?;
         loop {

@@ -5,16 +5,16 @@ use vocab::time::Monotonic;
 
 use crate::load::{InFlight, LoadRequest};
 
-/// How often the time before a request is sent again doubles.
+/// The maximum number of times that the retry interval doubles.
 const DOUBLINGS: u32 = 5;
 
 /// A request that has not been answered.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct PendingCommand {
     pub(crate) flight: InFlight,
-    /// When it was last sent, to any server.
+    /// The time at which the request was last sent to any server.
     pub(crate) last_sent: Monotonic,
-    /// How often it was sent again because no server had answered.
+    /// The number of times that the request was resent because no server had answered.
     retries: u32,
 }
 
@@ -23,12 +23,12 @@ pub(crate) struct PendingCommand {
 pub(crate) struct SessionState {
     /// The session's number.
     pub(crate) session: u64,
-    /// Distinguishes it from an earlier one of the same number; known once it is open.
+    /// Distinguishes the session from an earlier one with the same number. It is known once the session is open.
     pub(crate) generation: Option<u64>,
     idle: Vec<u32>,
-    /// The number of the first of `pending`; all before are answered, or given up.
+    /// The sequence number of the first entry of `pending`. All earlier requests are answered or abandoned.
     below: u64,
-    /// Those in between that are answered are empty.
+    /// The requests from `below` on. Those that have finished are `None`.
     pending: VecDeque<Option<PendingCommand>>,
 }
 
@@ -43,7 +43,7 @@ impl SessionState {
         }
     }
 
-    /// Starts a new session with nothing pending; gives the requests that were.
+    /// Starts a new session, and returns the requests that were pending in the old one.
     pub(crate) fn restart(&mut self, session: u64) -> Vec<InFlight> {
         let lost: Vec<_> = self.in_flight().copied().collect();
         self.pending.clear();
@@ -74,10 +74,10 @@ impl SessionState {
         self.below + self.pending.len() as u64
     }
 
-    /// Takes a request of a client that has none pending.
+    /// Assigns a request to an idle client.
     ///
     /// # Panics
-    /// When there is no such client.
+    /// Panics if no client is idle.
     pub(crate) fn send(&mut self, request: LoadRequest, due: Monotonic, now: Monotonic) {
         let client = self.idle.pop().expect("the caller looked for room");
         self.pending.push_back(Some(PendingCommand {
@@ -97,7 +97,7 @@ impl SessionState {
         self.pending.get_mut(index)?.as_mut()
     }
 
-    /// Notes that a request is answered, or given up; nothing if it was before.
+    /// Removes and returns a request that was answered or abandoned. Returns `None` if it has already finished.
     pub(crate) fn finish(&mut self, seq: u64) -> Option<InFlight> {
         let index = usize::try_from(seq.checked_sub(self.below)?).ok()?;
         let done = self.pending.get_mut(index)?.take()?.flight;
@@ -113,8 +113,8 @@ impl SessionState {
         self.select(|one| now.since(one.flight.sent) > timeout)
     }
 
-    /// The requests to send again: last sent longer than `interval` ago, which doubles with each retry. Otherwise a
-    /// server whose queue takes that long would only get more to do. They count as sent now.
+    /// Returns the requests that were last sent more than `interval` ago, and marks them as sent at `now`. The interval doubles
+    /// with each retry, because retries would otherwise add to the load of a server whose queue is already that long.
     pub(crate) fn take_retries(&mut self, now: Monotonic, interval: Duration) -> Vec<u64> {
         let late = self.select(|one| now.since(one.last_sent) > interval * (1 << one.retries));
         for seq in &late {
