@@ -73,7 +73,7 @@ impl GeneratorComparison {
 impl fmt::Display for GeneratorComparison {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let list = |numbers: &[f64]| {
-            let texts: Vec<_> = numbers.iter().map(|one| format!("{one:.0}")).collect();
+            let texts: Vec<_> = numbers.iter().map(|rate| format!("{rate:.0}")).collect();
             texts.join(" ")
         };
         let ComparisonPlan {

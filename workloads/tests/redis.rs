@@ -71,7 +71,7 @@ fn the_closed_loop_reports_every_second_of_every_phase() {
     ];
     assert_eq!(reported.segments(OpKind::Write), segments);
     assert_eq!(reported.segments(OpKind::Read), segments);
-    assert!(reported.intervals().iter().all(|one| one.ok > 0));
+    assert!(reported.intervals().iter().all(|interval| interval.ok > 0));
     assert!(reported.totals().errors.is_empty());
     assert!(reported.totals().unfinished <= 16);
     assert!(matches!(reported.0[0], LoadReport::Ready { connected: 4 }));
@@ -143,7 +143,7 @@ fn waiting_for_a_stalled_server_shows_in_the_open_loop() {
     assert!(totals.dropped > 0 && totals.late > 0, "{totals:?}");
     // Requests due in the stall waited.
     let intervals = reported.intervals();
-    let longest = intervals.iter().filter_map(|one| one.latency.max_ms());
+    let longest = intervals.iter().filter_map(|interval| interval.latency.max_ms());
     assert!(longest.fold(0.0, f64::max) > 50.0, "{intervals:?}");
 }
 
@@ -236,10 +236,10 @@ fn sampled_keys_are_recorded_and_can_be_checked() {
     let reported = run(redis_job(&[server.address], workload.clone()));
     let operations = reported.operations();
     let (_, read_back) = operations.split_at(operations.len() - 10);
-    let keys = read_back.iter().map(|one| one.key);
+    let keys = read_back.iter().map(|read| read.key);
     assert!(keys.eq(0..10), "each once more");
     assert!(operations.len() > 1000, "{}", operations.len());
-    assert!(operations.iter().all(|one| one.key < 10));
+    assert!(operations.iter().all(|operation| operation.key < 10));
     ask(server.address, "FLUSHALL");
     assert_eq!(
         check(&operations, StepLimit::default()),

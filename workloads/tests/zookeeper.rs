@@ -60,7 +60,7 @@ fn start_ensemble(dir: &Path, members: usize) -> Option<Vec<Server>> {
     let started = started?;
     let ready = (0..300).any(|_| {
         sleep(100);
-        started.iter().all(|one| mode(one.address).is_some())
+        started.iter().all(|server| mode(server.address).is_some())
     });
     assert!(ready, "the members elect no leader");
     Some(started)
@@ -100,7 +100,7 @@ fn both_loops_reach_all_members_and_what_they_do_is_linearizable() {
     };
     let leaders = servers
         .iter()
-        .filter(|one| mode(one.address) == Some(ServerMode::Leader));
+        .filter(|server| mode(server.address) == Some(ServerMode::Leader));
     assert_eq!(leaders.count(), 1);
 
     let reported = run(zookeeper_job(&servers, small()));
@@ -138,7 +138,7 @@ fn connections_follow_the_leader() {
     let Some(mut servers) = start_ensemble(dir.path(), 3) else {
         return;
     };
-    let leads = |one: &Server| mode(one.address) == Some(ServerMode::Leader);
+    let leads = |server: &Server| mode(server.address) == Some(ServerMode::Leader);
     let job = LoadJob {
         to_leader: true,
         ..zookeeper_job(&servers, small())
@@ -155,9 +155,9 @@ fn connections_follow_the_leader() {
     let intervals = reported.intervals();
     let broken = intervals
         .iter()
-        .find(|one| one.errors.contains_key(&ErrorKind::Connection));
+        .find(|interval| interval.errors.contains_key(&ErrorKind::Connection));
     let broken = broken.unwrap().start;
-    let goes_on = intervals.iter().any(|one| one.start > broken && one.ok > 0);
+    let goes_on = intervals.iter().any(|interval| interval.start > broken && interval.ok > 0);
     assert!(
         goes_on,
         "no answer of the next leader: {:?}",
@@ -185,7 +185,7 @@ fn a_stalled_member_makes_requests_time_out() {
     let reported = run_while(zookeeper_job(&servers, workload), || servers[0].stall(600));
     assert!(reported.errors(ErrorKind::Timeout) > 0, "{reported:?}");
     let mut writes = reported.intervals().into_iter();
-    let last = writes.rfind(|one| one.op == Ops::Only(OpKind::Write));
+    let last = writes.rfind(|interval| interval.op == Ops::Only(OpKind::Write));
     assert!(last.unwrap().ok > 0, "it goes on afterwards");
     let lost = reported.0.iter().filter(|report| {
         matches!(report, LoadReport::Notice(notice) if notice.kind == NoticeKind::ConnectionLost)

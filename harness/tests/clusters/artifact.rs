@@ -23,7 +23,7 @@ sweep: {{targets.depfast-cpp.protocol: [raft, copilot]}}
     for trial in &trials {
         let intervals = trial.intervals().unwrap();
         assert!(
-            intervals.len() == 5 && intervals.iter().all(|one| one.ok > 0),
+            intervals.len() == 5 && intervals.iter().all(|interval| interval.ok > 0),
             "{intervals:?}"
         );
         // Little's law: no request is missed or counted twice, and latencies have the right unit.

@@ -31,7 +31,7 @@ phases: {warmup: 1s, baseline: 2s}
     assert_eq!(intervals.first().unwrap().phase, Phase::Warmup);
     let baseline: Vec<_> = intervals
         .iter()
-        .filter(|one| one.phase == Phase::Baseline)
+        .filter(|interval| interval.phase == Phase::Baseline)
         .collect();
     assert!(!baseline.is_empty(), "{intervals:?}");
     for second in baseline {

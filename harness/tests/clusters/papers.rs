@@ -41,7 +41,7 @@ fn the_leader_is_traced_and_missing_systems_leave_gaps() {
             traced["majority"],
             traced["consensus"]
         ]
-        .is_sorted_by(|one, next| one < next),
+        .is_sorted_by(|previous, next| previous < next),
         "{traced:?}"
     );
     lab.assert_clean();

@@ -37,7 +37,7 @@ phases: {{warmup: 1s, baseline: 3s}}
         let environment = lab.results().environment().clone();
         let mut limitations = environment.limitations.iter();
         assert!(
-            limitations.any(|one| one.contains("integers of 8 bytes")),
+            limitations.any(|limitation| limitation.contains("integers of 8 bytes")),
             "{environment:?}"
         );
     }
@@ -58,8 +58,8 @@ phases: {{warmup: 1s, baseline: 3s}}
     let intervals = lab.results().trials().unwrap()[0].intervals().unwrap();
     let reads = intervals
         .iter()
-        .filter(|one| one.op == Ops::Only(OpKind::Read));
-    assert!(reads.map(|one| one.ok).sum::<u64>() > 200, "{intervals:?}");
+        .filter(|interval| interval.op == Ops::Only(OpKind::Read));
+    assert!(reads.map(|interval| interval.ok).sum::<u64>() > 200, "{intervals:?}");
 }
 
 #[test]

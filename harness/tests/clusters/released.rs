@@ -157,7 +157,7 @@ fn alternatives<'a>(root: &'a Value, schema: &'a Value) -> Vec<&'a Value> {
     let lists = ["allOf", "oneOf", "anyOf"].map(|list| schema[list].as_array());
     match lists.into_iter().flatten().next() {
         Some(list) => {
-            let each = list.iter().map(|one| alternatives(root, one));
+            let each = list.iter().map(|alternative| alternatives(root, alternative));
             each.flatten().collect()
         }
         None => vec![schema],
@@ -180,10 +180,10 @@ impl Schemas {
     fn lost_of(&self, before: &Value, today: &Value, at: &str) -> Vec<String> {
         let types = |schema: &Value| match &schema["type"] {
             Value::Array(types) => types.clone(),
-            one => vec![one.clone()],
+            single => vec![single.clone()],
         };
         let known = types(today);
-        if before["const"] != today["const"] || !types(before).iter().all(|one| known.contains(one))
+        if before["const"] != today["const"] || !types(before).iter().all(|kind| known.contains(kind))
         {
             return vec![format!("{at}: {} {}", before["type"], before["const"])];
         }

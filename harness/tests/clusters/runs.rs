@@ -200,10 +200,10 @@ faults:
     // The probe runs in the middle of the pause, long after the restart.
     let probes = lab.results().trials().unwrap()[0].probes().unwrap();
     let read = |probe: &str| {
-        let mut during = probes.iter().filter(|one| {
-            one.moment == ProbeMoment::During
-                && one.fault.as_str() == "frozen"
-                && one.probe == probe
+        let mut during = probes.iter().filter(|reading| {
+            reading.moment == ProbeMoment::During
+                && reading.fault.as_str() == "frozen"
+                && reading.probe == probe
         });
         during.next().unwrap().value
     };
@@ -266,8 +266,8 @@ faults:
     let probes = trial.probes().unwrap();
     let through = probes
         .iter()
-        .filter(|one| one.moment == ProbeMoment::During && one.probe == "delayed_packets");
-    let through: Vec<f64> = through.map(|one| one.value).collect();
+        .filter(|reading| reading.moment == ProbeMoment::During && reading.probe == "delayed_packets");
+    let through: Vec<f64> = through.map(|reading| reading.value).collect();
     assert!(
         through.len() == 2 && through.iter().all(|packets| *packets > 0.0),
         "{probes:?}"

@@ -49,7 +49,7 @@ fn run(lab: &Lab, line: &str, code: i32, phrases: &[&str]) {
         let ended = Program::start(command, lab.path()).end();
         lab.assert_clean();
         let said = ended.said();
-        if ended.status.code() == Some(code) && phrases.iter().all(|one| said.contains(one)) {
+        if ended.status.code() == Some(code) && phrases.iter().all(|phrase| said.contains(phrase)) {
             return;
         }
         let is_inconclusive = ended.status.code() == Some(2)
@@ -98,7 +98,7 @@ fn the_page_shows_the_files_and_the_phrases_that_are_tested() {
     assert_eq!(sessions.len(), EXPECTED.len());
     assert_eq!(PAGE.matches("\n$ ").count(), EXPECTED.len());
     for (block, (_, _, phrases)) in sessions.into_iter().zip(EXPECTED) {
-        assert!(phrases.iter().all(|one| block.contains(one)), "{block}");
+        assert!(phrases.iter().all(|phrase| block.contains(phrase)), "{block}");
     }
 }
 

@@ -358,7 +358,7 @@ fn every_claim_of_the_papers_fails_on_some_flawed_run() {
                 unrefuted.retain(|claim| {
                     !results
                         .iter()
-                        .any(|one| one.claim == *claim && one.verdict() == Fails)
+                        .any(|result| result.claim == *claim && result.verdict() == Fails)
                 });
             }
         }

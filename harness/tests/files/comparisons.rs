@@ -110,7 +110,7 @@ fn a_baseline_stands_for_its_run_and_only_what_is_alike_is_compared() {
     // The baseline of an earlier version has fewer metrics.
     let mut earlier: serde_json::Value = serde_json::from_str(&baseline).unwrap();
     let metrics = earlier["cells"][0]["metrics"].as_array_mut().unwrap();
-    metrics.retain(|one| ["throughput", "p50", "p99"].contains(&one["of"].as_str().unwrap()));
+    metrics.retain(|metric| ["throughput", "p50", "p99"].contains(&metric["of"].as_str().unwrap()));
     keep(earlier.to_string());
     for runs in ["base runs/r1", "runs/r1 base"] {
         let said = printed(dir.path(), &format!("compare {runs} --tolerance 99%"), 0);

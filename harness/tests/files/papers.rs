@@ -42,7 +42,7 @@ fn each_is_quick_or_as_long_as_in_the_paper_and_can_be_resumed() {
                 .iter()
                 .all(|cell| cell.phases.baseline == Span::seconds(120))
         );
-        for one in [quick, paper] {
+        for scaled in [quick, paper] {
             // Any other budget would need root.
             let has_usual_budget = |spec: &LocalSpec| {
                 matches!(
@@ -51,10 +51,10 @@ fn each_is_quick_or_as_long_as_in_the_paper_and_can_be_resumed() {
                 )
             };
             assert!(
-                matches!(&one.spec.cluster, ClusterSpec::Local(spec) if has_usual_budget(spec))
+                matches!(&scaled.spec.cluster, ClusterSpec::Local(spec) if has_usual_budget(spec))
             );
-            let again = experiment(&one.resolved());
-            assert_eq!((again.spec, again.cells), (one.spec, one.cells));
+            let again = experiment(&scaled.resolved());
+            assert_eq!((again.spec, again.cells), (scaled.spec, scaled.cells));
         }
     }
 }

@@ -24,14 +24,14 @@ impl Violation {
         let reads = || {
             self.operations
                 .iter()
-                .filter(|one| matches!(one.output, Output::Value(_)))
+                .filter(|operation| matches!(operation.output, Output::Value(_)))
         };
         reads().find_map(|last| {
             let Output::Value(Some(value)) = last.output else {
                 return None;
             };
             let known = self.confirmed_at(value)?;
-            let other = reads().find(|one| one.output != last.output && known < one.invoked && one.returned < last.invoked)?;
+            let other = reads().find(|read| read.output != last.output && known < read.invoked && read.returned < last.invoked)?;
             Some(format!(
                 "a read of key {} was stale, because the read at {:.1} s found another value than the key had both before and after it",
                 self.key,
@@ -46,7 +46,7 @@ impl Violation {
                 return None;
             };
             let start = format!("a read of key {} at {:.1} s", self.key, read.invoked.seconds());
-            let writes = || self.operations.iter().filter_map(|one| Some((one, written(one)?)));
+            let writes = || self.operations.iter().filter_map(|operation| Some((operation, written(operation)?)));
             // A value that nobody wrote is wrong, but it is not stale.
             if found.is_some_and(|found| writes().all(|(_, value)| value != found)) {
                 return None;
@@ -64,14 +64,14 @@ impl Violation {
 
     /// Returns the earliest time at which a client knew that `value` had been written.
     fn confirmed_at(&self, value: u64) -> Option<TrialTime> {
-        let confirms = |one: &&Operation| {
-            one.output == Output::Value(Some(value))
-                || (written(one), one.output) == (Some(value), Output::Ok)
+        let confirms = |operation: &&Operation| {
+            operation.output == Output::Value(Some(value))
+                || (written(operation), operation.output) == (Some(value), Output::Ok)
         };
         self.operations
             .iter()
             .filter(confirms)
-            .map(|one| one.returned)
+            .map(|operation| operation.returned)
             .min()
     }
 }
@@ -93,7 +93,7 @@ mod tests {
         let operations = operations
             .iter()
             .zip(0..)
-            .map(|(one, second)| one.took(at(10 * second), at(10 * second + 2)))
+            .map(|(operation, second)| operation.took(at(10 * second), at(10 * second + 2)))
             .collect();
         Violation { key: 7, operations }.in_words()
     }

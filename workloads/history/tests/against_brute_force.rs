@@ -55,7 +55,7 @@ proptest! {
             let Linearizability::Violated(violation) = verdict else {
                 return Err(TestCaseError::fail(format!("{verdict:?} of a violated history")));
             };
-            prop_assert!(violation.operations.iter().all(|one| history.contains(one)));
+            prop_assert!(violation.operations.iter().all(|operation| history.contains(operation)));
             prop_assert!(!brute_force(&violation.operations), "{violation}");
         }
     }

@@ -61,14 +61,14 @@ fn run(job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
         let progress = control
             .progress()
             .map_err(|error| lost(&mut client, &error))?;
-        if progress.iter().any(|one| !one.latencies.is_empty()) {
+        if progress.iter().any(|ended| !ended.latencies.is_empty()) {
             served = end;
         } else if end.since(served) >= SILENCE {
             recorder.unresponsive(end, || format!("no request was answered for {SILENCE:?}"));
         }
         progress
             .iter()
-            .for_each(|one| record(&mut recorder, one, end));
+            .for_each(|ended| record(&mut recorder, ended, end));
         recorder.advance(end);
         if recorder.phase_has_ended() {
             recorder.close_phase(&waiting(job, served));

@@ -344,7 +344,7 @@ impl<G: ClientGroup> EventLoop<'_, G> {
         let now = clock::now();
         let members = &mut self.context.members;
         let discovery = self.context.pilot_discovery.as_mut();
-        let found = discovery.and_then(|one| one.on_io(now, &mut self.buffer, members));
+        let found = discovery.and_then(|discovery| discovery.on_io(now, &mut self.buffer, members));
         let Some(pilots) = found else {
             return;
         };

@@ -32,14 +32,14 @@ impl<'s> MemberAddresses<'s> {
             let found = resolved
                 .entry(name.to_owned())
                 .or_insert_with(|| name.to_socket_addrs().into_iter().flatten().collect());
-            let listed = found.iter().find(|one| self.servers.contains(one));
+            let listed = found.iter().find(|address| self.servers.contains(address));
             listed.or(found.first()).copied()
         })
     }
 
     /// Returns the member after `server` in the list, or the first member if `server` is not listed.
     pub(crate) fn after(&self, server: SocketAddr) -> SocketAddr {
-        let index = self.servers.iter().position(|one| *one == server);
+        let index = self.servers.iter().position(|address| *address == server);
         self.servers[index.map_or(0, |index| (index + 1) % self.servers.len())]
     }
 
@@ -64,7 +64,7 @@ mod tests {
     #[test]
     fn a_name_resolves_to_the_address_in_the_list() {
         let servers: Vec<SocketAddr> = ["127.0.0.1:7001", "127.0.0.1:7002"]
-            .map(|one| one.parse().unwrap())
+            .map(|address| address.parse().unwrap())
             .to_vec();
         let members = MemberAddresses::new(&servers);
         assert_eq!(members.resolve("[::1]:7002"), "[::1]:7002".parse().ok());

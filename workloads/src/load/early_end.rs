@@ -53,10 +53,10 @@ impl EarlyEnd {
 /// Shortens the fault phase to a whole number of seconds, so that workers agree although the signal reaches them at different
 /// times.
 fn shorten(segments: &mut [PhaseSegment], earliest: Duration) -> Option<Duration> {
-    let fault = segments.iter().position(|one| one.phase == Phase::Fault)?;
+    let fault = segments.iter().position(|segment| segment.phase == Phase::Fault)?;
     let start: Duration = segments[..fault]
         .iter()
-        .map(|one| one.length.duration())
+        .map(|segment| segment.length.duration())
         .sum();
     let seconds = earliest
         .saturating_sub(start)
@@ -89,7 +89,7 @@ mod tests {
             let found = shorten(&mut segments, Duration::from_millis(earliest));
             assert_eq!(found, Some(Duration::from_millis(end)));
             assert_eq!(
-                segments.map(|one| one.length),
+                segments.map(|segment| segment.length),
                 [2500, end - 2500, 3000].map(Span::millis)
             );
         }

@@ -71,7 +71,7 @@ impl Intervals {
         let kinds = job.workload.kinds().into_iter();
         Intervals {
             start,
-            end: start + current.map(|one| one.end()).unwrap_or_default(),
+            end: start + current.map(|interval| interval.end()).unwrap_or_default(),
             open: kinds.filter_map(|op| Some(current?.begin(op))).collect(),
             planned,
             current,
@@ -123,7 +123,7 @@ impl Intervals {
                     overdue: overdue.clone(),
                 });
             }
-            if self.unreported.iter().all(|one| one.overdue.is_none()) {
+            if self.unreported.iter().all(|ended| ended.overdue.is_none()) {
                 self.report();
             }
         }
@@ -136,7 +136,7 @@ impl Intervals {
             early_end.and_then(|end| end.asked(over + TICK.duration(), &self.reporter))
         {
             let mut planned = plan_intervals(segments, self.windows);
-            planned.retain(|one| one.end() > over);
+            planned.retain(|interval| interval.end() > over);
             self.planned = planned.into_iter();
         }
     }
@@ -144,7 +144,7 @@ impl Intervals {
     /// Returns the current interval for `op`, or the last one if the load is over.
     pub(super) fn interval(&mut self, op: OpKind) -> Option<&mut Interval> {
         let ended = self.unreported.iter_mut().rev();
-        let ended = ended.map(|one| &mut one.interval);
+        let ended = ended.map(|ended| &mut ended.interval);
         let mut latest_first = self.open.iter_mut().chain(ended);
         latest_first.find(|interval| interval.op == Ops::Only(op))
     }
@@ -161,12 +161,12 @@ impl Intervals {
         for EndedInterval { interval, overdue } in &mut self.unreported {
             let Some(overdue) = overdue else { continue };
             self.counted_before = self.counted_before.max(overdue.end);
-            let too_long = |one: &&WaitingClient| {
-                interval.op == Ops::Only(one.op) && overdue.contains(&one.since)
+            let too_long = |client: &&WaitingClient| {
+                interval.op == Ops::Only(client.op) && overdue.contains(&client.since)
             };
-            for one in waiting.iter().filter(too_long) {
-                *interval.errors.entry(one.kind).or_default() += 1;
-                counted.push(one.kind);
+            for client in waiting.iter().filter(too_long) {
+                *interval.errors.entry(client.kind).or_default() += 1;
+                counted.push(client.kind);
             }
         }
         self.report();
@@ -262,10 +262,10 @@ mod tests {
         ];
         let found: Vec<_> = plan_intervals(&segments, None)
             .iter()
-            .map(|one| {
-                let middle = one.overdue.map(|(_, middle)| middle.as_secs_f64());
-                let length = one.length.as_secs_f64();
-                (one.phase, one.start.seconds(), length, middle)
+            .map(|interval| {
+                let middle = interval.overdue.map(|(_, middle)| middle.as_secs_f64());
+                let length = interval.length.as_secs_f64();
+                (interval.phase, interval.start.seconds(), length, middle)
             })
             .collect();
         assert_eq!(

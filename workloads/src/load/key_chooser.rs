@@ -175,7 +175,7 @@ mod tests {
             shares[chooser.next(&mut random) as usize] += 1e-4;
         }
         let mut keys: Vec<(u64, f64)> = (0..).zip(shares).collect();
-        keys.sort_by(|one, other| other.1.total_cmp(&one.1));
+        keys.sort_by(|key, other| other.1.total_cmp(&key.1));
         keys
     }
 

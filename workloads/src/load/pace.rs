@@ -212,7 +212,7 @@ mod tests {
         let mean = distances.iter().sum::<f64>() / distances.len() as f64;
         let variance = distances
             .iter()
-            .map(|one| (one - mean).powi(2))
+            .map(|distance| (distance - mean).powi(2))
             .sum::<f64>()
             / distances.len() as f64;
         assert!((mean - 1.0).abs() < 0.02, "{mean}");

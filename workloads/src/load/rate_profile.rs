@@ -60,7 +60,7 @@ impl RateProfile {
             before,
             factor,
             slope,
-        } = self.0[self.0.partition_point(|one| one.before <= even) - 1];
+        } = self.0[self.0.partition_point(|segment| segment.before <= even) - 1];
         // Solves factor * t + slope * t^2 / 2 = rest, in the form that also holds without a slope.
         let rest = even - before;
         start + 2.0 * rest / (factor + (factor * factor + 2.0 * slope * rest).max(0.0).sqrt())

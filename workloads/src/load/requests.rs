@@ -219,7 +219,7 @@ mod tests {
             ("f", [50, 0, 0, 50]),
         ] {
             let drawn = drawn(&format!(r#"{{"ycsb": "{name}"}}"#));
-            let of = |kind| drawn.iter().filter(move |one| one.kind == kind);
+            let of = |kind| drawn.iter().filter(move |request| request.kind == kind);
             let kinds = [OpKind::Read, OpKind::Write, OpKind::Scan, OpKind::Modify];
             assert_eq!(
                 kinds.map(|kind| (of(kind).count() + 500) / 1000),
@@ -227,7 +227,7 @@ mod tests {
                 "{name}"
             );
             assert!(
-                of(OpKind::Write).all(|one| (one.key >= 100_000) == "de".contains(name)),
+                of(OpKind::Write).all(|request| (request.key >= 100_000) == "de".contains(name)),
                 "{name}"
             );
         }
@@ -260,7 +260,7 @@ mod tests {
             let drawn = drawn(&format!(
                 r#"{{"value": "1kB", "value_sizes": {{"{name}": {{"from": "100B"}}}}}}"#
             ));
-            let mut sizes: Vec<_> = drawn.iter().map(|one| one.size).collect();
+            let mut sizes: Vec<_> = drawn.iter().map(|request| request.size).collect();
             sizes.sort_unstable();
             assert_eq!((sizes[0], sizes[99_999]), (100, 1000));
             assert!(median.contains(&sizes[50_000]), "{name}: {}", sizes[50_000]);
@@ -297,9 +297,9 @@ mod tests {
             (0..10_000).map(|_| requests.next()).collect::<Vec<_>>()
         };
         let drawn = draw(1);
-        let writes = drawn.iter().filter(|one| one.kind == OpKind::Write).count();
+        let writes = drawn.iter().filter(|request| request.kind == OpKind::Write).count();
         assert!((2300..2700).contains(&writes), "{writes}");
-        assert!(drawn.iter().all(|one| one.key < 100_000));
+        assert!(drawn.iter().all(|request| request.key < 100_000));
         assert_eq!(drawn, draw(1));
         assert_ne!(drawn, draw(2));
     }

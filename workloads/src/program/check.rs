@@ -273,7 +273,7 @@ mod tests {
 
     fn only(found: &[String]) -> String {
         match found {
-            [one] => one.clone(),
+            [problem] => problem.clone(),
             others => panic!("one problem is expected: {others:?}"),
         }
     }

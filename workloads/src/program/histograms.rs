@@ -175,7 +175,7 @@ mod tests {
 
     fn line(micros: &[u64]) -> String {
         let mut latency = Latency::new();
-        micros.iter().for_each(|one| latency.record_micros(*one));
+        micros.iter().for_each(|value| latency.record_micros(*value));
         format!("0.127,1.007,2.769,{}\n", latency.encode())
     }
 

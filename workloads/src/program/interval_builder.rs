@@ -75,7 +75,7 @@ impl IntervalBuilder {
     /// Sets the phases, or changes those that are not over.
     pub(super) fn plan(&mut self, segments: &[PhaseSegment]) {
         self.planned = plan_intervals(segments, None);
-        let phases = self.planned.chunk_by(|one, next| one.phase == next.phase);
+        let phases = self.planned.chunk_by(|interval, next| interval.phase == next.phase);
         let phases = phases.map(|all| (all[0].phase, all[0].offset(), all[all.len() - 1].end()));
         self.phases = phases.collect();
     }
@@ -153,7 +153,7 @@ impl IntervalBuilder {
     fn next_end(&self) -> Duration {
         let over = self
             .planned
-            .partition_point(|one| one.end() <= self.begin + EARLY);
+            .partition_point(|interval| interval.end() <= self.begin + EARLY);
         self.planned
             .get(over)
             .map(PlannedInterval::end)
@@ -221,7 +221,7 @@ impl Sum {
             self.took = self.took.zip(took).map(|(sum, took)| sum + took);
             let max = self.latency.max.zip(latency.max);
             self.latency = LatencyFigures {
-                max: max.map(|(one, other)| one.max(other)),
+                max: max.map(|(max, other)| max.max(other)),
                 // Percentiles cannot be derived from those of the parts.
                 ..LatencyFigures::default()
             };
@@ -286,9 +286,9 @@ mod tests {
 
     /// Returns the phase, the start and length in milliseconds, and the successes of each interval.
     fn shown(intervals: &[Interval]) -> Vec<(Phase, i64, u128, u64)> {
-        let shown = intervals.iter().map(|one| {
-            let start = one.start.nanos() / 1_000_000;
-            (one.phase, start, one.length.duration().as_millis(), one.ok)
+        let shown = intervals.iter().map(|interval| {
+            let start = interval.start.nanos() / 1_000_000;
+            (interval.phase, start, interval.length.duration().as_millis(), interval.ok)
         });
         shown.collect()
     }
@@ -345,7 +345,7 @@ mod tests {
         let segments = segments(&[(Phase::Baseline, 4)]);
         let mut interval_builder = IntervalBuilder::new(&segments, &rate(100.0, 1.0));
         let statuses = [100.0, 200.0, 300.0, 400.0]
-            .map(|one| rate(one, 1.0))
+            .map(|per_second| rate(per_second, 1.0))
             .concat();
         let all = interval_builder.take(millis(4000), &statuses, Vec::new());
         assert_eq!(shown(&all), [(Phase::Baseline, 0, 4000, 1000)]);
@@ -361,7 +361,7 @@ mod tests {
         let mut interval_builder = IntervalBuilder::new(&segments(&phases), &rate(1.0, 1.0));
         let intervals = [10, 20, 30, 40].map(|at| {
             let ended = interval_builder.take(millis(at * 1000), &rate(1.0, 1.0), Vec::new());
-            shown(&ended).first().map(|one| (one.0, one.1))
+            shown(&ended).first().map(|row| (row.0, row.1))
         });
         assert_eq!(
             intervals,

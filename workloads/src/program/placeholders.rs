@@ -29,8 +29,8 @@ pub(super) fn all() -> impl Iterator<Item = &'static str> {
 /// The placeholders in a text.
 pub(super) fn of(text: &str) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
-    let Ok(_) = fill(text, |one| {
-        found.insert(one.name.to_owned());
+    let Ok(_) = fill(text, |placeholder| {
+        found.insert(placeholder.name.to_owned());
         Ok::<_, Infallible>(String::new())
     });
     found
@@ -64,7 +64,7 @@ impl LoadPlace {
         let index = self.members.iter().position(leads).unwrap_or(0);
         let (node, address) = self.members.get(index)?;
         let listed = |text: fn(&SocketAddr) -> String| {
-            let all: Vec<_> = self.members.iter().map(|(_, one)| text(one)).collect();
+            let all: Vec<_> = self.members.iter().map(|(_, address)| text(address)).collect();
             all.join(",")
         };
         Some(match found.name {
@@ -76,7 +76,7 @@ impl LoadPlace {
             "port" => address.port().to_string(),
             "index" => (index + 1).to_string(),
             "members" => listed(SocketAddr::to_string),
-            "addresses" => listed(|one| one.ip().to_string()),
+            "addresses" => listed(|address| address.ip().to_string()),
             "count" => self.members.len().to_string(),
             "data" => self.data.to_string_lossy().into_owned(),
             "seconds" => self.length.as_secs_f64().ceil().to_string(),

@@ -45,7 +45,7 @@ impl Route {
         let members = MemberAddresses::new(&self.servers);
         let leader = named
             .and_then(|name| members.resolve(name))
-            .filter(|one| self.servers.contains(one));
+            .filter(|address| self.servers.contains(address));
         self.was_sent = leader.is_some();
         self.current = leader.unwrap_or_else(|| members.after(self.current));
         let to = match (leader, named) {

@@ -48,7 +48,7 @@ impl Replicas {
     pub(crate) fn start(protocol: Protocol) -> Replicas {
         let listen = || TcpListener::bind("127.0.0.1:0").unwrap();
         let listeners: Vec<_> = (0..3).map(|_| listen()).collect();
-        let addresses = listeners.iter().map(|one| one.local_addr().unwrap());
+        let addresses = listeners.iter().map(|listener| listener.local_addr().unwrap());
         let group = Arc::new(Mutex::new(Group {
             protocol,
             addresses: addresses.collect(),
@@ -112,13 +112,13 @@ impl Replicas {
 fn serve(
     listener: TcpListener,
     group: &Arc<Mutex<Group>>,
-    one: impl Fn(TcpStream, &Mutex<Group>) + Clone + Send + 'static,
+    handler: impl Fn(TcpStream, &Mutex<Group>) + Clone + Send + 'static,
 ) {
     let group = group.clone();
     std::thread::spawn(move || {
         for stream in listener.incoming() {
-            let (one, group) = (one.clone(), group.clone());
-            std::thread::spawn(move || one(stream.unwrap(), &group));
+            let (handler, group) = (handler.clone(), group.clone());
+            std::thread::spawn(move || handler(stream.unwrap(), &group));
         }
     });
 }

@@ -198,14 +198,14 @@ impl Reported {
     fn assert_consistent(&self) {
         let intervals = self.intervals();
         let totals = self.totals();
-        let sum = |of: fn(&Interval) -> u64| intervals.iter().map(|one| of(one)).sum::<u64>();
-        assert_eq!(sum(|one| one.ok), totals.ok);
+        let sum = |of: fn(&Interval) -> u64| intervals.iter().map(|interval| of(interval)).sum::<u64>();
+        assert_eq!(sum(|interval| interval.ok), totals.ok);
         assert_eq!(
             sum(Interval::error_count),
             totals.errors.values().sum::<u64>()
         );
-        assert_eq!(sum(|one| one.late), totals.late);
-        assert_eq!(sum(|one| one.dropped), totals.dropped);
+        assert_eq!(sum(|interval| interval.late), totals.late);
+        assert_eq!(sum(|interval| interval.dropped), totals.dropped);
         for interval in intervals {
             assert_eq!(interval.latency.count(), interval.ok);
         }
@@ -215,10 +215,10 @@ impl Reported {
     pub(crate) fn segments(&self, op: OpKind) -> Vec<(Phase, i64, u128)> {
         self.intervals()
             .iter()
-            .filter(|one| one.op == results::Ops::Only(op))
-            .map(|one| {
-                let start = one.start.nanos() / 1_000_000;
-                (one.phase, start, one.length.duration().as_millis())
+            .filter(|interval| interval.op == results::Ops::Only(op))
+            .map(|interval| {
+                let start = interval.start.nanos() / 1_000_000;
+                (interval.phase, start, interval.length.duration().as_millis())
             })
             .collect()
     }

@@ -39,7 +39,7 @@ fn diagnose(lab: &Lab, flaw: &str, more: &str) -> (Vec<String>, Ended) {
         .flat_map(|kind| verdict["diagnoses"][0][kind].as_array().unwrap());
     (
         found
-            .map(|one| one["name"].as_str().unwrap().to_owned())
+            .map(|entry| entry["name"].as_str().unwrap().to_owned())
             .collect(),
         ended,
     )

@@ -130,7 +130,7 @@ fn assert_complete(trial: &TrialDir) {
         );
     }
     let samples = trial.samples().unwrap();
-    let nodes: BTreeSet<String> = samples.iter().map(|one| one.node.to_string()).collect();
+    let nodes: BTreeSet<String> = samples.iter().map(|sample| sample.node.to_string()).collect();
     let servers = ["s1", "s2", "s3"];
     let others = ["c1", "hub"];
     assert!(nodes.iter().eq(others.iter().chain(&servers)), "{nodes:?}");
@@ -140,8 +140,8 @@ fn assert_complete(trial: &TrialDir) {
     }) {
         let of_it = samples
             .iter()
-            .filter(|one| one.node.as_str() == *server && one.scope == scope);
-        let written: Vec<Option<u64>> = of_it.map(|one| one.disk_write_bytes).collect();
+            .filter(|sample| sample.node.as_str() == *server && sample.scope == scope);
+        let written: Vec<Option<u64>> = of_it.map(|sample| sample.disk_write_bytes).collect();
         let bytes = written.last().copied().flatten().unwrap_or_default();
         assert!(bytes > 100_000, "{server}, {scope}: {written:?}");
     }
@@ -180,7 +180,7 @@ sweep: {{faults.slow.type: [{}]}}
 
 fn reading(trial: &TrialDir, moment: ProbeMoment, probe: &str) -> f64 {
     let probes = trial.probes().unwrap();
-    let is_wanted = |one: &&ProbeReading| one.moment == moment && one.probe == probe;
+    let is_wanted = |reading: &&ProbeReading| reading.moment == moment && reading.probe == probe;
     let found = probes.iter().find(is_wanted);
     found
         .unwrap_or_else(|| panic!("no {probe} {moment:?} in {probes:?}"))

@@ -131,7 +131,7 @@ expect:
         );
     }
     // Neighbouring windows with the fault share one injection.
-    let runs = windows.chunk_by(|one, next| one.faulty == next.faulty);
+    let runs = windows.chunk_by(|window, next| window.faulty == next.faulty);
     assert_eq!(
         stretches(trial, "slow").len(),
         runs.filter(|run| run[0].faulty).count()

@@ -67,7 +67,7 @@ impl Live {
     pub fn assert_all_gone(&self) {
         wait_until_none("processes of the cluster", || {
             // A zombie does not count as a leftover.
-            let lives = |one: &&ProcessId| one.is_alive() && !is_dead(one.pid);
+            let lives = |process: &&ProcessId| process.is_alive() && !is_dead(process.pid);
             self.inside
                 .iter()
                 .filter(lives)

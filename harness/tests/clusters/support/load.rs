@@ -87,8 +87,8 @@ impl Recorded {
         let since = since.since(self.start).as_nanos() as i64;
         self.operations
             .iter()
-            .filter(|one| matches!(one.input, Input::Write(_)) && one.output == Output::Ok)
-            .filter(|one| one.invoked.nanos() >= since)
+            .filter(|operation| matches!(operation.input, Input::Write(_)) && operation.output == Output::Ok)
+            .filter(|operation| operation.invoked.nanos() >= since)
             .count()
     }
 

@@ -68,7 +68,7 @@ fn alarms(errors: &[String], member: u64) -> Vec<String> {
         let field = |name| {
             error
                 .split_whitespace()
-                .find_map(|one| one.strip_prefix(name))
+                .find_map(|word| word.strip_prefix(name))
         };
         let own = field("memberID:") == Some(member.to_string().as_str());
         field("alarm:").filter(|_| own).map(str::to_owned)

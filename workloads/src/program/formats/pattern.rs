@@ -75,7 +75,7 @@ impl Pattern {
         let names: Vec<&str> = regex.capture_names().flatten().collect();
         if let Some(wrong) = names
             .iter()
-            .find(|name| !known.iter().any(|one| one == *name))
+            .find(|name| !known.iter().any(|group| group == *name))
         {
             return Err(Unreadable {
                 message: format!("the group `{wrong}` has no meaning"),
@@ -162,7 +162,7 @@ impl Pattern {
         // printed.
         let tried = [("0", "1"), ("0.0", "1.0")].into_iter();
         let mut tried = tried.map(|(zero, one)| (with(zero), with(one)));
-        let found = tried.find(|(one, other)| !one.is_empty() && one == other);
+        let found = tried.find(|(found, other)| !found.is_empty() && found == other);
         found.map(|(statuses, _)| statuses).unwrap_or_default()
     }
 }

@@ -34,10 +34,10 @@ impl StatusFormat for Pgbench {
     }
 
     fn check(&self, command: &CommandLine<'_>) -> Result<(), Unreadable> {
-        let is_progress = |one: &str| match one.strip_prefix("--") {
+        let is_progress = |argument: &str| match argument.strip_prefix("--") {
             Some(long) => long.split('=').next() == Some("progress"),
             // Short options can be joined, as in `-nP1`.
-            None => one.starts_with('-') && one.contains('P'),
+            None => argument.starts_with('-') && argument.contains('P'),
         };
         if command.starts("pgbench") && !command.has(is_progress) {
             return Err(Unreadable::new(

@@ -51,7 +51,7 @@ impl StatusFormat for RedisBenchmark {
 
     fn check(&self, command: &CommandLine<'_>) -> Result<(), Unreadable> {
         let is_it = command.starts("redis-benchmark") || command.starts("valkey-benchmark");
-        if is_it && command.has(|one| one == "--csv") {
+        if is_it && command.has(|argument| argument == "--csv") {
             return Err(Unreadable::new(
                 "with `--csv` the program prints no status lines while it runs",
                 "leave out `--csv`; depbench writes CSV files of its own",

@@ -30,8 +30,8 @@ impl StatusFormat for Sysbench {
     }
 
     fn check(&self, command: &CommandLine<'_>) -> Result<(), Unreadable> {
-        let may_report = |one: &str| {
-            let option = one.replace('_', "-");
+        let may_report = |argument: &str| {
+            let option = argument.replace('_', "-");
             option.starts_with("--report-interval") || option.starts_with("--config-file")
         };
         if command.starts("sysbench") && !command.has(may_report) {

@@ -253,8 +253,8 @@ mod tests {
             connection.expected.push_back((None, now));
             let mut losses = Vec::new();
             connection
-                .receive(reply, &mut state, |_, _, it| {
-                    losses.push(it == SessionReply::SessionLost);
+                .receive(reply, &mut state, |_, _, answer| {
+                    losses.push(answer == SessionReply::SessionLost);
                 })
                 .unwrap();
             assert_eq!(losses, [is_lost]);

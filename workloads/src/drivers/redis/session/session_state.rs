@@ -56,7 +56,7 @@ impl SessionState {
 
     /// The requests that wait for an answer.
     pub(crate) fn in_flight(&self) -> impl Iterator<Item = &InFlight> {
-        self.pending.iter().flatten().map(|one| &one.flight)
+        self.pending.iter().flatten().map(|command| &command.flight)
     }
 
     /// How many clients have nothing pending.
@@ -102,7 +102,7 @@ impl SessionState {
         let index = usize::try_from(seq.checked_sub(self.below)?).ok()?;
         let done = self.pending.get_mut(index)?.take()?.flight;
         self.idle.push(done.client);
-        while self.pending.pop_front_if(|one| one.is_none()).is_some() {
+        while self.pending.pop_front_if(|slot| slot.is_none()).is_some() {
             self.below += 1;
         }
         Some(done)
@@ -110,17 +110,17 @@ impl SessionState {
 
     /// The requests that were first sent longer than `timeout` ago.
     pub(crate) fn overdue(&self, now: Monotonic, timeout: Duration) -> Vec<u64> {
-        self.select(|one| now.since(one.flight.sent) > timeout)
+        self.select(|command| now.since(command.flight.sent) > timeout)
     }
 
     /// Returns the requests that were last sent more than `interval` ago, and marks them as sent at `now`. The interval doubles
     /// with each retry, because retries would otherwise add to the load of a server whose queue is already that long.
     pub(crate) fn take_retries(&mut self, now: Monotonic, interval: Duration) -> Vec<u64> {
-        let late = self.select(|one| now.since(one.last_sent) > interval * (1 << one.retries));
+        let late = self.select(|command| now.since(command.last_sent) > interval * (1 << command.retries));
         for seq in &late {
-            if let Some(one) = self.get(*seq) {
-                one.last_sent = now;
-                one.retries = (one.retries + 1).min(DOUBLINGS);
+            if let Some(command) = self.get(*seq) {
+                command.last_sent = now;
+                command.retries = (command.retries + 1).min(DOUBLINGS);
             }
         }
         late
@@ -129,7 +129,7 @@ impl SessionState {
     fn select(&self, wanted: impl Fn(&PendingCommand) -> bool) -> Vec<u64> {
         (self.below..)
             .zip(&self.pending)
-            .filter_map(|(seq, one)| one.as_ref().filter(|one| wanted(one)).map(|_| seq))
+            .filter_map(|(seq, slot)| slot.as_ref().filter(|command| wanted(command)).map(|_| seq))
             .collect()
     }
 }
@@ -149,7 +149,7 @@ mod tests {
             state.send(requests.next(), at(millis), at(millis));
         }
         assert_eq!((state.idle(), state.below(), state.next()), (0, 1, 4));
-        assert_eq!(state.finish(2).map(|one| one.client), Some(1));
+        assert_eq!(state.finish(2).map(|flight| flight.client), Some(1));
         assert!(
             state.finish(2).is_none() && state.finish(0).is_none() && state.finish(9).is_none()
         );
