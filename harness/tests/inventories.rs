@@ -110,7 +110,7 @@ fn variables_become_fields() {
 }
 
 #[test]
-fn results_know_the_nodes_not_the_inventory() {
+fn the_saved_experiment_lists_the_nodes_instead_of_the_inventory() {
     let inventory = "servers: {hosts: {s1: }}\nclients: {hosts: {c1: {ansible_host: 10.0.0.9}}}\n";
     let settings =
         "{file: inventory.yml, host_keys: accept-new, disk: {own: 256MiB}, login: {user: bench}}";
@@ -218,7 +218,7 @@ fn an_inventory_is_read_to_its_end() {
 }
 
 #[test]
-fn what_ansible_prints_has_the_variables_of_files_beside_it() {
+fn an_exported_inventory_includes_adjacent_variable_files() {
     let json = r#"{"_meta": {"hostvars": {"s1": {"ansible_user": "bench"}}}, "servers": {"hosts": ["s1"]}, "clients": {"hosts": ["c1"]}}"#;
     let folder = folder(json, "inventory.yml");
     std::fs::create_dir(folder.path().join("group_vars")).unwrap();
@@ -245,7 +245,7 @@ fn an_inventory_that_is_too_large_is_refused() {
 const HOSTS: &str = "servers: {hosts: {'s[1:3]': }}\nclients: {hosts: {c1: }}\n";
 
 #[test]
-fn what_is_for_others_is_passed_over() {
+fn ignores_unrelated_variables() {
     let others = "all:
   vars:
     ansible_become_password: !vault |
@@ -269,7 +269,7 @@ fn what_is_for_others_is_passed_over() {
 }
 
 #[test]
-fn what_only_ansible_can_read_has_a_way_out() {
+fn suggests_a_workaround_for_values_that_only_ansible_can_read() {
     for (variable, problem) in [
         (
             "ansible_user: !vault 3632",
@@ -299,7 +299,7 @@ fn what_only_ansible_can_read_has_a_way_out() {
 }
 
 #[test]
-fn machines_may_go_by_the_names_of_a_cloud_and_by_addresses() {
+fn accepts_cloud_host_names_and_ip_addresses() {
     let inventory = "servers: {hosts: {ec2-18-185-7-11.eu-central-1.compute.amazonaws.com: , 'fd00::1': , 10.0.0.3: }}
 clients: {hosts: {ip-172-31-5-21.eu-central-1.compute.internal: }}";
     let experiment = experiment(inventory, "inventory.yml");
@@ -315,7 +315,7 @@ clients: {hosts: {ip-172-31-5-21.eu-central-1.compute.internal: }}";
 }
 
 #[test]
-fn files_are_where_the_inventory_says_from_everywhere() {
+fn inventory_paths_resolve_from_any_directory() {
     let inventory = format!(
         "all: {{vars: {{ansible_ssh_common_args: -F ssh_config, ansible_private_key_file: keys/k}}}}\n{HOSTS}"
     );
@@ -339,7 +339,7 @@ fn files_are_where_the_inventory_says_from_everywhere() {
 }
 
 #[test]
-fn inventories_are_read_as_windows_saves_them() {
+fn reads_inventories_in_windows_encodings() {
     let text = format!("\u{feff}{}", HOSTS.replace('\n', "\r\n"));
     let utf16 = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect();
     let each: [Vec<u8>; 3] = [

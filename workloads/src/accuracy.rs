@@ -123,7 +123,7 @@ mod tests {
 
     /// Only lower bounds are checked, because a busy machine increases every latency.
     #[test]
-    fn delays_and_a_stall_are_not_measured_too_short() {
+    fn delays_and_a_stall_are_not_underestimated() {
         let found = load_known_delays(
             Some(Rate::whole(200.0)),
             Span::seconds(6),

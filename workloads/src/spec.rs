@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_is_refused() {
+    fn rejects_invalid_settings() {
         for (text, expected) in [
             (r#"{"modify": "10%"}"#, "add up to 110%"),
             (r#"{"ycsb": "A", "write": "10%"}"#, "workload.ycsb: "),

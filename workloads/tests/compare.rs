@@ -7,7 +7,7 @@ use std::time::Duration;
 use depbench_workloads::compare::{CompareError, ComparisonPlan, compare_with_redis_benchmark};
 
 #[test]
-fn both_take_turns_on_one_server() {
+fn both_generators_run_against_one_server() {
     let plan = ComparisonPlan {
         connections: NonZeroU32::new(8).unwrap(),
         pipeline: NonZeroU32::new(2).unwrap(),

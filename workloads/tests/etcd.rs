@@ -82,7 +82,7 @@ fn etcd_job(servers: &[SocketAddr], workload: Workload) -> LoadJob {
 }
 
 #[test]
-fn both_loops_reach_etcd_and_what_it_does_is_linearizable() {
+fn closed_and_open_loops_run_and_etcd_is_linearizable() {
     let data = tempfile::tempdir().unwrap();
     let Some(server) = start_etcd(data.path(), &[]) else {
         return;
@@ -156,13 +156,13 @@ fn a_killed_member_loses_connections() {
 }
 
 #[test]
-fn without_a_member_there_is_no_load() {
+fn fails_if_no_member_is_reachable() {
     let (result, _) = Running::start(etcd_job(&[reserve_address()], small())).finish();
     assert!(matches!(result, Err(LoadError::Unreachable { .. })));
 }
 
 #[test]
-fn a_store_that_reaches_its_quota_is_told_by_its_member_and_by_the_load() {
+fn the_member_and_the_load_report_an_exceeded_quota() {
     let data = tempfile::tempdir().unwrap();
     let Some(server) = start_etcd(data.path(), &["--quota-backend-bytes=1000000"]) else {
         return;
@@ -243,7 +243,7 @@ fn post(server: SocketAddr, path: &str, body: &str) {
 }
 
 #[test]
-fn requests_can_be_sent_in_the_name_of_a_user() {
+fn authenticates_as_a_user() {
     let data = tempfile::tempdir().unwrap();
     let Some(server) = start_etcd(data.path(), &[]) else {
         return;

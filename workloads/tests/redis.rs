@@ -99,7 +99,7 @@ fn the_open_loop_keeps_its_rate() {
 }
 
 #[test]
-fn a_lost_server_is_counted_and_found_again() {
+fn clients_count_errors_and_reconnect_after_a_restart() {
     let address = reserve_address();
     let Some(server) = start_redis(address, &[]) else {
         return;
@@ -210,7 +210,7 @@ fn a_cluster_that_is_down_is_not_flooded() {
 }
 
 #[test]
-fn without_a_server_there_is_no_load() {
+fn fails_if_no_server_is_reachable() {
     let (result, reported) = Running::start(redis_job(&[reserve_address()], small())).finish();
     assert!(matches!(result, Err(LoadError::Unreachable { .. })));
     let [LoadReport::Failed { message }] = &reported.0[..] else {
@@ -259,7 +259,7 @@ fn sampled_keys_are_recorded_and_can_be_checked() {
 }
 
 #[test]
-fn a_lost_write_is_found_out_without_any_read_in_the_load() {
+fn detects_a_lost_write_in_a_write_only_load() {
     let Some(server) = start_redis(reserve_address(), &[]) else {
         return;
     };
@@ -335,7 +335,7 @@ fn load(server: &Server, workload: &str) -> Reported {
 }
 
 #[test]
-fn preloaded_keys_are_all_there_and_count_nowhere() {
+fn preloaded_keys_are_stored_but_not_counted() {
     let Some(server) = start_redis(reserve_address(), &[]) else {
         return;
     };
@@ -353,7 +353,7 @@ fn preloaded_keys_are_all_there_and_count_nowhere() {
 }
 
 #[test]
-fn a_read_modify_write_is_both_and_counts_once() {
+fn a_read_modify_write_sends_two_requests_and_counts_once() {
     for mode in [r#"{"closed": {}}"#, r#"{"open": {"rate": "1000/s"}}"#] {
         let Some(server) = start_redis(reserve_address(), &[]) else {
             return;

@@ -93,7 +93,7 @@ fn none_failed(totals: &LoadTotals) -> bool {
 }
 
 #[test]
-fn both_loops_reach_all_members_and_what_they_do_is_linearizable() {
+fn closed_and_open_loops_run_and_the_ensemble_is_linearizable() {
     let dir = tempfile::tempdir().unwrap();
     let Some(servers) = start_ensemble(dir.path(), 3) else {
         return;
@@ -194,7 +194,7 @@ fn a_stalled_member_makes_requests_time_out() {
 }
 
 #[test]
-fn without_a_member_there_is_no_load() {
+fn fails_if_no_member_is_reachable() {
     let job = job(DriverKind::Zookeeper, &[reserve_address()], small());
     let (result, _) = Running::start(job).finish();
     assert!(matches!(result, Err(LoadError::Unreachable { .. })));

@@ -125,7 +125,7 @@ async fn a_goodbye_is_answered_when_all_is_undone() {
 }
 
 #[tokio::test]
-async fn end_of_file_is_a_dead_controller() {
+async fn exits_on_end_of_file() {
     let state = TestState::new("eof");
     let Agent {
         mut child,
@@ -164,7 +164,7 @@ async fn silence_ends_the_lease_and_heartbeats_renew_it() {
 }
 
 #[tokio::test]
-async fn what_is_no_frame_ends_it() {
+async fn exits_on_a_malformed_frame() {
     let state = TestState::new("junk");
     let mut agent = Agent::at_work(&state, Span::seconds(15)).await;
     agent
@@ -177,7 +177,7 @@ async fn what_is_no_frame_ends_it() {
 }
 
 #[tokio::test]
-async fn a_signal_ends_it() {
+async fn exits_on_a_signal() {
     let state = TestState::new("term");
     let agent = Agent::at_work(&state, Span::seconds(15)).await;
     let guardian = agent.child.id().unwrap();
@@ -189,7 +189,7 @@ async fn a_signal_ends_it() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_done_is_answered_and_nothing_breaks() {
+async fn rejects_invalid_requests_and_keeps_running() {
     let state = TestState::new("wrong");
     let mut agent = Agent::at_work(&state, Span::seconds(15)).await;
     let file = |path: &str| AgentRequest::GetFile {
@@ -263,7 +263,7 @@ async fn an_agent_that_cannot_set_itself_up_says_why() {
 }
 
 #[tokio::test]
-async fn another_program_is_no_agent() {
+async fn the_handshake_fails_without_an_agent() {
     let mut agent = start(["--version".into()]);
     let error = read_hello(&mut agent.stdout).await.unwrap_err();
     assert!(error.to_string().contains("no agent answered"), "{error}");

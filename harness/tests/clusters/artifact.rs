@@ -44,7 +44,7 @@ sweep: {{targets.depfast-cpp.protocol: [raft, copilot]}}
 }
 
 #[test]
-fn a_folder_without_a_build_is_told_before_the_first_trial() {
+fn reports_a_missing_build_before_the_first_trial() {
     let lab = Lab::new("nobuild");
     let run = lab.start(
         "cluster: {local: {servers: 3, disk: shared}}\ntargets: [{depfast-cpp: {path: ./}}]\n",

@@ -28,7 +28,7 @@ fn comparison(lab: &Lab) -> CandidateComparison {
 }
 
 #[test]
-fn twins_are_undone_when_the_controller_is_killed_and_go_on_until_it_is_decided() {
+fn twins_are_cleaned_up_after_a_kill_and_resume_until_decided() {
     let Some(lab) = Lab::as_root("twins") else {
         return;
     };

@@ -119,7 +119,7 @@ fn the_controller_falls_silent() {
 }
 
 #[test]
-fn all_three_are_killed_at_once_and_heal_restores_while_a_live_run_goes_on() {
+fn heal_cleans_up_a_fully_killed_run_and_spares_a_live_one() {
     in_every_mode("all", async |mode| {
         let state = TestState::new("all");
         let neighbour = state.neighbour("live");
@@ -209,7 +209,7 @@ async fn an_agent_that_hangs_is_lost() {
 }
 
 #[test]
-fn a_fault_whose_time_is_over_is_cleared_by_the_agent() {
+fn the_agent_clears_an_expired_fault() {
     in_every_mode("over", async |mode| {
         let state = TestState::new("over");
         let cluster = state.up(small(1, 1, mode)).await;
@@ -250,7 +250,7 @@ async fn a_dropped_cluster_goes_away_by_itself() {
 }
 
 #[test]
-fn what_is_left_is_found() {
+fn the_leftover_check_finds_a_stray_process() {
     let state = TestState::new("find");
     let mut sleep = Command::new("sleep");
     sleep.arg("600").env("DEPBENCH_RUN", state.run().as_str());

@@ -98,7 +98,7 @@ fn clients_of_rethinkdb_follow_its_primary() {
 /// leaders, and the driver. The three MariaDB servers share nothing, so the history is linearizable only if all clients are at
 /// the leader.
 #[test]
-fn tidb_is_started_in_turn_and_loaded_at_its_leader() {
+fn tidb_starts_in_order_and_its_leader_gets_the_load() {
     if !needs_program("tidb", "mariadbd") || !needs_program("tidb", "python3") {
         return;
     }

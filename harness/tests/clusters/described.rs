@@ -91,7 +91,7 @@ fn own_metrics_are_recorded_and_drawn() {
 }
 
 #[test]
-fn nats_makes_a_bucket_and_tells_who_leads_it() {
+fn nats_creates_a_bucket_and_reports_its_leader() {
     if !needs_program("nats", "nats-server") || !needs_program("nats", "python3") {
         return;
     }

@@ -64,7 +64,7 @@ fn etcd_takes_base64_in_json() {
 }
 
 #[test]
-fn redirects_are_followed_and_every_ending_of_a_body_is_read() {
+fn follows_redirects_and_reads_every_body_framing() {
     if !needs_program("web", "python3") {
         return;
     }
@@ -137,7 +137,7 @@ faults: [{name: stopped, type: {process.pause: {}}, on: {node: s2, allow_majorit
 }
 
 #[test]
-fn an_adapter_that_hangs_is_replaced_and_its_cost_is_told() {
+fn replaces_a_hung_adapter_and_reports_its_cost() {
     if !needs_program("adapter", "redis-server") {
         return;
     }
@@ -238,7 +238,7 @@ faults: [{name: slow, type: {disk.latency: {delay: 20ms, by: fuse}}, on: {node: 
 }
 
 #[test]
-fn init_writes_a_working_start_for_both_drivers() {
+fn init_writes_working_http_and_adapter_experiments() {
     if !needs_program("starts", "python3") {
         return;
     }

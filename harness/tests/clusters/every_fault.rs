@@ -86,7 +86,7 @@ pub(crate) fn inject_all(
 }
 
 #[test]
-fn faults_come_and_go_on_the_nodes_of_a_kept_cluster() {
+fn injects_and_clears_faults_on_a_kept_cluster() {
     let _swap = MachineLock::swap();
     let Some(lab) = Lab::as_root("documented") else {
         return;

@@ -53,7 +53,7 @@ fn store(env: &str) -> String {
 }
 
 #[test]
-fn what_is_inferred_of_raft_is_what_it_traces() {
+fn the_inferred_waits_of_raft_match_its_trace() {
     let Some(lab) = Lab::as_root("whyraft") else {
         return;
     };
@@ -83,7 +83,7 @@ fn what_is_inferred_of_raft_is_what_it_traces() {
 }
 
 #[test]
-fn a_fixed_standby_and_a_false_label_are_called_out() {
+fn reports_a_fixed_standby_and_a_false_durability_claim() {
     let Some(lab) = with_store("whyflaws") else {
         return;
     };
@@ -168,7 +168,7 @@ fn a_flush_after_the_acknowledgement_does_not_count() {
 }
 
 #[test]
-fn flushes_out_of_sight_are_unknown() {
+fn flushes_outside_the_data_directory_are_unknown() {
     let Some(lab) = with_store("whyblind") else {
         return;
     };

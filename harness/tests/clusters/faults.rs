@@ -100,7 +100,7 @@ async fn probe_until(
 }
 
 #[test]
-fn faults_are_felt_and_leave_nothing() {
+fn faults_take_effect_and_are_cleaned_up() {
     in_every_mode("felt", async |mode| {
         let state = TestState::new("felt");
         // Each fault has its own server, so that all can be active at once. Few of the servers need a CPU.
@@ -128,7 +128,7 @@ fn faults_are_felt_and_leave_nothing() {
 }
 
 #[tokio::test]
-async fn what_is_injected_is_what_is_ordered_whatever_was_probed_before() {
+async fn an_earlier_probe_does_not_change_the_injected_fault() {
     let state = TestState::new("ordered");
     let cluster = state.up(small(1, 1, ModeSpec::Auto)).await;
     let s1 = cluster.node(&node("s1")).unwrap();
@@ -154,7 +154,7 @@ async fn what_is_injected_is_what_is_ordered_whatever_was_probed_before() {
 }
 
 #[test]
-fn the_disk_is_late_under_a_layer() {
+fn the_latency_layer_delays_the_disk() {
     in_every_mode("layer", async |mode| {
         if mode == ModeSpec::Plain {
             return;
@@ -230,7 +230,7 @@ async fn the_swap_of_a_memory_share_stays_until_its_server_ends() {
 }
 
 #[tokio::test]
-async fn an_out_of_memory_kill_is_told_as_such() {
+async fn reports_an_out_of_memory_kill() {
     if !needs_root("oom") {
         return;
     }

@@ -63,7 +63,7 @@ impl Drop for Group {
 }
 
 #[test]
-fn any_process_is_made_slow_and_given_back_to_its_group() {
+fn slows_any_process_and_restores_its_cgroup() {
     let Some(lab) = Lab::as_root("inject") else {
         return;
     };
@@ -106,7 +106,7 @@ fn any_process_is_made_slow_and_given_back_to_its_group() {
 }
 
 #[test]
-fn what_cannot_be_injected_is_said_and_changes_nothing() {
+fn rejects_invalid_injections_without_side_effects() {
     let Some(lab) = Lab::as_root("inject-wrong") else {
         return;
     };
@@ -165,7 +165,7 @@ fn what_cannot_be_injected_is_said_and_changes_nothing() {
 }
 
 #[test]
-fn two_at_once_have_their_own_and_one_process_is_taken_once() {
+fn concurrent_injections_are_independent_and_cannot_share_a_process() {
     let Some(lab) = Lab::as_root("inject-two") else {
         return;
     };
@@ -189,7 +189,7 @@ fn two_at_once_have_their_own_and_one_process_is_taken_once() {
 }
 
 #[test]
-fn a_process_that_ends_during_the_fault_is_told_and_leaves_nothing() {
+fn reports_an_exit_during_the_fault_and_cleans_up() {
     let Some(lab) = Lab::as_root("inject-ends") else {
         return;
     };
@@ -204,7 +204,7 @@ fn a_process_that_ends_during_the_fault_is_told_and_leaves_nothing() {
 }
 
 #[test]
-fn groups_removed_underneath_leave_nothing_half_done() {
+fn cleans_up_after_its_cgroup_is_removed_externally() {
     let Some(lab) = Lab::as_root("inject-removed") else {
         return;
     };
@@ -233,7 +233,7 @@ fn groups_removed_underneath_leave_nothing_half_done() {
 }
 
 #[test]
-fn without_privilege_nothing_is_touched_and_the_reason_is_said() {
+fn explains_missing_privileges_and_changes_nothing() {
     if !needs_program("inject-nobody", "setpriv") {
         return;
     }

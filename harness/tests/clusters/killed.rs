@@ -101,7 +101,7 @@ fn a_node_that_is_lost_with_the_hub_is_rebuilt_after_it() {
 }
 
 #[test]
-fn everybody_is_killed_and_heal_restores() {
+fn heal_cleans_up_after_all_processes_are_killed() {
     let lab = Lab::new("heal");
     let endless = experiment(1).replace("fault: 7s", "fault: 600s");
     let mut run = lab.start(&endless);
@@ -201,7 +201,7 @@ fn a_run_that_is_interrupted_at_once_leaves_nothing() {
 
 /// The results of one run must not mix different loads.
 #[test]
-fn a_run_is_only_resumed_with_what_it_measured() {
+fn resume_rejects_changes_to_measured_cells() {
     let lab = Lab::new("edit");
     let ended = lab.start(QUICK).end();
     lab.assert_sound(&ended, 1);

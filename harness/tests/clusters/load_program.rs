@@ -79,7 +79,7 @@ phases: {warmup: 1s, baseline: 5s}
 }
 
 #[test]
-fn a_missing_load_program_is_told_before_the_first_trial() {
+fn reports_a_missing_load_program_before_the_first_trial() {
     let lab = Lab::new("missing");
     let run = lab.start(
         "cluster: {local: {servers: 1, clients: 1, disk: shared}}
@@ -94,7 +94,7 @@ phases: {warmup: 0s, baseline: 1s}
 }
 
 #[test]
-fn numbers_that_cannot_be_read_right_make_the_trial_invalid() {
+fn ambiguous_numbers_make_the_trial_invalid() {
     let lab = Lab::new("doubtful");
     let run = lab.start(
         "cluster: {local: {servers: 1, clients: 1, disk: shared}}

@@ -66,7 +66,7 @@ targets:
 }
 
 #[test]
-fn what_a_member_answers_is_shown_as_text() {
+fn escape_sequences_from_a_member_are_shown_as_text() {
     let lab = Lab::new("escapes");
     lab.file(
         r#"cluster: {local: {servers: 1, clients: 1, disk: shared}}

@@ -71,7 +71,7 @@ async fn inject(node: &Node, name: &str, fault: &str) -> FaultOrder {
 }
 
 #[tokio::test]
-async fn faults_come_on_top_of_the_size_and_return_to_it_in_any_order() {
+async fn clearing_faults_in_any_order_restores_the_machine_size() {
     if !needs_root("size") {
         return;
     }
@@ -243,7 +243,7 @@ targets: [{{depfast-raft: {{}}}}]
 }
 
 #[test]
-fn a_size_that_no_mode_can_give_is_refused() {
+fn rejects_a_machine_size_that_no_mode_supports() {
     let Some(lab) = Lab::as_root("no-size") else {
         return;
     };

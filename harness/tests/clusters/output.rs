@@ -31,7 +31,7 @@ fn run(lab: &Lab, experiment: &str) -> Command {
 }
 
 #[test]
-fn readers_that_go_and_disks_that_are_full() {
+fn a_run_survives_closed_pipes_and_full_disks() {
     let lab = Lab::new("pipe");
     // As in `depbench run … 2>&1 | head -n 1`.
     let mut command = run(&lab, QUICK);

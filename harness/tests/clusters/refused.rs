@@ -7,7 +7,7 @@ use crate::support::lab::Lab;
 use crate::support::small_disk::SmallDisk;
 
 #[test]
-fn files_and_directories_that_are_not_what_they_should_be() {
+fn rejects_invalid_files_and_directories() {
     let lab = Lab::new("paths");
     let file = lab.file("cluster: {local: {servers: 3}}\ntargets: [{depfast-raft: {}}]\n");
     let file = file.to_str().unwrap();
@@ -53,7 +53,7 @@ phases: {{warmup: 0s, baseline: 1s}}
 }
 
 #[test]
-fn a_program_that_is_not_there() {
+fn reports_a_missing_program() {
     let lab = Lab::new("missing");
     let ended = lab.start(&instead_of_etcd("/nonexistent/etcd")).end();
     ended
@@ -77,7 +77,7 @@ fn program(lab: &Lab, name: &str, version: &str) -> String {
 }
 
 #[test]
-fn a_program_that_cannot_say_its_version() {
+fn reports_a_failed_version_query() {
     let lab = Lab::new("other");
     let old = program(&lab, "old", "echo 'unsupported architecture' >&2; exit 1");
     let file = lab.file(&instead_of_etcd(&old));
@@ -114,7 +114,7 @@ fn every_cell_has_the_version_of_its_own_program() {
 }
 
 #[test]
-fn a_fault_that_the_cluster_cannot_carry_out() {
+fn rejects_a_fault_that_the_cluster_does_not_support() {
     let lab = Lab::new("impossible");
     let file = lab.file(
         "cluster: {local: {servers: 3, clients: 1, mode: plain}}

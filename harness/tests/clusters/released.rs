@@ -73,7 +73,7 @@ fn options(help: &str) -> BTreeSet<(String, bool)> {
 }
 
 #[test]
-fn every_verb_has_its_options() {
+fn every_command_keeps_its_released_options() {
     let lab = Lab::new("verbs");
     for file in files(&released("help")) {
         let name = file.file_stem().unwrap().to_str().unwrap();
@@ -208,7 +208,7 @@ impl Schemas {
 }
 
 #[test]
-fn experiments_may_have_the_same_fields() {
+fn the_schema_accepts_all_released_fields() {
     let schemas = Schemas {
         before: json(&released("experiments/depbench.schema.json")),
         today: serde_json::from_str(&schema::text()).unwrap(),
@@ -382,7 +382,7 @@ fn alerts_have_the_same_fields() {
 }
 
 #[test]
-fn raft_has_its_data() {
+fn raft_reads_released_data() {
     let lab = Lab::new("raft");
     unpack("raft", &lab);
     let [peer, client] = [(); 2].map(|()| testkit::process::reserve_address());
@@ -395,12 +395,12 @@ fn raft_has_its_data() {
 }
 
 #[test]
-fn copilot_has_its_data() {
+fn copilot_reads_released_data() {
     assert_copilot_has_its_data("copilot");
 }
 
 #[test]
-fn copilot_has_its_data_among_placeholders_of_an_earlier_version() {
+fn copilot_reads_released_data_with_placeholders() {
     assert_copilot_has_its_data("copilot-crashed");
 }
 

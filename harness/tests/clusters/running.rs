@@ -22,7 +22,7 @@ fn stdout(output: &Output) -> String {
 }
 
 #[test]
-fn a_cluster_is_looked_into() {
+fn commands_inspect_a_running_cluster() {
     in_every_mode("look", async |mode| {
         let state = TestState::new("look");
         let cluster = state.up(small(1, 1, mode)).await;

@@ -119,7 +119,7 @@ phases: {warmup: 1s, baseline: 1s}
 }
 
 #[test]
-fn clients_of_zookeeper_and_etcd_connect_where_they_are_told() {
+fn zookeeper_and_etcd_clients_use_the_configured_endpoints() {
     let zookeeper = "/usr/share/zookeeper/bin/zkServer.sh";
     if !needs_program("endpoints", zookeeper) || !needs_program("endpoints", "etcd") {
         return;

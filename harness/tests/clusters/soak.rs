@@ -50,7 +50,7 @@ fn leave_a_directory_behind() {
 }
 
 #[test]
-fn a_soak_that_is_killed_takes_everything_along() {
+fn a_killed_soak_leaves_nothing() {
     let Some(lab) = Lab::as_root("soak-killed") else {
         return;
     };

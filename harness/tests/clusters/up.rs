@@ -130,7 +130,7 @@ fn clusters_go_up_and_down() {
 
 /// When a cluster's start is cancelled, the partly created nodes are removed before the cancellation is reported.
 #[tokio::test]
-async fn given_up() {
+async fn a_cancelled_start_leaves_nothing() {
     for nodes_before in [0, 1, 2] {
         let state = TestState::new("given-up");
         let (seen, mut up) = tokio::sync::watch::channel(0);

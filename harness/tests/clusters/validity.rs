@@ -35,7 +35,7 @@ pub(crate) fn script(text: &str) -> String {
 }
 
 #[test]
-fn members_that_are_each_a_cluster_are_refused() {
+fn rejects_members_that_form_separate_clusters() {
     if !needs_program("apart", "etcd") {
         return;
     }
@@ -79,7 +79,7 @@ fn replicas_of_redis_are_one_group_with_their_primary() {
 }
 
 #[test]
-fn a_baseline_in_which_writes_are_refused_is_none() {
+fn a_baseline_with_refused_writes_is_invalid() {
     if !needs_program("refusing", "redis-server") {
         return;
     }

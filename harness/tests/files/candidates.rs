@@ -54,7 +54,7 @@ cases: [{labels: {load: light}, set: {workload.clients: 2}}, {labels: {load: pac
 }
 
 #[test]
-fn what_cannot_be_decided_is_a_problem_of_the_file() {
+fn rejects_experiments_that_cannot_be_decided() {
     for (rest, problem) in [
         ("measure: {until: decided}", "there is nothing to decide"),
         ("measure: {until: {precision: 5%}}", "without a fault phase"),
@@ -177,7 +177,7 @@ fn a_doubled_latency_decides_unless_the_metrics_are_chosen() {
 }
 
 #[test]
-fn a_worse_candidate_is_told_in_every_file() {
+fn a_worse_candidate_is_reported_in_every_file() {
     let (folder, run) = run("compare: {}\ntrials: 5", &sides(0.5), 5, &Validity::Valid);
     let sentence = "The candidate of etcd is worse than the reference: its throughput is ";
     assert_has(&printed(folder.path(), "report run", 0), &[sentence]);

@@ -29,7 +29,7 @@ fn changed(set: &[&str]) -> Result<Experiment, String> {
 }
 
 #[test]
-fn what_is_set_is_part_of_the_experiment_and_of_its_copy() {
+fn overrides_apply_to_the_experiment_and_its_saved_copy() {
     let experiment = changed(&[
         "workload.clients=8",
         "workload.mode={open: {rate: 500/s}}",
@@ -55,7 +55,7 @@ fn what_is_set_is_part_of_the_experiment_and_of_its_copy() {
 }
 
 #[test]
-fn one_of_several_takes_the_place_of_another() {
+fn setting_a_variant_replaces_the_previous_one() {
     let experiment = changed(&[
         "workload.mode={closed: {}}",
         "workload.mode.open.rate=500/s",
@@ -181,7 +181,7 @@ fn plan_says_when_faults_are_in_force_together() {
 }
 
 #[test]
-fn a_run_that_goes_on_cannot_be_changed() {
+fn resume_rejects_overrides() {
     for change in [["--trials", "3"], ["--set", "workload.clients=8"]] {
         let output = depbench(&[&["run", "--resume", "nowhere"][..], &change].concat());
         assert_eq!(output.status.code(), Some(3));

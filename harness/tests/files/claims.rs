@@ -226,7 +226,7 @@ fn cells_are_compared_with_others_with_peaks_and_with_a_line() {
 }
 
 #[test]
-fn survivors_of_a_crash_keep_no_promise_and_get_no_bar() {
+fn a_cell_with_a_crash_meets_no_bound_and_gets_no_bar() {
     let crashing = Behaviour {
         trials: 4,
         crashes: 1,

@@ -34,7 +34,7 @@ fn plan_shows_trials_in_order() {
 }
 
 #[test]
-fn a_wrong_file_is_shown_and_ends_with_3() {
+fn an_invalid_file_is_shown_and_exits_with_3() {
     let output = depbench(&["plan", "harness/tests/wrong_files/unknown-field.yaml"]);
     assert_eq!(output.status.code(), Some(3));
     let shown = text(&output.stderr);
@@ -50,7 +50,7 @@ fn a_wrong_file_is_shown_and_ends_with_3() {
 }
 
 #[test]
-fn a_missing_file_and_a_wrong_command_end_with_3() {
+fn a_missing_file_and_an_invalid_command_exit_with_3() {
     let output = depbench(&["plan", "nowhere.yaml"]);
     assert_eq!(output.status.code(), Some(3));
     assert!(
@@ -62,7 +62,7 @@ fn a_missing_file_and_a_wrong_command_end_with_3() {
 }
 
 #[test]
-fn init_writes_once_and_what_it_writes_is_right() {
+fn init_writes_a_valid_file_and_does_not_overwrite() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     assert_eq!(depbench_in(folder, &["init"]).status.code(), Some(0));
@@ -97,7 +97,7 @@ fn the_schema_is_json() {
 }
 
 #[test]
-fn completions_know_the_verbs() {
+fn completions_include_the_commands() {
     for shell in ["bash", "zsh", "fish"] {
         assert!(text(&depbench(&["completions", shell]).stdout).contains("plan"));
     }

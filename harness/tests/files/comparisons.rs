@@ -83,7 +83,7 @@ fn each_metric_has_a_verdict_and_the_worst_is_the_exit_code() {
 }
 
 #[test]
-fn a_baseline_stands_for_its_run_and_only_what_is_alike_is_compared() {
+fn a_baseline_file_replaces_its_run_and_must_be_comparable() {
     let dir = runs(&[0.9, 0.5]);
     let say = |command, code| printed(dir.path(), command, code);
     say("report runs/r1", 0);
@@ -176,7 +176,7 @@ fn a_history_has_each_run_once_in_order_and_only_numbers() {
 }
 
 #[test]
-fn proposed_bounds_pass_a_like_run_and_fail_a_worse_one() {
+fn proposed_bounds_pass_a_similar_run_and_fail_a_worse_one() {
     let dir = runs(&[0.9, 0.9]);
     let bounds = printed(dir.path(), "calibrate runs", 0);
     let appended = crate::experiment(&format!("{}{bounds}", EXPERIMENT.trim_end()));

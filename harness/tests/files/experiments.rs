@@ -14,7 +14,7 @@ fn read(path: &Path) -> Experiment {
 }
 
 #[test]
-fn every_experiment_is_right_and_says_what_it_is() {
+fn every_experiment_is_valid_and_described() {
     let files = files("experiments", "yaml");
     assert!(files.len() >= 6, "{files:?}");
     for path in files {
@@ -54,7 +54,7 @@ fn a_resolved_experiment_is_the_same_experiment() {
 }
 
 #[test]
-fn experiments_are_read_as_windows_saves_them() {
+fn reads_experiments_with_a_bom_and_crlf() {
     for path in files("experiments", "yaml") {
         let name = path.to_str().unwrap();
         let text = std::fs::read_to_string(&path).unwrap();
@@ -136,13 +136,13 @@ fn shipped_cpu_quotas_are_shares_of_the_usage() {
 }
 
 #[test]
-fn the_starter_is_right_as_it_is() {
+fn the_starter_is_valid() {
     assert_eq!(experiment(starter::TEXT).cells.len(), 1);
 }
 
 /// The commented-out settings of the starter must be valid too.
 #[test]
-fn the_starter_with_everything_switched_on_is_right() {
+fn the_starter_is_valid_with_everything_uncommented() {
     let code = |line: &str| {
         let Some(rest) = line.trim_start().strip_prefix("# ") else {
             return line.to_owned();
@@ -173,7 +173,7 @@ fn the_starter_with_everything_switched_on_is_right() {
 }
 
 #[test]
-fn every_target_can_be_started_from() {
+fn every_target_has_a_valid_starter() {
     for name in starter::targets() {
         let text = starter::of_target(&name).unwrap();
         let cells = experiment(&text).cells;

@@ -138,7 +138,7 @@ fn lines_curves_and_tables_have_the_same_shape_if_they_go_the_same_way() {
 }
 
 #[test]
-fn what_is_missing_is_a_marked_gap_and_no_zero() {
+fn missing_data_is_drawn_as_a_gap_instead_of_zero() {
     let dir = tempfile::tempdir().unwrap();
     let panels = format!(
         "{BARS}, {{draw: cdf, where: {{replicas: 3}}, series: [target]}}, {{draw: faults}}, {{draw: waits}}"

@@ -46,7 +46,7 @@ fn aliases(count: usize, length: usize) -> String {
 }
 
 #[test]
-fn aliases_count_with_their_text() {
+fn expanded_aliases_count_towards_the_size_limit() {
     assert_has(
         &planned(&aliases(15_000, 500_000), 3),
         &["more than 2 MiB of text, once aliases are expanded"],
@@ -55,7 +55,7 @@ fn aliases_count_with_their_text() {
 }
 
 #[test]
-fn cells_count_with_what_they_copy() {
+fn data_copied_into_cells_counts_towards_the_limits() {
     let sweep = thousand_cells();
     let many_values = command(&format!("start: [x{}]", ", x".repeat(15_000)));
     let long_label = format!(
@@ -73,7 +73,7 @@ fn cells_count_with_what_they_copy() {
 }
 
 #[test]
-fn what_cells_share_is_not_copied() {
+fn shared_data_is_not_copied_into_cells() {
     let sweep = thousand_cells();
     let described = format!("{RAFT}{sweep}description: {}", "x".repeat(900_000));
     assert_has(&planned(&described, 0), &["1000 trials of 1000 cells"]);
@@ -89,7 +89,7 @@ fn what_cells_share_is_not_copied() {
 }
 
 #[test]
-fn lists_count_wherever_they_are_filled_in() {
+fn each_use_of_a_list_counts_towards_the_size_limit() {
     let with = |placeholders: usize| {
         let (each, file) = ("x".repeat(400_000), "{l}".repeat(placeholders));
         command(&format!(

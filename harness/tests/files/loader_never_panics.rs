@@ -105,7 +105,7 @@ proptest! {
     #![proptest_config(config(200))]
 
     #[test]
-    fn of_an_inventory_with_damage(edits in edits()) {
+    fn on_a_damaged_inventory(edits in edits()) {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("x.yaml");
         std::fs::write(folder.path().join("hosts.yml"), damaged(INVENTORY, edits)).unwrap();
@@ -114,7 +114,7 @@ proptest! {
     }
 
     #[test]
-    fn of_an_experiment_that_is_changed(edits in edits()) {
+    fn on_a_damaged_override(edits in edits()) {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("x.yaml");
         std::fs::write(&file, SEED).unwrap();
@@ -128,17 +128,17 @@ proptest! {
     #![proptest_config(config(2000))]
 
     #[test]
-    fn of_any_bytes(bytes in proptest::collection::vec(any::<u8>(), 0..300)) {
+    fn on_arbitrary_bytes(bytes in proptest::collection::vec(any::<u8>(), 0..300)) {
         try_load(bytes);
     }
 
     #[test]
-    fn of_an_experiment_with_damage(edits in edits()) {
+    fn on_a_damaged_experiment(edits in edits()) {
         try_load(damaged(SEED, edits).into_bytes());
     }
 
     #[test]
-    fn of_an_experiment_with_a_line_moved(from in 0..12usize, to in 0..12usize, indent in 0..5usize) {
+    fn on_an_experiment_with_a_moved_line(from in 0..12usize, to in 0..12usize, indent in 0..5usize) {
         let mut lines: Vec<String> = SEED.lines().map(str::to_owned).collect();
         let line = lines.remove(from.min(lines.len() - 1));
         lines.insert(to.min(lines.len()), format!("{}{line}", " ".repeat(indent)));

@@ -11,7 +11,7 @@ use vocab::units::Span;
 use crate::{assert_has, experiment, files, names, printed, right};
 
 #[test]
-fn each_is_quick_or_as_long_as_in_the_paper_and_can_be_resumed() {
+fn each_figure_has_a_quick_and_a_full_scale_and_can_be_resumed() {
     assert_eq!(
         PaperFigure::ALL.len(),
         files("experiments/papers", "yaml").len()
@@ -84,7 +84,7 @@ fn both_scales_have_the_same_targets_cases_and_claims() {
 }
 
 #[test]
-fn one_is_written_out_for_an_inventory_or_a_cluster() {
+fn writes_an_experiment_for_an_inventory_or_a_cluster() {
     let dir = tempfile::tempdir().unwrap();
     let write = |name, text: &str| fs::write(dir.path().join(name), text).unwrap();
     write(

@@ -23,7 +23,7 @@ fn without_a_sweep_every_target_is_a_cell() {
 }
 
 #[test]
-fn a_grid_takes_every_combination_the_last_field_first() {
+fn a_grid_has_every_combination_and_varies_the_last_field_fastest() {
     let cells = cells(
         "targets: [{etcd: {}}]\nsweep: {workload.clients: [16, 32], workload.value: [16B, 1KiB]}",
     );

@@ -43,6 +43,6 @@ fn every_wrong_file_gets_its_message() {
 }
 
 #[test]
-fn there_are_enough_of_them() {
+fn there_are_at_least_thirty_cases() {
     assert!(files(FOLDER, "yaml").len() >= 30);
 }

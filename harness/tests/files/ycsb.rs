@@ -58,7 +58,7 @@ fn a_saved_file_whose_cells_differ_in_their_keys_gives_the_same_load() {
 }
 
 #[test]
-fn plan_names_the_distribution_and_tells_a_file_that_says_uniform() {
+fn plan_names_the_distribution_and_warns_about_uniform_keys() {
     let folder = tempfile::tempdir().unwrap();
     let plan = |keys: &str| {
         let text = format!("{HEAD}workload: {{ycsb: a, keys: {keys}}}");

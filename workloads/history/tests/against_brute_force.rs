@@ -47,7 +47,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(2000))]
 
     #[test]
-    fn it_agrees_with_trying_every_order(history in vec(operation(), 0..7)) {
+    fn agrees_with_brute_force(history in vec(operation(), 0..7)) {
         let verdict = check(&history, StepLimit::default());
         if brute_force(&history) {
             prop_assert_eq!(verdict, Linearizability::Ok);
@@ -62,7 +62,7 @@ proptest! {
 
     /// Models a register that executes each operation atomically between its call and its return, and loses some responses.
     #[test]
-    fn what_a_register_does_is_linearizable(
+    fn histories_of_an_atomic_register_are_linearizable(
         plan in vec((any::<bool>(), 0..30_i64, 0..30_i64, prop::bool::weighted(0.1)), 0..300)
     ) {
         let mut value = None;
@@ -109,7 +109,7 @@ fn a_lost_write_is_found_and_explained_in_three_operations() {
 }
 
 #[test]
-fn a_value_from_nowhere_explains_itself() {
+fn a_read_of_an_unwritten_value_is_a_violation_by_itself() {
     let history = [
         Operation::write(0, 1, 5).took(at(0), at(1)),
         Operation::read(0, 1, Some(6)).took(at(2), at(3)),
@@ -132,7 +132,7 @@ fn an_unknown_write_may_take_effect_late() {
 }
 
 #[test]
-fn without_steps_nothing_is_certain() {
+fn the_result_is_unknown_at_the_step_limit() {
     let history = [
         Operation::write(0, 9, 1).took(at(0), at(5)),
         Operation::read(0, 9, Some(1)).took(at(6), at(7)),

@@ -168,7 +168,7 @@ mod tests {
     use crate::pipelined::testing::answer;
 
     #[test]
-    fn a_write_is_done_only_without_any_error() {
+    fn any_error_in_the_reply_fails_a_write() {
         let ok = ("ok", Int(1));
         let error = Doc(&[("code", Int(64)), ("errmsg", Text(b"no"))]);
         let refused = |kind| ServerAnswer::Refused(kind, b"no");

@@ -290,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn values_stay_text() {
+    fn escapes_quotes_and_backslashes() {
         let mut out = Vec::new();
         quote(&mut out, br"a'\");
         assert_eq!(out, br"'a''\\'");

@@ -164,7 +164,7 @@ mod tests {
     use crate::pipelined::testing::answer;
 
     #[test]
-    fn replies_are_told_apart() {
+    fn classifies_replies() {
         let full = r#"{"error":{"code":503,"err_code":10077},"stream":"KV_depbench","seq":0}"#;
         for (payload, expected) in [
             (

@@ -154,7 +154,7 @@ mod tests {
     use crate::pipelined::testing::answer;
 
     #[test]
-    fn responses_are_told_apart() {
+    fn classifies_responses() {
         for (body, expected) in [
             (r#"{"t":1,"r":[{"errors":0,"replaced":1}]}"#, Ok(None)),
             (r#"{"t":1,"r":[null]}"#, Ok(None)),

@@ -29,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pauses_grow_to_a_bound_and_start_again() {
+    fn backoff_is_capped_and_resets_on_success() {
         let mut backoff = Backoff::default();
         let millis: Vec<_> = (0..4).map(|_| backoff.fail().as_millis()).collect();
         assert_eq!(millis, [5, 10, 20, 20]);

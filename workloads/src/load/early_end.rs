@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_fault_phase_ends_with_a_whole_second_of_it_and_never_later_than_planned() {
+    fn the_fault_phase_is_cut_to_whole_seconds_and_never_extended() {
         for (earliest, end) in [(3600, 4500), (4500, 4500), (4600, 5500), (99_000, 12_500)] {
             let phases = [
                 (Phase::Baseline, 2500),

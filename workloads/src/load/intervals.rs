@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn in_windows_each_client_that_waits_for_long_is_counted_once() {
+    fn an_overdue_client_is_counted_once_in_windows() {
         let fault = PhaseSegment {
             phase: Phase::Fault,
             length: Span::seconds(8),

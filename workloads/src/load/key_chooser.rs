@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn skewed_keys_follow_the_law() {
+    fn skewed_keys_follow_zipfs_law() {
         // The sum of n^-0.99 up to 1000 is 7.73.
         let keys = draw(&mut chooser(r#"{"zipfian": {"count": 1000}}"#));
         assert_eq!(percent(&keys, 0..1), 13);
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn no_key_is_drawn_that_does_not_exist() {
+    fn draws_only_existing_keys() {
         for distribution in ["zipfian", "latest", "uniform"] {
             for count in [1, 2, 3, 1_000_000_000_000] {
                 let mut chooser = chooser(&format!(
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_share_conflicts() {
+    fn only_the_configured_share_of_keys_conflicts() {
         let mut keys = draw(&mut chooser(
             r#"{"conflicts": {"count": 1000000, "share": "25%"}}"#,
         ));

@@ -159,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_open_loop_sends_in_time_late_or_never() {
+    fn open_loop_requests_are_on_time_late_or_dropped() {
         let mode = Mode::Open {
             rate: "100/s".parse().unwrap(),
             arrivals: Arrivals::Constant,
@@ -200,13 +200,13 @@ mod tests {
     }
 
     #[test]
-    fn constant_arrivals_keep_their_distance() {
+    fn constant_arrivals_are_evenly_spaced() {
         assert_eq!(first(Arrivals::Constant, 3), [1.0, 2.0, 3.0]);
         assert_eq!(first(Arrivals::Constant, 100_000).last(), Some(&100_000.0));
     }
 
     #[test]
-    fn poisson_arrivals_have_the_rate_and_its_spread() {
+    fn poisson_arrivals_have_the_expected_mean_and_spread() {
         let moments = first(Arrivals::Poisson, 100_000);
         let distances: Vec<f64> = moments.windows(2).map(|pair| pair[1] - pair[0]).collect();
         let mean = distances.iter().sum::<f64>() / distances.len() as f64;

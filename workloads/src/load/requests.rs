@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn workloads_of_ycsb_have_its_shares() {
+    fn ycsb_workloads_have_the_standard_mix() {
         for (name, percent) in [
             ("a", [50, 50, 0, 0]),
             ("b", [95, 5, 0, 0]),
@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn texts_have_their_length_and_can_be_read_back() {
+    fn keys_and_values_have_the_right_length_and_round_trip() {
         for size in [1, 8, 16, 100] {
             let workload = Workload {
                 value: Bytes(size),
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn the_mix_is_the_one_asked_for() {
+    fn requests_follow_the_configured_mix() {
         let workload = Workload {
             write: Share::from_fraction(0.25).unwrap(),
             ..Workload::default()

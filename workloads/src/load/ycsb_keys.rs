@@ -90,7 +90,7 @@ mod tests {
 
     /// The values are those of YCSB's `Utils.fnvhash64` and `ScrambledZipfianGenerator.ZETAN`.
     #[test]
-    fn the_hash_and_the_sum_are_those_of_ycsb() {
+    fn hash_and_zeta_match_ycsb() {
         assert_eq!(
             [0, 1, 9_999_999_999].map(hash),
             [

@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_go_to_their_clients_however_they_are_cut() {
+    fn fragmented_replies_reach_the_right_clients() {
         let wire = b"+OK\r\n-MOVED 5 127.0.0.1:7002\r\n-CLUSTERDOWN no leader\r\n";
         let answer = |client, answer: ServerAnswer<'_>| (client, format!("{answer:?}"));
         let expected = vec![
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_asked_for_is_refused() {
+    fn rejects_unsolicited_and_malformed_replies() {
         assert!(answers(&[b"+OK\r\n+OK\r\n+OK\r\n+OK\r\n"]).1.is_err());
         assert!(answers(&[b"HTTP/1.1 400\r\n"]).1.is_err());
         let refused = answers(&[

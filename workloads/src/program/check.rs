@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn a_load_program_is_right() {
+    fn accepts_a_valid_load_program() {
         let right = r#"{"clients": 8, "mode": {"open": {"rate": "5/s"}}, "command": {
             "run": ["bench", "{members}", "{clients}", "{{json}}"], "env": {"RATE": "{rate}"}, "prints": "ycsb"
         }}"#;
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_effect_is_refused() {
+    fn rejects_settings_without_effect() {
         let with = |fields: &str, run: &str| {
             problems(&format!(
                 r#"{{{fields} "command": {{"run": [{run}], "prints": "redis-benchmark"}}}}"#
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn options_without_readable_lines_are_refused() {
+    fn rejects_options_that_give_no_usable_status_lines() {
         for (run, prints, expected) in [
             (
                 "/usr/bin/pgbench -T 9 --progress-timestamp",

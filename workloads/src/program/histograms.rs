@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn logs_are_found_behind_a_prefix() {
+    fn finds_logs_with_a_path_prefix() {
         let dir = tempfile::tempdir().unwrap();
         let log = |path: &str, head: &str| {
             fs::write(dir.path().join(path), format!("{head}{}", line(&[1000]))).unwrap();
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn names_say_which_operations_a_log_has() {
+    fn maps_log_names_to_operations() {
         let names = [
             "READ",
             "Intended-READ",

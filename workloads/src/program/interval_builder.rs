@@ -294,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn quick_lines_make_seconds() {
+    fn frequent_lines_are_merged_into_seconds() {
         let segments = segments(&[(Phase::Warmup, 1), (Phase::Baseline, 1)]);
         let mut interval_builder = IntervalBuilder::new(&segments, &rate(7.0, 1.0));
         let mut take = |at, per_second, mean| {
@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn totals_go_on_and_every_kind_is_told_of() {
+    fn tracks_totals_and_reports_every_kind_of_operation() {
         let segments = segments(&[(Phase::Baseline, 3)]);
         let total = |ok, errors| {
             let errors = Some(Amount::Total(errors));
@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_that_were_kept_in_a_buffer_share_their_time() {
+    fn buffered_lines_share_the_elapsed_time() {
         let segments = segments(&[(Phase::Baseline, 4)]);
         let mut interval_builder = IntervalBuilder::new(&segments, &rate(100.0, 1.0));
         let statuses = [100.0, 200.0, 300.0, 400.0]
@@ -352,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn what_lies_in_two_phases_belongs_to_none() {
+    fn drops_an_interval_that_spans_two_phases() {
         let phases = [
             (Phase::Warmup, 5),
             (Phase::Baseline, 20),
@@ -371,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn seconds_of_another_phase_spoil_a_long_stretch() {
+    fn drops_a_long_interval_that_overlaps_another_phase_by_seconds() {
         let phases = [(Phase::Baseline, 12), (Phase::Fault, 30)];
         let mut interval_builder = IntervalBuilder::new(&segments(&phases), &rate(1.0, 1.0));
         let ended = [10, 20, 30].map(|at| {
@@ -383,7 +383,7 @@ mod tests {
     }
 
     #[test]
-    fn a_phase_between_two_lines_is_foreseen() {
+    fn predicts_a_phase_that_no_interval_will_cover() {
         let uncovered = |warmup, baseline, fault| {
             let phases = [
                 (Phase::Warmup, warmup),

@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_program_that_does_not_start_is_told_why() {
+    fn explains_why_a_program_did_not_start() {
         for (line, expected) in [
             (
                 "hello",

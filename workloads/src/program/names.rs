@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn operations_are_known_by_their_first_word() {
+    fn classifies_operations_by_their_first_word() {
         for (name, expected) in [
             ("SET", OpKind::Write.into()),
             ("LPUSH (needed to benchmark LRANGE)", OpKind::Write.into()),
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn only_names_of_failures_are_failures() {
+    fn recognises_failure_names() {
         for name in [
             "READ_ERROR",
             "READ-FAILED",

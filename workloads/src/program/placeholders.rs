@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_program_learns_whom_to_speak_with_and_how() {
+    fn fills_in_members_and_workload_settings() {
         for (text, expected) in [
             (
                 "{name} {index}/{count} {address}:{port}",

@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_end_with_whatever_a_program_writes_there() {
+    fn splits_lines_at_any_terminator() {
         let (lines, end) = run(r"printf 'one\r   \rtwo\n\nthree'; exit 3");
         assert_eq!(lines, ["one", "two", "three"]);
         assert_eq!(end, "exit code 3");
@@ -299,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_that_it_started_is_left() {
+    fn child_processes_end_with_the_program() {
         let mut log = Vec::new();
         let mut process = start("sleep 600 & echo $!; trap '' TERM; wait", &mut log);
         let deadline = clock::now() + Duration::from_secs(20);

@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_client_follows_members_but_only_to_other_members() {
+    fn follows_redirects_only_to_known_members() {
         let servers = [1, 2, 3].map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
         let mut route = Route::new(&servers, 0);
         route.redirect(Some("127.0.0.1:3"));

@@ -120,7 +120,7 @@ fn every_protocol_serves_and_keeps_what_was_written() {
 }
 
 #[test]
-fn one_pilot_is_enough_and_the_silence_of_the_other_is_told() {
+fn tolerates_and_reports_one_silent_pilot() {
     let replicas = Replicas::start(Protocol::Copilot);
     let reported = load(&replicas, 4000, || replicas.silence(0));
     assert!(reported.totals.errors.is_empty(), "{:?}", reported.totals);
@@ -160,7 +160,7 @@ fn without_a_leader_clients_leave_a_silent_replica() {
 }
 
 #[test]
-fn a_leader_that_is_slow_is_not_left() {
+fn clients_stay_with_a_slow_leader() {
     let replicas = Replicas::start(Protocol::MultiPaxos);
     let reported = load(&replicas, 2000, || {
         sleep(300);
@@ -180,7 +180,7 @@ fn a_leader_that_is_slow_is_not_left() {
 }
 
 #[test]
-fn a_replica_that_ends_is_told() {
+fn reports_a_replica_that_exits() {
     let replicas = Replicas::start(Protocol::Copilot);
     let reported = load(&replicas, 1000, || {
         sleep(300);

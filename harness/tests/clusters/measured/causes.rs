@@ -75,7 +75,7 @@ fn the_three_causes_of_the_paper_are_named() {
 }
 
 #[test]
-fn a_sound_store_is_not_accused() {
+fn no_cause_is_named_for_a_sound_store() {
     let Some(lab) = lab("nocause") else { return };
     let (named, ended) = diagnose(
         &lab,

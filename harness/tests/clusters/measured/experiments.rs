@@ -188,7 +188,7 @@ fn reading(trial: &TrialDir, moment: ProbeMoment, probe: &str) -> f64 {
 }
 
 #[test]
-fn other_faults_are_felt_and_go() {
+fn other_faults_take_effect_and_are_cleared() {
     let Some(lab) = Lab::as_root("faults").map(Lab::alone) else {
         return;
     };
@@ -216,7 +216,7 @@ fn other_faults_are_felt_and_go() {
 
 /// The range between a limit without effect and a fatal one is narrow, and depends on the machine's speed.
 #[test]
-fn one_of_several_memory_limits_is_felt() {
+fn one_of_several_memory_limits_takes_effect() {
     let _swap = MachineLock::swap();
     let Some(lab) = Lab::as_root("memory").map(Lab::alone) else {
         return;
@@ -237,7 +237,7 @@ fn one_of_several_memory_limits_is_felt() {
 
 /// A short version of `experiments/copilot-faults.yaml`.
 #[test]
-fn a_slow_pilot_stops_nobody() {
+fn a_slow_pilot_does_not_stall_clients() {
     let Some(lab) = Lab::as_root("slowpilot").map(Lab::alone) else {
         return;
     };

@@ -13,7 +13,7 @@ fn bench<'a>(hold: &'a str, csv: &'a str) -> [&'a str; 8] {
 }
 
 #[test]
-fn what_was_asked_is_held_against_what_the_node_got() {
+fn compares_requested_and_measured_severities() {
     let Some(lab) = Lab::as_root("fidelity").map(Lab::alone) else {
         return;
     };
@@ -35,7 +35,7 @@ fn what_was_asked_is_held_against_what_the_node_got() {
 }
 
 #[test]
-fn what_was_measured_until_it_was_interrupted_is_told() {
+fn reports_partial_results_when_interrupted() {
     let Some(lab) = Lab::as_root("fidelity-cut").map(Lab::alone) else {
         return;
     };

@@ -22,7 +22,7 @@ faults: [{name: slow, type: {process.pause: {for: 200ms, period: 500ms}}, on: {n
 const NEAR: f64 = 3600.0;
 
 #[test]
-fn times_are_the_controllers_whatever_the_machines_clocks_say() {
+fn timestamps_use_the_controllers_clock() {
     if !Path::new("/proc/self/ns/time").exists() {
         return skip("clocks", Missing::Kernel("it has no namespaces of time"));
     }

@@ -32,7 +32,7 @@ esac
 exec /bin/sh "$@""#;
 
 #[test]
-fn what_is_meant_for_a_terminal_is_no_trouble() {
+fn tolerates_interactive_ssh_settings() {
     let Some(hosts) = Hosts::bare(2) else { return };
     let config = hosts.ssh_config();
     let witness = hosts.dir().join("witness");
@@ -60,7 +60,7 @@ fn what_is_meant_for_a_terminal_is_no_trouble() {
 }
 
 #[test]
-fn addresses_at_which_nobody_is_reached_are_told() {
+fn reports_unusable_data_addresses() {
     let Some(hosts) = Hosts::up(3) else { return };
     for (node, fields, parts) in [
         // Two nodes share an address, as they do behind forwarded ports.

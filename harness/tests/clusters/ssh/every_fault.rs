@@ -7,7 +7,7 @@ use super::hosts::Hosts;
 use crate::every_fault::{experiment, inject_all, possible};
 
 #[test]
-fn every_fault_is_in_and_out_again() {
+fn every_fault_is_injected_and_cleared() {
     let _swap = MachineLock::swap();
     let Some(hosts) = Hosts::up(4) else { return };
     let kinds = possible(Topology::Direct);

@@ -26,7 +26,7 @@ fn assert_not_obeyed(hosts: &Hosts, said: &str) {
 }
 
 #[test]
-fn a_talkative_shell_is_no_trouble() {
+fn tolerates_output_from_the_login_shell() {
     let Some(hosts) = Hosts::bare(2) else { return };
     let file = hosts.experiment("talkative", QUIET);
     fs::write(hosts.dir().join("h1/root/.bashrc"), GARBAGE).unwrap();
@@ -45,7 +45,7 @@ fn a_talkative_shell_is_no_trouble() {
 }
 
 #[test]
-fn what_a_machine_says_of_itself_is_shown_and_not_obeyed() {
+fn remote_output_is_shown_but_not_executed() {
     let Some(hosts) = Hosts::up(2) else { return };
     let file = hosts.experiment("odd", QUIET);
     hosts.instead(1, "uname", ARCHITECTURE);

@@ -6,7 +6,7 @@ use super::QUIET;
 use super::hosts::{Hosts, change};
 
 #[test]
-fn an_unknown_key_is_refused_unless_new_ones_are_accepted_and_a_changed_one_always() {
+fn rejects_changed_keys_and_accepts_new_ones_only_if_configured() {
     let Some(hosts) = Hosts::up(2) else { return };
     let config = hosts.ssh_config();
     let known = hosts.file("known", "");

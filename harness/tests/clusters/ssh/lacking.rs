@@ -11,7 +11,7 @@ fn slow(kind: &str) -> String {
 }
 
 #[test]
-fn a_program_of_network_faults_that_is_missing_on_one_machine_is_told() {
+fn reports_a_missing_network_tool_on_one_machine() {
     let Some(hosts) = Hosts::up(2) else { return };
     for (programs, kind, remedy) in [
         (
@@ -43,7 +43,7 @@ fn a_program_of_network_faults_that_is_missing_on_one_machine_is_told() {
 
 /// The cases leave no space for the node's directories, for any further write, and for the server's data.
 #[test]
-fn a_full_state_directory_is_told() {
+fn reports_a_full_state_directory() {
     let Some(hosts) = Hosts::up(2) else { return };
     let file = hosts.experiment("full", &slow("process.pause: {}"));
     for (options, code, parts) in [

@@ -81,7 +81,7 @@ fn a_stall_shorter_than_the_lease_is_survived() {
 }
 
 #[test]
-fn it_is_interrupted_while_a_host_cannot_be_reached() {
+fn a_run_is_interrupted_while_a_host_is_unreachable() {
     let Some(hosts) = Hosts::up(4) else { return };
     let mut run = hosts.start_run(&experiment(&hosts, "away"));
     let away = slow_host(&mut run);
@@ -122,7 +122,7 @@ fn a_host_loses_its_power_and_starts_again() {
 }
 
 #[test]
-fn a_host_is_lost_until_somebody_sees_to_it() {
+fn a_host_does_not_rejoin_in_time() {
     let Some(hosts) = Hosts::up(4) else { return };
     let file = experiment(&hosts, "gone");
     change(&file, "rejoin_within: 60s", "rejoin_within: 5s");

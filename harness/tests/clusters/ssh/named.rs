@@ -12,7 +12,7 @@ use crate::support::leftovers::{pids, texts};
 use crate::support::{Missing, enter_private_mount_namespace, skip, wait_until};
 
 #[test]
-fn what_is_not_there_is_told() {
+fn reports_a_missing_interface_or_device() {
     let Some(hosts) = Hosts::up(2) else { return };
     for (fields, part) in [
         (

@@ -13,7 +13,7 @@ fn occupy(hosts: &Hosts, port: u16) {
 }
 
 #[test]
-fn a_port_in_use_is_told_with_the_words_of_the_server_and_their_place() {
+fn reports_a_port_in_use_with_the_servers_message_and_log_path() {
     let Some(hosts) = Hosts::up(2) else { return };
     let run = |name: &str| {
         let file = hosts.experiment(name, &format!("{QUIET}trials: 2\n"));

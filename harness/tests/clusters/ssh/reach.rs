@@ -11,7 +11,7 @@ use super::upload::cache;
 use crate::support::{Missing, PROGRAM, needs_program, skip};
 
 #[test]
-fn trouble_is_explained() {
+fn explains_connection_failures() {
     let Some(hosts) = Hosts::up(2) else { return };
     let config = hosts.ssh_config();
     let sane = fs::read_to_string(&config).unwrap();
@@ -77,7 +77,7 @@ fn nothing_from_the_file_reaches_a_shell() {
 }
 
 #[test]
-fn what_keeps_the_program_from_a_machine_is_explained() {
+fn explains_upload_failures() {
     let Some(hosts) = Hosts::up(2) else { return };
     let file = hosts.experiment("reach", QUIET);
     for (options, remedy) in [
@@ -170,7 +170,7 @@ fn a_machine_of_another_architecture_needs_a_program_of_its_own() {
 }
 
 #[test]
-fn a_program_that_is_missing_on_one_machine_is_told() {
+fn reports_a_program_that_is_missing_on_one_machine() {
     let Some(hosts) = Hosts::up(3) else { return };
     let file = hosts.experiment("missing", QUIET);
     change(&file, "{depfast-raft: {}}", "{etcd: {path: /tmp/etcd}}");
@@ -191,7 +191,7 @@ const OTHER_SSHD: &str = "cat /tmp/other.pub > /run/other_keys && : > /run/autho
     -o AuthorizedKeysFile=/run/other_keys -o StrictModes=no";
 
 #[test]
-fn the_file_says_how_to_log_in() {
+fn uses_the_login_settings_of_the_experiment() {
     let Some(hosts) = Hosts::up(2) else { return };
     let key = hosts.dir().join("other");
     let made = Command::new("ssh-keygen")

@@ -48,7 +48,7 @@ fn load_comes_from_several_machines() {
 }
 
 #[test]
-fn a_machine_with_both_roles_is_told() {
+fn reports_a_machine_with_both_roles() {
     let Some(hosts) = Hosts::up(2) else { return };
     let file = hosts.experiment("both", QUIET);
     let both = "roles: [server, client], data_address: 10.78.0.11}";

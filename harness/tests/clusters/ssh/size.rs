@@ -52,7 +52,7 @@ faults: [{name: slow, type: {cpu.quota: {share: 10%, of: usage}}, on: {node: h1}
 }
 
 #[test]
-fn without_a_budget_a_share_is_one_of_the_cores() {
+fn without_a_budget_a_share_is_relative_to_the_cores() {
     let Some(hosts) = Hosts::up(2) else { return };
     let cores = format!("    cores: [{}]\n", sched_getcpu().unwrap());
     let rest = "targets: [{depfast-raft: {}}]

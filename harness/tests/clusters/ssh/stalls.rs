@@ -6,7 +6,7 @@ use super::named::SpareDisk;
 use crate::support::wait_until;
 
 #[test]
-fn a_shell_that_hangs_is_told() {
+fn reports_a_hung_shell() {
     let Some(hosts) = Hosts::up(2) else { return };
     let file = hosts.experiment("hung", QUIET);
     hosts.instead(1, "uname", "exec sleep 100000");
@@ -23,7 +23,7 @@ fn a_shell_that_hangs_is_told() {
 
 /// Meanwhile, the connection to the other machine is unused for longer than its idle timeout.
 #[test]
-fn a_machine_that_takes_the_program_late_is_waited_for() {
+fn waits_for_a_slow_upload() {
     let Some(hosts) = Hosts::up(2) else { return };
     let file = hosts.experiment("late", QUIET);
     hosts.on(1, "rm /root/.cache/depbench/*");
@@ -34,7 +34,7 @@ fn a_machine_that_takes_the_program_late_is_waited_for() {
 }
 
 #[test]
-fn an_sshd_that_tells_no_connection_means_no_network_faults() {
+fn network_faults_need_connection_details_from_sshd() {
     let Some(hosts) = Hosts::up(2) else { return };
     let fault = "faults: [{name: cut, type: {net.partition: {}}, on: {node: h1}}]\n";
     let rest = QUIET.replace("baseline: 1s", "baseline: 1s, fault: 1s") + fault;
@@ -46,7 +46,7 @@ fn an_sshd_that_tells_no_connection_means_no_network_faults() {
 }
 
 #[test]
-fn formatting_is_told_and_interrupted() {
+fn formatting_is_announced_and_can_be_interrupted() {
     let Some(hosts) = Hosts::up(2) else { return };
     let Some(disk) = SpareDisk::make(&hosts) else {
         return;

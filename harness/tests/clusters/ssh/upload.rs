@@ -33,7 +33,7 @@ fn shows_share(screen: &str) -> bool {
 
 /// The stalled process also keeps the file open until the host is removed.
 #[test]
-fn a_first_upload_is_interrupted_at_once_and_goes_on_where_it_stopped() {
+fn an_interrupted_upload_stops_promptly_and_resumes() {
     let Some(hosts) = Hosts::bare(2) else { return };
     let file = hosts.experiment("uploaded", QUIET);
     let stalling =
@@ -63,7 +63,7 @@ fn a_first_upload_is_interrupted_at_once_and_goes_on_where_it_stopped() {
 }
 
 #[test]
-fn an_upload_that_broke_off_goes_on_where_it_stopped() {
+fn resumes_a_partial_upload() {
     let Some(hosts) = Hosts::bare(2) else { return };
     let file = hosts.experiment("resumed", QUIET);
     let program = fs::read(PROGRAM).unwrap();

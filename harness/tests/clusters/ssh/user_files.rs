@@ -60,7 +60,7 @@ fn only_named_files_are_sent_and_only_once() {
 }
 
 #[test]
-fn an_absolute_folder_is_one_on_the_machines() {
+fn an_absolute_folder_refers_to_the_remote_machines() {
     let Some(hosts) = hosts() else { return };
     let here = hosts.file("start.sh", "exit 1");
     let folder = here.parent().unwrap().display();

@@ -5,7 +5,7 @@ use super::hosts::Hosts;
 use crate::support::{PROGRAM, wait_until};
 
 #[test]
-fn a_cluster_is_looked_into() {
+fn commands_inspect_a_running_cluster() {
     let Some(hosts) = Hosts::up(2) else { return };
     let file = hosts.experiment("kept", QUIET);
     let mut run = hosts.start(&["run", "--keep", file.to_str().unwrap(), "--out", "out"]);

@@ -95,7 +95,7 @@ fn machines_behind_a_jump_host() {
 /// The servers and the load use the second network, so faults must apply there. The first host's data address is on its loopback
 /// interface, so the experiment must name the interface to use.
 #[test]
-fn data_take_another_network_than_control() {
+fn data_and_control_use_separate_networks() {
     let Some(hosts) = Hosts::up(4) else { return };
     hosts.on(1, "ip addr add 10.80.0.11/32 dev lo");
     for host in 2..=4 {

@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn errors_are_told_apart() {
+    fn classifies_errors() {
         use Code::{OutOfRange, ResourceExhausted, Unavailable};
         use ErrorKind::{ClusterDown, Connection, Overload, Server, Timeout};
         for (code, text, expected) in [

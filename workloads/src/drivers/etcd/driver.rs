@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_user_whom_etcd_does_not_tell_its_leader_learns_the_remedy() {
+    fn a_denied_leader_query_suggests_a_remedy() {
         let said = |answer: &str| with_remedy(LoadError::NoLeader(answer.to_owned())).to_string();
         let refused = said("127.0.0.1:2379: etcdserver: permission denied");
         assert!(

@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_member_has_its_own_alarms() {
+    fn alarms_are_filtered_by_member() {
         let errors = [
             "etcdserver: no leader",
             "memberID:12 alarm:NOSPACE ",

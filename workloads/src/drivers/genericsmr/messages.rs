@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn replicas_say_who_the_pilots_are() {
+    async fn queries_a_replica_for_the_pilots() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let replica = tokio::spawn(async move {

@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn rules_go_before_the_usual_meaning_of_a_status() {
+    fn rules_override_the_default_meaning_of_a_status() {
         assert_eq!(
             judge(Access::Write, 500, "ask 127.0.0.1:3"),
             (Err(ErrorKind::Redirect), 3)

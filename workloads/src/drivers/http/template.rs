@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_and_values_arrive_unchanged_wherever_they_stand() {
+    fn keys_and_values_are_escaped_for_their_position() {
         let template = json!({"method": "PUT", "path": "/kv/{key}?v={value}", "headers": {"x": "{value}"}, "json": r#"{"a":{"v":"{value}"}}"#});
         let template: HttpRequest = serde_json::from_value(template).unwrap();
         let mut random = Xoshiro256PlusPlus::seed_from_u64(1);

@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reply_that_is_longer_than_any_value_is_not_waited_for() {
+    fn rejects_an_oversized_reply() {
         let mut reply = b"$500000000\r\n".to_vec();
         reply.resize(LONGEST_REPLY, b'x');
         assert!(matches!(Resp.read(&reply, Some(Access::Read)), Ok(None)));

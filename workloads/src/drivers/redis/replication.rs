@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn servers_that_redirect_have_no_role_here() {
+    fn servers_that_redirect_have_no_replication_role() {
         let primary = "# Replication\r\nrole:master\r\nconnected_slaves:1\r\n\r\n# Cluster\r\ncluster_enabled:0\r\n";
         assert_eq!(role(primary), Some(ReplicationRole::Primary));
         assert_eq!(role(&primary.replace("enabled:0", "enabled:1")), None);

@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn members_say_what_they_do() {
+    fn parses_mode_and_epoch() {
         let status = |mode, epoch| Some(MemberStatus { mode, epoch });
         let leads = "Zookeeper version: 3.8.0, built on 2024-12-29 17:54 UTC\nLatency min/avg/max: 0/0.0/0\nReceived: \
                      1\nSent: 0\nConnections: 1\nOutstanding: 0\nZxid: 0x300000007\nMode: leader\nNode count: 5\n";

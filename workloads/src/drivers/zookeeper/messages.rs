@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_fails_for_the_one_that_exists() {
+    fn a_batch_fails_if_one_znode_exists() {
         for (answer, expected) in [
             (
                 "00000049000000030000000000000004000000000000000100000000000000000b2f64657062656e\

@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_are_told_from_all_else_that_arrives() {
+    fn distinguishes_replies_from_other_messages() {
         let mut session = ZookeeperSession::default();
         assert!(!session.is_open());
         assert!(answers(&mut session, &hex(OPENED), &[]).is_empty());
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_that_fit_no_request_make_the_connection_useless() {
+    fn rejects_replies_that_match_no_request() {
         let mut session = ZookeeperSession::default();
         let closed = format!("00000025{}", "0".repeat(74));
         assert_eq!(

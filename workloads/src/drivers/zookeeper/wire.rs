@@ -105,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_message_is_read_as_it_was_written_and_only_when_it_is_complete() {
+    fn a_message_round_trips_once_it_is_complete() {
         let mut out = Vec::new();
         message(&mut out, |out| {
             int(out, -110);
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn other_protocols_are_told_apart() {
+    fn rejects_other_protocols() {
         let http = first_message(b"HTTP/1.1 400 Bad Request");
         assert_eq!(http, Err(MalformedJute::Length(0x4854_5450)));
         assert_eq!(first_message(&[0xff; 4]), Err(MalformedJute::Length(-1)));

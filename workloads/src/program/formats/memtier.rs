@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn refusals_are_no_throughput() {
+    fn refusals_do_not_count_as_throughput() {
         let mut format = Memtier::default();
         let mut second = |refusals, total| {
             let refusal =

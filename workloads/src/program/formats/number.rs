@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn most_numbers_tell_their_own_decimal_mark() {
+    fn infers_an_unambiguous_decimal_mark() {
         for (text, expected) in [
             ("197,00", 197.0),
             ("0,250", 0.25),

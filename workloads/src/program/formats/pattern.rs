@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn groups_say_what_the_numbers_are() {
+    fn capture_group_names_identify_the_numbers() {
         let mut pattern =
             pattern(r"(?<rate>[0-9.,]+) ops/s, (?<errors>\d+) errors, p99 (?<p99_us>\d+) us");
         let found = told(&mut pattern, "12 s: 5,021.5 ops/s, 3 errors, p99 1320 us");
@@ -294,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn a_comma_is_read_as_the_other_numbers_show() {
+    fn infers_the_decimal_mark_from_other_numbers() {
         for (line, expected) in [
             (
                 "1 s: 197,00 ops/s, mean 0,25 ms",
@@ -328,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn a_comma_with_two_meanings_is_not_guessed() {
+    fn rejects_an_ambiguous_comma() {
         let line = "1 s: 5,021 ops/s, mean 2 ms";
         let found = told(&mut pattern(RATE_AND_MEAN), line);
         assert!(
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn a_part_of_a_number_is_not_taken_for_it() {
+    fn rejects_a_partial_match_of_a_number() {
         for (text, line, is_cut) in [
             ("(?<rate>[0-9.]+) ops/s", "1 s: 197,00 ops/s", true),
             (r"(?<rate>\d+) ops/s", "1 s: 197.5 ops/s", true),
@@ -357,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_without_a_latency_still_tells_of_the_outage() {
+    fn a_line_without_a_latency_still_reports_the_outage() {
         for text in [
             RATE_AND_MEAN,
             r"(?<rate>[0-9.]+) ops/s, mean (?<mean_ms>\d+\.\d+) ms",

@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mean_of_latencies_that_were_cut_is_unknown() {
+    fn the_mean_of_capped_latencies_is_unknown() {
         let after_outage = |lines: usize, mean: &str| {
             let back =
                 format!("SET: rps=3504.0 (overall: 3210.5) avg_msec={mean} (overall: 0.463)");
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn refusals_are_no_throughput() {
+    fn refusals_do_not_count_as_throughput() {
         for line in [
             "WARNING: Cluster slots configuration changed, fetching new one...",
             "Error from server 10.0.0.1:6379: CLUSTERDOWN The cluster is down.",

@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_mean_follows_only_while_the_printed_digits_suffice() {
+    fn derives_a_mean_only_with_enough_precision() {
         let mut since_start = SinceStart::default();
         let mut added = |count, mean| {
             let now = Counted {

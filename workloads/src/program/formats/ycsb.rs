@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn counts_of_ycsb_cpp_are_since_the_start() {
+    fn ycsb_cpp_counts_are_cumulative() {
         let mut format = Ycsb::default();
         told(
             &mut format,
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn other_counts_since_the_start_are_noticed() {
+    fn detects_cumulative_counts_of_other_ports() {
         let last_of = |count: fn(u32) -> u32| {
             let mut format = Ycsb::default();
             let mut last = Vec::new();
@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_measurement_of_scans_is_no_failure() {
+    fn per_record_scan_latencies_are_not_failures() {
         // This line also uses a German locale.
         let line = "2026-12-26 15:37:25:211 2 sec: 395 operations; 200 current ops/sec; est completion in 1 second \
                     [SCAN-LATENCY-PER-RECORD: Count=193, Max=10799, Min=93, Avg=852,97, 50=298, 90=2491, 99=10719, \
@@ -374,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn a_total_with_failures_is_no_throughput() {
+    fn a_total_with_failures_does_not_count_as_throughput() {
         for section in [
             "[NAME AverageLatency(us)=530.25] ",
             "NAME count: 93, average latency(us): 555.47 ",

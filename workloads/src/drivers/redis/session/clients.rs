@@ -269,7 +269,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn connections_keep_to_a_pilot_they_have() {
+    fn connections_keep_their_current_pilot() {
         let server = |port| SocketAddr::from(([127, 0, 0, 1], port));
         let pilots = [server(1), server(2)];
         for (current, expected) in [

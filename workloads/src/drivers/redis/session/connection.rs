@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_say_what_to_do() {
+    fn classifies_error_replies() {
         let refused = |text| SessionReply::Refused(ErrorKind::Server, text);
         for (error, expected) in [
             ("MOVED 7 127.0.0.1:1", SessionReply::Moved("127.0.0.1:1")),
