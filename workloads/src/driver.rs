@@ -21,7 +21,7 @@ pub(crate) trait Driver {
         &self,
         servers: &'s [SocketAddr],
         settings: &DriverSettings,
-    ) -> Result<Box<dyn ReadOne + 's>, LoadError>;
+    ) -> Result<Box<dyn KeyReader + 's>, LoadError>;
 }
 
 /// The features that a driver supports.
@@ -48,7 +48,7 @@ pub struct Capabilities {
 }
 
 /// A client that reads one value at a time from any reachable member.
-pub(crate) trait ReadOne {
+pub(crate) trait KeyReader {
     /// The member that is asked next.
     fn server(&mut self) -> SocketAddr;
 

@@ -59,7 +59,7 @@ mod prelude {
     pub(super) use std::rc::Rc;
 
     pub(super) use super::DriverSettings;
-    pub(super) use crate::driver::{Capabilities, Driver, ReadOne};
+    pub(super) use crate::driver::{Capabilities, Driver, KeyReader};
     pub(super) use crate::error::LoadError;
     pub(super) use crate::job::LoadJob;
     pub(super) use crate::leader_watch::LeaderWatch;

@@ -11,7 +11,7 @@ use tokio::runtime::Runtime;
 use crate::pipelined::WireProtocol;
 
 /// The limit in bytes. A longer message is assumed to belong to another protocol.
-const LONGEST_MESSAGE: usize = 64 << 20;
+const MAX_MESSAGE_BYTES: usize = 64 << 20;
 
 /// A connection on which each request waits for its answer. Callers must apply a timeout.
 #[derive(Debug)]
@@ -100,7 +100,7 @@ pub(crate) fn unsolicited() -> io::Error {
 pub(crate) fn length_at(bytes: &[u8], offset: usize) -> io::Result<Option<usize>> {
     let length = bytes.get(offset..).and_then(<[u8]>::first_chunk);
     match length.map(|length| u32::from_le_bytes(*length) as usize) {
-        Some(length) if length > LONGEST_MESSAGE => Err(invalid(format!(
+        Some(length) if length > MAX_MESSAGE_BYTES => Err(invalid(format!(
             "a message of {length} bytes: the server speaks another protocol"
         ))),
         length => Ok(length),

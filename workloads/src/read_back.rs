@@ -5,7 +5,7 @@ use history::Operation;
 use vocab::time::{Monotonic, TrialTime};
 
 use crate::clock;
-use crate::driver::ReadOne;
+use crate::driver::KeyReader;
 use crate::drivers::{DriverKind, DriverSettings};
 use crate::load::Found;
 
@@ -74,7 +74,7 @@ pub fn read_back(wanted: ReadBack<'_>) -> Result<Vec<Operation>, ReadBackError> 
 fn read_key(
     wanted: &ReadBack<'_>,
     key: u64,
-    reader: &mut dyn ReadOne,
+    reader: &mut dyn KeyReader,
     give_up: Monotonic,
 ) -> Result<Operation, ReadBackError> {
     let name = format!("key:{key:012}");

@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use vocab::units::Span;
 
 use crate::support::state::TestState;
-use crate::support::{PATIENCE, PROGRAM, node, spawn};
+use crate::support::{WAIT_TIMEOUT, PROGRAM, node, spawn};
 
 struct Agent {
     child: Child,
@@ -60,7 +60,7 @@ fn start(arguments: impl IntoIterator<Item = std::ffi::OsString>) -> Agent {
 
 impl Agent {
     /// Starts an agent that is ready and has a long-running process.
-    async fn at_work(state: &TestState, lease: Span) -> Agent {
+    async fn with_process(state: &TestState, lease: Span) -> Agent {
         let mut agent = start(options(state, lease).arguments());
         let hello = read_hello(&mut agent.stdout).await.unwrap();
         assert_eq!(hello.greeting, Greeting::Ready);
@@ -105,8 +105,8 @@ impl Agent {
     async fn end(mut self) -> i32 {
         let rest =
             async { while let Ok(Some(_)) = read_frame::<FromAgent>(&mut self.stdout).await {} };
-        timeout(PATIENCE, rest).await.unwrap();
-        let ended = timeout(PATIENCE, self.child.wait()).await.unwrap();
+        timeout(WAIT_TIMEOUT, rest).await.unwrap();
+        let ended = timeout(WAIT_TIMEOUT, self.child.wait()).await.unwrap();
         ended.unwrap().code().unwrap()
     }
 }
@@ -114,7 +114,7 @@ impl Agent {
 #[tokio::test]
 async fn a_goodbye_is_answered_when_all_is_undone() {
     let state = TestState::new("bye");
-    let mut agent = Agent::at_work(&state, Span::seconds(15)).await;
+    let mut agent = Agent::with_process(&state, Span::seconds(15)).await;
     let answer = agent.ask(AgentRequest::Goodbye).await.unwrap();
     let AgentResponse::Goodbye(problems) = answer else {
         panic!("{answer:?}")
@@ -132,9 +132,9 @@ async fn exits_on_end_of_file() {
         stdin,
         stdout,
         ..
-    } = Agent::at_work(&state, Span::seconds(15)).await;
+    } = Agent::with_process(&state, Span::seconds(15)).await;
     drop((stdin, stdout));
-    let ended = timeout(PATIENCE, child.wait()).await.unwrap();
+    let ended = timeout(WAIT_TIMEOUT, child.wait()).await.unwrap();
     assert_eq!(ended.unwrap().code(), Some(0));
     state.assert_clean();
 }
@@ -142,7 +142,7 @@ async fn exits_on_end_of_file() {
 #[tokio::test]
 async fn silence_ends_the_lease_and_heartbeats_renew_it() {
     let state = TestState::new("lease");
-    let mut agent = Agent::at_work(&state, Span::seconds(4)).await;
+    let mut agent = Agent::with_process(&state, Span::seconds(4)).await;
     for _ in 0..60 {
         write_frame(&mut agent.stdin, &ToAgent::Heartbeat, &[])
             .await
@@ -166,7 +166,7 @@ async fn silence_ends_the_lease_and_heartbeats_renew_it() {
 #[tokio::test]
 async fn exits_on_a_malformed_frame() {
     let state = TestState::new("junk");
-    let mut agent = Agent::at_work(&state, Span::seconds(15)).await;
+    let mut agent = Agent::with_process(&state, Span::seconds(15)).await;
     agent
         .stdin
         .write_all(b"GET / HTTP/1.1\r\n\r\n")
@@ -179,7 +179,7 @@ async fn exits_on_a_malformed_frame() {
 #[tokio::test]
 async fn exits_on_a_signal() {
     let state = TestState::new("term");
-    let agent = Agent::at_work(&state, Span::seconds(15)).await;
+    let agent = Agent::with_process(&state, Span::seconds(15)).await;
     let guardian = agent.child.id().unwrap();
     let tree = node::procfs::ProcessTree::under(guardian as i32).unwrap();
     let of_guardian = tree.processes[1].process.pid;
@@ -191,7 +191,7 @@ async fn exits_on_a_signal() {
 #[tokio::test]
 async fn rejects_invalid_requests_and_keeps_running() {
     let state = TestState::new("wrong");
-    let mut agent = Agent::at_work(&state, Span::seconds(15)).await;
+    let mut agent = Agent::with_process(&state, Span::seconds(15)).await;
     let file = |path: &str| AgentRequest::GetFile {
         path: path.into(),
         offset: 0,
@@ -248,7 +248,7 @@ async fn an_agent_that_cannot_set_itself_up_says_why() {
         (vec!["agent".into(), "{}".into()], "options"),
     ] {
         let mut agent = start(arguments);
-        let hello = timeout(PATIENCE, read_hello(&mut agent.stdout))
+        let hello = timeout(WAIT_TIMEOUT, read_hello(&mut agent.stdout))
             .await
             .unwrap()
             .unwrap();

@@ -14,7 +14,7 @@ use crate::support::live::{Live, kill_at_once};
 use crate::support::program::Program;
 use crate::support::state::TestState;
 use crate::support::{
-    PATIENCE, calls, helper, in_every_mode, node, order, small, spawn, wait_until,
+    WAIT_TIMEOUT, calls, helper, in_every_mode, node, order, small, spawn, wait_until,
 };
 
 /// A short lease keeps the tests fast.
@@ -152,7 +152,7 @@ fn an_agent_is_killed_and_its_node_rebuilt() {
         let s1 = cluster.node(&node("s1")).unwrap().clone();
         let waiting = s1.spawn(spawn("sleeper", &["sleep", "1000"])).await;
         send(Signal::SIGKILL, s1.agent_pid().unwrap());
-        let reason = timeout(PATIENCE, s1.until_lost()).await.unwrap();
+        let reason = timeout(WAIT_TIMEOUT, s1.until_lost()).await.unwrap();
         println!("lost: {reason}");
         let event = events.recv().await.unwrap();
         assert!(
@@ -201,7 +201,7 @@ async fn an_agent_that_hangs_is_lost() {
     let mut cluster = state.up_with_lease(spec, LEASE).await;
     let s1 = cluster.node(&node("s1")).unwrap().clone();
     send(Signal::SIGSTOP, s1.agent_pid().unwrap());
-    let reason = timeout(PATIENCE, s1.until_lost()).await.unwrap();
+    let reason = timeout(WAIT_TIMEOUT, s1.until_lost()).await.unwrap();
     assert!(reason.contains("silent"), "{reason}");
     rebuild(&mut cluster, "s1").await;
     cluster.down().await.unwrap();
@@ -215,7 +215,7 @@ fn the_agent_clears_an_expired_fault() {
         let cluster = state.up(small(1, 1, mode)).await;
         let mut events = cluster.events();
         make_slow(&cluster, Span::millis(300)).await;
-        let event = timeout(PATIENCE, events.recv()).await.unwrap().unwrap();
+        let event = timeout(WAIT_TIMEOUT, events.recv()).await.unwrap().unwrap();
         let NodeEvent::FaultCleared {
             fault,
             victim,
@@ -246,7 +246,7 @@ async fn a_dropped_cluster_goes_away_by_itself() {
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
     };
-    timeout(PATIENCE, gone).await.unwrap();
+    timeout(WAIT_TIMEOUT, gone).await.unwrap();
 }
 
 #[test]

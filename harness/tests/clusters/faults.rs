@@ -16,7 +16,7 @@ use vocab::units::Span;
 
 use crate::support::state::TestState;
 use crate::support::{
-    Missing, PATIENCE, in_every_mode, needs_root, node, order, skip, skip_fault, small, spawn,
+    Missing, WAIT_TIMEOUT, in_every_mode, needs_root, node, order, skip, skip_fault, small, spawn,
 };
 
 const FAULTS: [&str; 9] = [
@@ -87,7 +87,7 @@ async fn probe_until(
     moment: ProbeMoment,
     objection: impl Fn(&[Reading]) -> Option<String>,
 ) {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     loop {
         let readings = site.probe(order.clone(), moment).await.unwrap();
         let Some(objection) = objection(&readings) else {
@@ -219,7 +219,7 @@ async fn the_swap_of_a_memory_share_stays_until_its_server_ends() {
                 tokio::time::sleep(Span::millis(20).duration()).await;
             }
         };
-        tokio::time::timeout(crate::support::PATIENCE, removed)
+        tokio::time::timeout(crate::support::WAIT_TIMEOUT, removed)
             .await
             .unwrap();
     } else {

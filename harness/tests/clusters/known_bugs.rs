@@ -3,7 +3,7 @@
 use results::Absence;
 use results::stats::{Analysis, BoundVerdict, CellAnalysis, Symptom};
 
-use crate::support::lab::{LIGHT, Lab, TRIES, report_repeat};
+use crate::support::lab::{LIGHT, Lab, MAX_ATTEMPTS, report_repeat};
 use crate::support::needs_program;
 
 fn never(never: Symptom, cell: &CellAnalysis) -> BoundVerdict {
@@ -20,7 +20,7 @@ fn fails_only_where_affected(test: &str, program: &str, file: &str, symptom: Sym
         return;
     };
     let body = Vec::from_iter(file.lines().filter(|line| !line.starts_with("name:"))).join("\n");
-    for _ in 0..TRIES {
+    for _ in 0..MAX_ATTEMPTS {
         let ended = lab.run_valid(&body);
         let analysis = Analysis::of(&lab.results()).unwrap();
         let verdict = |case| {
@@ -40,7 +40,7 @@ fn fails_only_where_affected(test: &str, program: &str, file: &str, symptom: Sym
         println!("{ended}");
         report_repeat("a verdict was inconclusive");
     }
-    panic!("{TRIES} runs were inconclusive");
+    panic!("{MAX_ATTEMPTS} runs were inconclusive");
 }
 
 #[test]

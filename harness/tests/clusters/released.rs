@@ -19,7 +19,7 @@ use vocab::time::Wall;
 use crate::runs::rows;
 use crate::support::lab::Lab;
 use crate::support::replicas::Group;
-use crate::support::{PATIENCE, PROGRAM};
+use crate::support::{WAIT_TIMEOUT, PROGRAM};
 
 fn released(name: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released");
@@ -332,7 +332,7 @@ fn unpack(system: &str, lab: &Lab) {
 /// Sends requests, of which the last ends the connection, and returns all replies.
 fn ask(server: SocketAddr, requests: &[u8]) -> io::Result<Vec<u8>> {
     let mut connection = TcpStream::connect(server)?;
-    connection.set_read_timeout(Some(PATIENCE))?;
+    connection.set_read_timeout(Some(WAIT_TIMEOUT))?;
     connection.write_all(requests)?;
     let mut replies = Vec::new();
     connection.read_to_end(&mut replies)?;
@@ -344,7 +344,7 @@ fn assert_same_replies(system: &str, server: SocketAddr) {
     let begun = Instant::now();
     let is_served = |reply: Vec<u8>| reply.starts_with(b"$");
     while !ask(server, b"GET greeting\r\nQUIT\r\n").is_ok_and(is_served) {
-        assert!(begun.elapsed() < PATIENCE, "nobody is served");
+        assert!(begun.elapsed() < WAIT_TIMEOUT, "nobody is served");
         std::thread::sleep(Duration::from_millis(50));
     }
     let bytes = |file: &str| fs::read(released(file)).unwrap();
@@ -396,15 +396,15 @@ fn raft_reads_released_data() {
 
 #[test]
 fn copilot_reads_released_data() {
-    assert_copilot_has_its_data("copilot");
+    assert_copilot_reads_data("copilot");
 }
 
 #[test]
 fn copilot_reads_released_data_with_placeholders() {
-    assert_copilot_has_its_data("copilot-crashed");
+    assert_copilot_reads_data("copilot-crashed");
 }
 
-fn assert_copilot_has_its_data(archive: &str) {
+fn assert_copilot_reads_data(archive: &str) {
     let lab = Lab::new(archive);
     unpack(archive, &lab);
     let target = TargetSpec::DepfastCopilot(DepfastCopilot::default());

@@ -29,7 +29,7 @@ use vocab::ids::NodeName;
 use vocab::units::Bytes;
 
 pub use skip::{Missing, build_folder, needs_program, needs_root, skip, skip_fault};
-pub use wait::{PATIENCE, wait_for, wait_until, wait_until_none};
+pub use wait::{WAIT_TIMEOUT, wait_for, wait_until, wait_until_none};
 
 /// The program under test.
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_depbench");

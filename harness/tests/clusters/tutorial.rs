@@ -5,7 +5,7 @@ use std::path::Path;
 
 use testkit::process::MachineLock;
 
-use crate::support::lab::{Lab, TRIES, report_repeat};
+use crate::support::lab::{Lab, MAX_ATTEMPTS, report_repeat};
 use crate::support::program::Program;
 use crate::support::{PROGRAM, needs_program};
 
@@ -44,7 +44,7 @@ fn read(file: &str) -> String {
 fn run(lab: &Lab, line: &str, code: i32, phrases: &[&str]) {
     let arguments = line.strip_prefix("$ sudo depbench ").unwrap();
     let script = format!("exec \"$0\" {arguments}");
-    for _ in 0..TRIES {
+    for _ in 0..MAX_ATTEMPTS {
         let command = lab.command("sh", &["-c", &script, PROGRAM]);
         let ended = Program::start(command, lab.path()).end();
         lab.assert_clean();
@@ -64,7 +64,7 @@ fn run(lab: &Lab, line: &str, code: i32, phrases: &[&str]) {
             let _none = fs::remove_dir_all(lab.path().join(out));
         }
     }
-    panic!("`{line}` was inconclusive {TRIES} times");
+    panic!("`{line}` was inconclusive {MAX_ATTEMPTS} times");
 }
 
 /// Runs all commands that belong to one part, which uses this experiment.

@@ -10,7 +10,7 @@ use results::SampleScope;
 use vocab::units::Span;
 
 use crate::support::state::TestState;
-use crate::support::{PATIENCE, calls, in_every_mode, node, small, spawn};
+use crate::support::{WAIT_TIMEOUT, calls, in_every_mode, node, small, spawn};
 
 /// Exercises the operations that a cluster supports in every mode.
 async fn exercise(cluster: &Cluster) {
@@ -89,7 +89,7 @@ async fn usage_is_reported(cluster: &Cluster) {
         .await
         .unwrap();
     s1.sample(Span::millis(100)).await.unwrap();
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     let (mut server, mut whole) = (None, None);
     while server.is_none() || whole.is_none() {
         assert!(

@@ -19,8 +19,8 @@ use crate::event_loop::poller::Poller;
 
 /// Each delay is this minimum plus an exponential delay with the mean `MEAN_EXTRA_DELAY`. At this size, the kernel's round trip,
 /// which the worker correctly measures too, adds less than 1 %.
-const LEAST: Duration = Duration::from_millis(50);
-const MEAN_REST: Duration = Duration::from_millis(15);
+const MIN_DELAY: Duration = Duration::from_millis(50);
+const MEAN_EXTRA_DELAY: Duration = Duration::from_millis(15);
 
 const LISTENER: usize = usize::MAX - 1;
 
@@ -78,7 +78,7 @@ fn serve(
                     streams.push(stream);
                 }
             } else if let Ok(1..) = streams[token].read(&mut [0; 256]) {
-                let delay = LEAST + MEAN_REST.mul_f64(random.sample(Exp1));
+                let delay = MIN_DELAY + MEAN_EXTRA_DELAY.mul_f64(random.sample(Exp1));
                 answers.push(Reverse((now + delay, token, delay)));
             }
         }

@@ -27,7 +27,7 @@ use crate::program::{LoadProcess, ProcessEvent};
 use crate::report::{LoadReport, SILENCE};
 
 /// How long the client may take to connect to all servers.
-const START_WITHIN: Duration = Duration::from_secs(20);
+const START_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Each of the artifact's clients starts at a random time within this period.
 const RAMP_UP: Duration = Duration::from_secs(1);
@@ -82,7 +82,7 @@ fn connect(
     procedures: Procedures,
 ) -> Result<ControlConnection, LoadError> {
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, control_port(CppSite::Client)));
-    let give_up = clock::now() + START_WITHIN;
+    let give_up = clock::now() + START_TIMEOUT;
     loop {
         wait(client, clock::now() + Duration::from_millis(100))?;
         match ControlConnection::connect(address, procedures) {

@@ -31,12 +31,12 @@ use crate::load::{Recorder, Reporter};
 
 /// The minimum number of client ids for a load. With few connections, a single id for each would run out of operation numbers
 /// within a minute.
-const IDS_OF_A_LOAD: usize = 16;
+const MIN_CLIENT_IDS: usize = 16;
 
 /// Runs the load of `job` to completion.
 fn run(job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
     let connections = job.workload.connections.get() as usize;
-    let ids_each = IDS_OF_A_LOAD.div_ceil(connections);
+    let ids_each = MIN_CLIENT_IDS.div_ceil(connections);
     let supervisor = job.servers[0];
     let enrolment = Enrolment::request(supervisor, ids_each * connections);
     let enrolment = enrolment.map_err(|error| LoadError::Unreachable {

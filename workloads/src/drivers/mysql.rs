@@ -18,7 +18,7 @@ use crate::load::{Access, read_value};
 use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 
 /// How long it may take to create the table.
-const CREATE_WITHIN: Duration = Duration::from_secs(20);
+const CREATE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// `LONG_PASSWORD`, `PROTOCOL_41`, `TRANSACTIONS`, `SECURE_CONNECTION`, `PLUGIN_AUTH`.
 const CAPABILITIES: u32 = 0x0008_a201;
@@ -135,7 +135,7 @@ pub(crate) fn create_table(servers: &[SocketAddr]) -> Result<(), LoadError> {
     let blocking = Blocking::new()?;
     let mut failures = Vec::new();
     for server in servers {
-        match blocking.within(CREATE_WITHIN, create_table_at(*server)) {
+        match blocking.within(CREATE_TIMEOUT, create_table_at(*server)) {
             Ok(()) => return Ok(()),
             Err(error) => failures.push(format!("{server}: {error}")),
         }

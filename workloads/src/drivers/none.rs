@@ -27,7 +27,7 @@ impl Driver for NoDriver {
         &self,
         _: &'s [SocketAddr],
         _: &DriverSettings,
-    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
         Err(LoadError::NoDriver)
     }
 }

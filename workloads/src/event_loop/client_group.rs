@@ -38,7 +38,7 @@ pub(crate) trait ClientGroup {
     fn connection(&mut self, index: usize) -> &mut ClientConnection;
 
     /// Returns the send time of the oldest unanswered request on a connection.
-    fn waits_since(&self, connection: usize) -> Option<Monotonic>;
+    fn oldest_send_time(&self, connection: usize) -> Option<Monotonic>;
 
     /// Performs the group's periodic maintenance.
     fn maintain(&mut self, now: Monotonic, timeout: Duration, context: &mut Context<'_>);

@@ -187,7 +187,7 @@ impl<G: ClientGroup> EventLoop<'_, G> {
         now: Monotonic,
     ) -> io::Result<()> {
         let group = &mut self.groups[index];
-        let oldest = group.waits_since(connection);
+        let oldest = group.oldest_send_time(connection);
         if oldest.is_some_and(|sent| now.since(sent) > self.timeout) {
             return Err(io::Error::new(io::ErrorKind::TimedOut, "no answer in time"));
         }

@@ -5,7 +5,7 @@ use vocab::time::Monotonic;
 use super::members::MemberAddresses;
 use super::poller::Poller;
 
-/// The addresses of the two pilots, with the one that has priority first.
+/// The addresses of the pilot and the copilot, in that order.
 pub(crate) type Pilots = [SocketAddr; 2];
 
 /// Finds out which two members order the requests, on a connection of its own within the loop.

@@ -36,12 +36,12 @@ impl LeaderWatch {
             _stop: stop,
         };
         // With half the timeout, an unresponsive leader is detected before its clients time out.
-        let patience = job.workload.timeout.duration() / 2;
+        let greeting_timeout = job.workload.timeout.duration() / 2;
         let blocking = Blocking::new()?;
         std::thread::spawn(move || {
             let mut index = 0;
             while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
-                let answered = blocking.within(patience, async {
+                let answered = blocking.within(greeting_timeout, async {
                     loop {
                         tokio::select! {
                             biased;

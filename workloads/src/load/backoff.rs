@@ -8,14 +8,14 @@ pub(crate) struct Backoff {
 }
 
 impl Backoff {
-    const SHORTEST: Duration = Duration::from_millis(5);
-    const LONGEST: Duration = Duration::from_millis(20);
+    const MIN_DELAY: Duration = Duration::from_millis(5);
+    const MAX_DELAY: Duration = Duration::from_millis(20);
 
     /// Records a failure, and returns the delay before the next attempt.
     pub(crate) fn fail(&mut self) -> Duration {
-        let pause = Self::SHORTEST * (1 << self.failures.min(2));
+        let pause = Self::MIN_DELAY * (1 << self.failures.min(2));
         self.failures += 1;
-        pause.min(Self::LONGEST)
+        pause.min(Self::MAX_DELAY)
     }
 
     /// Resets the backoff after a success.

@@ -11,7 +11,7 @@ use super::rate_profile::RateProfile;
 use crate::spec::{Arrivals, Mode, RateChange, Workload};
 
 /// An open-loop request counts as late if it is sent more than this long after it was due.
-const LATE: Duration = Duration::from_millis(1);
+const MAX_SEND_DELAY: Duration = Duration::from_millis(1);
 
 /// Decides when requests are due.
 #[derive(Debug)]
@@ -100,7 +100,7 @@ impl Pace {
 
 /// Whether a request that is sent now counts as late.
 pub(super) fn is_late(due: Monotonic, now: Monotonic) -> bool {
-    now.since(due) > LATE
+    now.since(due) > MAX_SEND_DELAY
 }
 
 /// The sequence of arrival times in an open loop.

@@ -11,7 +11,7 @@ use crate::job::LoadJob;
 use crate::report::LoadReport;
 
 /// Preloading is abandoned after this long without an acknowledgement, which is longer than an election takes.
-const LONGEST_STALL: Duration = Duration::from_secs(20);
+const STALL_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The keys that a worker writes before its load.
 #[derive(Debug)]
@@ -51,7 +51,7 @@ impl Preload {
         if now >= self.next_report {
             self.next_report = now + Duration::from_secs(1);
             self.is_given_up =
-                now.since(self.acknowledged_at) > LONGEST_STALL || self.reporter.reader_left();
+                now.since(self.acknowledged_at) > STALL_TIMEOUT || self.reporter.reader_left();
             self.reporter.send(LoadReport::Preloading {
                 done: self.done,
                 of: self.of,
@@ -74,7 +74,7 @@ impl Preload {
         match done == of {
             true => Ok(()),
             false => Err(LoadError::Unprepared(format!(
-                "only {done} of {of} keys were preloaded, then none for {LONGEST_STALL:?}: {reason}"
+                "only {done} of {of} keys were preloaded, then none for {STALL_TIMEOUT:?}: {reason}"
             ))),
         }
     }

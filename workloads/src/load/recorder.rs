@@ -18,6 +18,9 @@ use crate::clock;
 use crate::job::LoadJob;
 use crate::report::{LoadNotice, LoadReport, LoadTotals, NoticeKind, Unserved};
 
+/// A worker that uses more of a CPU than this is reported, because it may have been the bottleneck.
+const MAX_CPU_SHARE: f64 = 0.95;
+
 /// The signal that lets held workers start.
 pub(crate) fn start_signal() -> SigSet {
     SigSet::from(Signal::SIGUSR1)
@@ -337,7 +340,7 @@ impl Recorder {
         let elapsed = now.since(self.start).as_secs_f64();
         let cpu = clock::cpu_time().saturating_sub(self.cpu_at_start);
         self.totals.cpu_share = cpu.as_secs_f64() / elapsed.max(1e-9);
-        if self.totals.cpu_share > 0.95 {
+        if self.totals.cpu_share > MAX_CPU_SHARE {
             let percent = self.totals.cpu_share * 100.0;
             let detail = format!("the load worker used {percent:.0}% of a CPU over the trial");
             self.notice(now, NoticeKind::WorkerBusy, detail);

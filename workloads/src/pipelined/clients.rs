@@ -73,8 +73,8 @@ impl<P: WireProtocol> ClientGroup for PipelinedClients<P> {
         &mut self.connection
     }
 
-    fn waits_since(&self, _: usize) -> Option<Monotonic> {
-        self.pipeline.waits_since()
+    fn oldest_send_time(&self, _: usize) -> Option<Monotonic> {
+        self.pipeline.oldest_send_time()
     }
 
     fn maintain(&mut self, now: Monotonic, _: Duration, context: &mut Context<'_>) {

@@ -54,7 +54,7 @@ impl<P: WireProtocol> Pipeline<P> {
     }
 
     /// Returns the send time of the oldest unanswered request or handshake.
-    pub(super) fn waits_since(&self) -> Option<Monotonic> {
+    pub(super) fn oldest_send_time(&self) -> Option<Monotonic> {
         match self.in_flight.front() {
             Some(oldest) => Some(oldest.sent),
             None => self.greeted.filter(|_| !self.is_open()),

@@ -3,12 +3,12 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::{ServerAnswer, WireProtocol};
-use crate::driver::ReadOne;
+use crate::driver::KeyReader;
 use crate::exchange::{Blocking, Exchange, invalid};
 use crate::load::{Access, Found};
 
 /// Limits each attempt, so that one unresponsive member cannot use up the whole timeout.
-const LONGEST: Duration = Duration::from_secs(1);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Reads one value at a time, and switches to the next member after a failure.
 #[derive(Debug)]
@@ -30,14 +30,14 @@ impl<'s, P: WireProtocol> PipelinedReader<'s, P> {
     }
 }
 
-impl<P: WireProtocol> ReadOne for PipelinedReader<'_, P> {
+impl<P: WireProtocol> KeyReader for PipelinedReader<'_, P> {
     fn server(&mut self) -> SocketAddr {
         self.servers[self.at]
     }
 
     fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<Found>, String> {
         let server = self.servers[self.at];
-        let found = self.blocking.within(limit.min(LONGEST), async {
+        let found = self.blocking.within(limit.min(ATTEMPT_TIMEOUT), async {
             let (mut exchange, mut protocol) = match self.open.take() {
                 Some(open) => open,
                 None => Exchange::open(server).await?,

@@ -4,10 +4,13 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 /// The number of recent periods from which the usual period is estimated.
-const REMEMBERED: usize = 16;
+const MAX_PERIODS: usize = 16;
 
 /// On a busy machine a line may be this late although none is missing.
-const LATE: Duration = Duration::from_millis(750);
+const LATE_TOLERANCE: Duration = Duration::from_millis(750);
+
+/// A line may also be late by this share of the usual period, if that is longer.
+const LATE_TOLERANCE_SHARE: f64 = 0.75;
 
 /// The most recent periods between statuses.
 #[derive(Debug, Default)]
@@ -18,11 +21,11 @@ impl Cadence {
     pub(super) fn take(&mut self, elapsed: Duration, statuses: u32) -> Option<Duration> {
         let statuses = statuses.max(1);
         let usual = self.usual();
-        if self.0.len() == REMEMBERED {
+        if self.0.len() == MAX_PERIODS {
             self.0.pop_front();
         }
         self.0.push_back(elapsed / statuses);
-        usual.filter(|usual| elapsed > *usual * statuses + usual.mul_f64(0.75).max(LATE))
+        usual.filter(|usual| elapsed > *usual * statuses + usual.mul_f64(LATE_TOLERANCE_SHARE).max(LATE_TOLERANCE))
     }
 
     /// Estimates the program's configured period: at first the `announced` one, and then the shorter of the first two observed.

@@ -11,7 +11,7 @@ use super::spec::{CommandLoad, StatusLines};
 use crate::spec::{Mode, Workload};
 
 /// Longer preparations belong before the run.
-const LONGEST_START: Span = Span::seconds(3600);
+const MAX_START_TIMEOUT: Span = Span::seconds(3600);
 
 /// Validates `command`, the load program of `workload`. `at` is the field path of the workload.
 pub(crate) fn check(
@@ -44,9 +44,9 @@ pub(crate) fn check(
             "leave out `decimal_mark`",
         );
     }
-    if command.start_within == Span::ZERO || command.start_within > LONGEST_START {
+    if command.start_within == Span::ZERO || command.start_within > MAX_START_TIMEOUT {
         let message = format!(
-            "a `start_within` of {} is out of range, expected above 0s and at most {LONGEST_START}",
+            "a `start_within` of {} is out of range, expected above 0s and at most {MAX_START_TIMEOUT}",
             command.start_within
         );
         problems.add(own.key("start_within"), message);

@@ -34,7 +34,7 @@ pub(crate) fn run(
     }
     let mut histograms = Histograms::of(&std::env::current_dir()?, &command.run, SystemTime::now());
     let (mut program, first) = StatusCollector::start(command, deadline, &mut log)?;
-    let mut interval_builder = IntervalBuilder::new(&job.segments, &first.told.statuses);
+    let mut interval_builder = IntervalBuilder::new(&job.segments, &first.parsed.statuses);
     check_coverage(&interval_builder, &program)?;
     reporter.send(LoadReport::Ready { connected: 0 });
     let since = clock::now().since(first.at).as_nanos() as i64;
@@ -52,7 +52,7 @@ pub(crate) fn run(
         if let Some(segments) = early_end.as_mut().and_then(|end| end.asked(at, reporter)) {
             interval_builder.plan(segments);
         }
-        let objection = batch.told.objection.as_ref();
+        let objection = batch.parsed.objection.as_ref();
         if let Some(objection) = objection.filter(|_| !interval_builder.is_warmup(at)) {
             return Err(program.failed(objection));
         }
@@ -69,7 +69,7 @@ pub(crate) fn run(
             }));
         }
         // Unreliable numbers are not reported, even during the warm-up.
-        let intervals = interval_builder.take(at, &batch.told.statuses, distributions);
+        let intervals = interval_builder.take(at, &batch.parsed.statuses, distributions);
         for interval in intervals.into_iter().filter(|_| objection.is_none()) {
             totals.ok += interval.ok;
             for (kind, errors) in &interval.errors {
@@ -93,7 +93,7 @@ fn check_coverage(
     let Some(phase) = interval_builder.uncovered_phase(period) else {
         return Ok(());
     };
-    Err(program.advised(&match period {
+    Err(program.failed_with_advice(&match period {
         Some(period) => format!(
             "prints a status line only every {:.0} s, so fewer than two of them fall in the {phase} phase",
             period.as_secs_f64()

@@ -15,15 +15,15 @@ use std::time::Duration;
 use pattern::Pattern;
 
 use super::spec::{CommandLoad, StatusLines};
-use super::status::Told;
+use super::status::ParsedLines;
 
 /// A parser for the output of one run of a program.
 pub(super) trait StatusFormat {
     /// Parses a line and adds its data to `parsed`. Returns whether it is a status line.
-    fn read(&mut self, line: &str, told: &mut Told) -> bool;
+    fn read(&mut self, line: &str, parsed: &mut ParsedLines) -> bool;
 
     /// Completes `parsed` after the last line of a batch.
-    fn finish(&mut self, _told: &mut Told) {}
+    fn finish(&mut self, _parsed: &mut ParsedLines) {}
 
     /// Returns advice on how to make the program print a status line every second.
     fn advice(&self) -> &'static str;
@@ -69,8 +69,8 @@ impl CommandLine<'_> {
         self.0.first().and_then(|path| path.rsplit('/').next()) == Some(program)
     }
 
-    fn has(&self, is_it: impl Fn(&str) -> bool) -> bool {
-        self.0.iter().skip(1).any(|argument| is_it(argument))
+    fn has(&self, is_benchmark: impl Fn(&str) -> bool) -> bool {
+        self.0.iter().skip(1).any(|argument| is_benchmark(argument))
     }
 }
 
@@ -92,7 +92,7 @@ fn known() -> [(&'static str, Box<dyn StatusFormat>); 6] {
 /// Returns the name of the built-in format that recognises `line` as a status line.
 pub(super) fn recognise(line: &str) -> Option<&'static str> {
     let mut known = known().into_iter();
-    known.find_map(|(name, mut format)| format.read(line, &mut Told::default()).then_some(name))
+    known.find_map(|(name, mut format)| format.read(line, &mut ParsedLines::default()).then_some(name))
 }
 
 /// Creates the parser for the output of `command`.
@@ -118,13 +118,13 @@ mod tests {
 
     /// Parses a batch of lines. Returns the objection if there is one, and otherwise a string for each kind of operation with its
     /// successes, its errors, and its mean, median, p99 and maximum latency.
-    pub(super) fn told(format: &mut dyn StatusFormat, lines: &str) -> Vec<String> {
-        let mut told = Told::default();
+    pub(super) fn parse_batch(format: &mut dyn StatusFormat, lines: &str) -> Vec<String> {
+        let mut parsed = ParsedLines::default();
         for line in lines.lines() {
-            format.read(line.trim(), &mut told);
+            format.read(line.trim(), &mut parsed);
         }
-        format.finish(&mut told);
-        if let Some(objection) = told.objection {
+        format.finish(&mut parsed);
+        if let Some(objection) = parsed.objection {
             return vec![objection];
         }
         let amount = |amount| match amount {
@@ -133,7 +133,7 @@ mod tests {
             Some(Amount::Rate(rate)) => format!("{rate}/s"),
             None => "?".to_owned(),
         };
-        let texts = told.statuses.iter().map(|status| {
+        let texts = parsed.statuses.iter().map(|status| {
             let latency = status.latency;
             let latency = [latency.mean, latency.p50, latency.p99, latency.max];
             let latency = latency.map(|ms| ms.map_or("?".into(), |ms| format!("{ms:.3}")));

@@ -57,15 +57,15 @@ impl Histograms {
     /// # Errors
     /// Fails if a log cannot be read or parsed.
     pub(super) fn next(&mut self) -> Result<Vec<(Ops, Latency)>, String> {
-        let told = |path: &Path, error: String| format!("{}: {error}", path.display());
+        let with_path = |path: &Path, error: String| format!("{}: {error}", path.display());
         let mut added = Vec::new();
         for (path, stem) in self
             .files()
-            .map_err(|error| told(&self.dir, error.to_string()))?
+            .map_err(|error| with_path(&self.dir, error.to_string()))?
         {
             let mut read = self.logs.get(&path).map_or(0, |log| log.read);
             let lines =
-                read_lines(&path, &mut read).map_err(|error| told(&path, error.to_string()))?;
+                read_lines(&path, &mut read).map_err(|error| with_path(&path, error.to_string()))?;
             let Some(first) = lines.lines().next() else {
                 continue;
             };
@@ -92,7 +92,7 @@ impl Histograms {
             let lines = lines.lines().filter(|line| !line.starts_with(['#', '"']));
             for histogram in lines.filter_map(|line| line.rsplit(',').next()) {
                 let latency =
-                    Latency::decode(histogram).map_err(|error| told(&path, error.to_string()))?;
+                    Latency::decode(histogram).map_err(|error| with_path(&path, error.to_string()))?;
                 found.push((ops, latency));
             }
         }

@@ -11,7 +11,7 @@ use crate::job::PhaseSegment;
 use crate::load::{PlannedInterval, plan_intervals};
 
 /// A line may arrive this much before the end of a planned interval and still close it.
-const EARLY: Duration = Duration::from_millis(100);
+const EARLY_TOLERANCE: Duration = Duration::from_millis(100);
 
 /// Aggregates a program's status lines into intervals.
 ///
@@ -83,20 +83,20 @@ impl IntervalBuilder {
     /// Whether the last phase is over.
     pub(super) fn are_over(&self) -> bool {
         let end = self.planned.last().map(PlannedInterval::end);
-        self.last + EARLY >= end.unwrap_or_default()
+        self.last + EARLY_TOLERANCE >= end.unwrap_or_default()
     }
 
     /// Returns whether lines that arrive at `at` can cover only the warm-up.
     pub(super) fn is_warmup(&self, at: Duration) -> bool {
         let mut phases = self.phases.iter();
-        phases.any(|(phase, _, end)| *phase == Phase::Warmup && at + EARLY < *end)
+        phases.any(|(phase, _, end)| *phase == Phase::Warmup && at + EARLY_TOLERANCE < *end)
     }
 
     /// The first phase after the warm-up that has no interval and will get none. Without the `period` of future lines, only
     /// phases that are over are judged.
     pub(super) fn uncovered_phase(&self, period: Option<Duration>) -> Option<Phase> {
         let will_be_covered = |phase: Phase, start: Duration, end: Duration| {
-            if self.last + EARLY >= end {
+            if self.last + EARLY_TOLERANCE >= end {
                 return false;
             }
             period.is_none_or(|period| {
@@ -132,7 +132,7 @@ impl IntervalBuilder {
             }
         }
         self.last = at;
-        if at + EARLY < self.next_end() {
+        if at + EARLY_TOLERANCE < self.next_end() {
             return Vec::new();
         }
         let begin = std::mem::replace(&mut self.begin, at);
@@ -153,7 +153,7 @@ impl IntervalBuilder {
     fn next_end(&self) -> Duration {
         let over = self
             .planned
-            .partition_point(|interval| interval.end() <= self.begin + EARLY);
+            .partition_point(|interval| interval.end() <= self.begin + EARLY_TOLERANCE);
         self.planned
             .get(over)
             .map(PlannedInterval::end)

@@ -7,21 +7,21 @@ use super::cadence::Cadence;
 use super::formats::{self, StatusFormat};
 use super::process::{LoadProcess, ProcessEvent};
 use super::spec::{CommandLoad, StatusLines};
-use super::status::{Amount, Told, lines_by_name};
+use super::status::{Amount, ParsedLines, lines_by_name};
 use crate::clock;
 use crate::error::LoadError;
 
 /// Lines that arrive within this time form one batch, for example with one line for each kind of operation.
-const TOGETHER: Duration = Duration::from_millis(50);
+const BATCH_WINDOW: Duration = Duration::from_millis(50);
 
 /// After this long without a status line, the clients' results are unknown.
-const LONGEST_SILENCE: Duration = Duration::from_secs(15);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The grace period for a program that seems to have its status lines disabled.
-const BENEFIT_OF_DOUBT: Duration = Duration::from_secs(5);
+const SILENT_START_GRACE: Duration = Duration::from_secs(5);
 
 /// Lines are truncated to this length in messages.
-const LONGEST_QUOTE: usize = 200;
+const MAX_QUOTE_LENGTH: usize = 200;
 
 /// Collects and parses the status lines of the running program.
 pub(super) struct StatusCollector<'a> {
@@ -40,7 +40,7 @@ pub(super) struct StatusCollector<'a> {
 pub(super) struct StatusBatch {
     /// The arrival time of the first line.
     pub(super) at: Monotonic,
-    pub(super) told: Told,
+    pub(super) parsed: ParsedLines,
 }
 
 impl<'a> StatusCollector<'a> {
@@ -63,26 +63,26 @@ impl<'a> StatusCollector<'a> {
         };
         let mut last = None;
         while let Some(batch) = listener.until(deadline)? {
-            if batch.told.statuses.iter().any(|status| status.ok.is_some()) {
+            if batch.parsed.statuses.iter().any(|status| status.ok.is_some()) {
                 listener.last = Some(batch.at);
                 listener.passed_over = None;
                 return Ok((listener, batch));
             }
-            last = Some(batch.told);
+            last = Some(batch.parsed);
         }
         Err(listener.not_started(last))
     }
 
     /// Returns the error for a program that reported no operations. `last` holds its latest statuses, if it printed any.
-    fn not_started(&self, last: Option<Told>) -> LoadError {
+    fn not_started(&self, last: Option<ParsedLines>) -> LoadError {
         let within = self.command.start_within;
         let Some(last) = last else {
             return match self.passed_over.as_deref().and_then(formats::recognise) {
-                _ if self.format.runs_silently() => self.advised("runs without status lines"),
+                _ if self.format.runs_silently() => self.failed_with_advice("runs without status lines"),
                 Some(other) => self.failed(&format!(
                     "printed no status line of the expected form within {within}, but some that `prints: {other}` reads"
                 )),
-                None => self.advised(&format!("printed no status line within {within}")),
+                None => self.failed_with_advice(&format!("printed no status line within {within}")),
             };
         };
         let mut errors = last.statuses.iter().filter_map(|status| status.errors);
@@ -100,23 +100,23 @@ impl<'a> StatusCollector<'a> {
     /// # Errors
     /// Fails if the program exits or is silent for too long.
     pub(super) fn next(&mut self) -> Result<StatusBatch, LoadError> {
-        let Some(mut batch) = self.until(clock::now() + LONGEST_SILENCE)? else {
-            let silence = LONGEST_SILENCE.as_secs();
-            return Err(self.advised(&format!("printed no status line for {silence} s")));
+        let Some(mut batch) = self.until(clock::now() + STATUS_TIMEOUT)? else {
+            let silence = STATUS_TIMEOUT.as_secs();
+            return Err(self.failed_with_advice(&format!("printed no status line for {silence} s")));
         };
         let elapsed = batch
             .at
             .since(self.last.replace(batch.at).unwrap_or(batch.at));
-        let lines = lines_by_name(&batch.told.statuses).into_values().max();
+        let lines = lines_by_name(&batch.parsed.statuses).into_values().max();
         let usual = self.cadence.take(elapsed, lines.unwrap_or(1));
         let passed_over = self.passed_over.take();
         // Only patterns can leave gaps. A built-in format parses every line, and each covers the whole time since the previous
         // one.
         if let (Some(usual), StatusLines::Pattern(_)) = (usual, &self.command.prints)
-            && batch.told.objection.is_none()
+            && batch.parsed.objection.is_none()
         {
-            batch.told.objection =
-                gap_objection(&batch.told, elapsed, usual, passed_over.as_deref());
+            batch.parsed.objection =
+                gap_objection(&batch.parsed, elapsed, usual, passed_over.as_deref());
         }
         Ok(batch)
     }
@@ -132,23 +132,23 @@ impl<'a> StatusCollector<'a> {
     }
 
     fn until(&mut self, mut deadline: Monotonic) -> Result<Option<StatusBatch>, LoadError> {
-        let (mut first, mut told) = (None, Told::default());
+        let (mut first, mut parsed) = (None, ParsedLines::default());
         let mut last_other = None;
         loop {
             match self
                 .process
-                .next(first.map_or(deadline, |first| first + TOGETHER))?
+                .next(first.map_or(deadline, |first| first + BATCH_WINDOW))?
             {
                 ProcessEvent::Line(line) => {
-                    if self.format.read(&line.text, &mut told) {
+                    if self.format.read(&line.text, &mut parsed) {
                         first.get_or_insert(line.at);
                     } else if first.is_none() {
                         let before = last_other.replace(line.at);
-                        if before.is_none_or(|before| line.at.since(before) > TOGETHER) {
+                        if before.is_none_or(|before| line.at.since(before) > BATCH_WINDOW) {
                             self.passed_over = Some(line.text);
                         }
                         if self.format.runs_silently() {
-                            deadline = deadline.min(line.at + BENEFIT_OF_DOUBT);
+                            deadline = deadline.min(line.at + SILENT_START_GRACE);
                         }
                     }
                 }
@@ -156,8 +156,8 @@ impl<'a> StatusCollector<'a> {
                     return Err(self.failed(&format!("ended before the load was over ({end})")));
                 }
                 ProcessEvent::Nothing | ProcessEvent::End(_) => {
-                    self.format.finish(&mut told);
-                    return Ok(first.map(|at| StatusBatch { at, told }));
+                    self.format.finish(&mut parsed);
+                    return Ok(first.map(|at| StatusBatch { at, parsed }));
                 }
             }
         }
@@ -169,7 +169,7 @@ impl<'a> StatusCollector<'a> {
     }
 
     /// Returns the error of `failed`, with advice on how to get a status line every second.
-    pub(super) fn advised(&self, what: &str) -> LoadError {
+    pub(super) fn failed_with_advice(&self, what: &str) -> LoadError {
         self.failed(&format!("{what}: {}", self.format.advice()))
     }
 }
@@ -177,7 +177,7 @@ impl<'a> StatusCollector<'a> {
 /// Returns an objection if the numbers after a gap of `elapsed` may not cover the whole gap. A total always covers it. A count
 /// does unless the program printed other lines meanwhile, which may have reset it. A rate may apply to any part of the gap.
 fn gap_objection(
-    told: &Told,
+    parsed: &ParsedLines,
     elapsed: Duration,
     usual: Duration,
     passed_over: Option<&str>,
@@ -187,12 +187,12 @@ fn gap_objection(
         Amount::New(count) => count > 0.0 && passed_over.is_some(),
         Amount::Rate(_) => true,
     };
-    if !told.statuses.iter().any(|status| is_doubtful(status.ok)) {
+    if !parsed.statuses.iter().any(|status| is_doubtful(status.ok)) {
         return None;
     }
     let remedy = match passed_over {
         Some(line) => {
-            let line: String = line.chars().take(LONGEST_QUOTE).collect();
+            let line: String = line.chars().take(MAX_QUOTE_LENGTH).collect();
             format!("let the pattern also match lines such as `{line}`")
         }
         None => "have it print a line also when nothing is answered".to_owned(),
@@ -213,12 +213,12 @@ mod tests {
     #[test]
     fn a_rate_is_not_stretched_over_a_gap() {
         let objection = |amount, passed_over| {
-            let told = Told {
+            let parsed = ParsedLines {
                 statuses: vec![OperationStatus::new("", amount, None)],
                 objection: None,
             };
             gap_objection(
-                &told,
+                &parsed,
                 Duration::from_secs(5),
                 Duration::from_secs(1),
                 passed_over,

@@ -12,18 +12,18 @@ use vocab::units::Span;
 use crate::spec::{Mode, Workload};
 
 /// The placeholders that describe the leader, or the first member if there is no leader.
-const OF_MEMBER: [&str; 4] = ["name", "address", "port", "index"];
+const MEMBER_PLACEHOLDERS: [&str; 4] = ["name", "address", "port", "index"];
 
 /// The placeholders of all members, and of the program itself.
-const OF_ALL: [&str; 5] = ["members", "addresses", "count", "data", "seconds"];
+const GLOBAL_PLACEHOLDERS: [&str; 5] = ["members", "addresses", "count", "data", "seconds"];
 
 /// The placeholders for the workload's fields of the same names.
-const OF_WORKLOAD: [&str; 6] = ["clients", "connections", "write", "value", "keys", "rate"];
+const WORKLOAD_PLACEHOLDERS: [&str; 6] = ["clients", "connections", "write", "value", "keys", "rate"];
 
 /// Returns the names of all placeholders.
 pub(super) fn all() -> impl Iterator<Item = &'static str> {
-    let names = OF_MEMBER.into_iter().chain(OF_ALL);
-    names.chain(OF_WORKLOAD)
+    let names = MEMBER_PLACEHOLDERS.into_iter().chain(GLOBAL_PLACEHOLDERS);
+    names.chain(WORKLOAD_PLACEHOLDERS)
 }
 
 /// The placeholders in a text.

@@ -18,13 +18,13 @@ use crate::clock;
 use crate::error::LoadError;
 
 /// The interval for checking whether the program has exited. A process that it left running may keep its output open.
-const LOOK_AGAIN: Duration = Duration::from_millis(100);
+const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The time between SIGTERM and SIGKILL.
-const STOP_WITHIN: Duration = Duration::from_secs(5);
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Longer lines are truncated.
-const LONGEST_LINE: usize = 64 << 10;
+const MAX_LINE_BYTES: usize = 64 << 10;
 
 /// The signal that ends a worker, and the program with it. A worker that starts a program blocks it in all its threads.
 pub(crate) fn stop_signal() -> SigSet {
@@ -39,7 +39,7 @@ pub(crate) struct LoadProcess<'a> {
     outputs: Vec<OutputStream>,
     lines: VecDeque<PrintedLine>,
     log: &'a mut dyn Write,
-    told_to_stop: SignalFd,
+    stop_signals: SignalFd,
 }
 
 /// An event from a running program.
@@ -75,7 +75,7 @@ impl<'a> LoadProcess<'a> {
         let (program, arguments) = argv.split_first().ok_or_else(nothing)?;
         let refused =
             |error: io::Error| LoadError::Program(format!("cannot start `{program}`: {error}"));
-        let told_to_stop = SignalFd::new(&stop_signal()).map_err(io::Error::from)?;
+        let stop_signals = SignalFd::new(&stop_signal()).map_err(io::Error::from)?;
         let mut command = Command::new(program);
         command
             .args(arguments)
@@ -98,7 +98,7 @@ impl<'a> LoadProcess<'a> {
             outputs: outputs.map(OutputStream::new).collect(),
             lines: VecDeque::new(),
             log,
-            told_to_stop,
+            stop_signals,
         })
     }
 
@@ -119,7 +119,7 @@ impl<'a> LoadProcess<'a> {
             let end = self.end()?;
             let wait = match end {
                 Some(_) => Duration::ZERO,
-                None => deadline.since(now).min(LOOK_AGAIN),
+                None => deadline.since(now).min(EXIT_POLL_INTERVAL),
             };
             if !self.read(wait)?
                 && let Some(end) = end
@@ -140,7 +140,7 @@ impl<'a> LoadProcess<'a> {
     /// Fails if a system call fails.
     pub(crate) fn stop(mut self) -> io::Result<()> {
         self.signal(Signal::SIGTERM);
-        let deadline = clock::now() + STOP_WITHIN;
+        let deadline = clock::now() + STOP_TIMEOUT;
         while let ProcessEvent::Line(_) = self.next(deadline)? {}
         Ok(())
     }
@@ -158,7 +158,7 @@ impl<'a> LoadProcess<'a> {
     /// Reads the available output, waiting up to `wait` for some. Returns false if nothing arrived.
     fn read(&mut self, wait: Duration) -> io::Result<bool> {
         let pipes = self.outputs.iter().map(|output| output.pipe.as_fd());
-        let watched = [self.told_to_stop.as_fd()].into_iter().chain(pipes);
+        let watched = [self.stop_signals.as_fd()].into_iter().chain(pipes);
         let mut watched: Vec<PollFd<'_>> = watched
             .map(|fd| PollFd::new(fd, PollFlags::POLLIN))
             .collect();
@@ -226,7 +226,7 @@ impl OutputStream {
         for byte in &buffer[..length] {
             if matches!(byte, b'\n' | b'\r') {
                 self.end_line(at, lines, log);
-            } else if self.partial.len() < LONGEST_LINE {
+            } else if self.partial.len() < MAX_LINE_BYTES {
                 self.partial.push(*byte);
             }
         }

@@ -6,7 +6,7 @@ use super::names::kind;
 
 /// The result of parsing a batch of status lines.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(super) struct Told {
+pub(super) struct ParsedLines {
     pub(super) statuses: Vec<OperationStatus>,
     /// The reason why these numbers must not count in a phase, with a remedy. In messages, the text follows the program's name.
     pub(super) objection: Option<String>,

@@ -14,7 +14,7 @@ use super::{Keys, Workload, YcsbDistribution};
 const ROUNDING: f64 = 1e-9;
 
 /// The size limit of a scan in bytes. etcd's clients reject larger responses.
-const LONGEST_SCAN: u64 = 4_000_000;
+const MAX_SCAN_BYTES: u64 = 4_000_000;
 
 /// A core workload of YCSB.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -192,7 +192,7 @@ pub(super) fn check(workload: &Workload, at: &FieldPath, problems: &mut Problems
     let record = workload.value.0.saturating_add(64);
     if workload
         .scan
-        .is_some_and(|scans| record.saturating_mul(scans.longest.get().into()) > LONGEST_SCAN)
+        .is_some_and(|scans| record.saturating_mul(scans.longest.get().into()) > MAX_SCAN_BYTES)
     {
         problems.add_with_help(
             at.key("scan"),

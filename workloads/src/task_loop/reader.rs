@@ -6,12 +6,12 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::time::timeout;
 
 use super::{Call, Failure, TaskClient};
-use crate::driver::ReadOne;
+use crate::driver::KeyReader;
 use crate::error::LoadError;
 use crate::load::{Access, Found};
 
 /// Limits each attempt, so that one unresponsive member cannot use up the whole timeout.
-const LONGEST: Duration = Duration::from_secs(2);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Reads one value at a time, and switches to another member after a failure.
 pub(crate) struct TaskReader<C> {
@@ -29,7 +29,7 @@ impl<C> TaskReader<C> {
     }
 }
 
-impl<C: TaskClient> ReadOne for TaskReader<C> {
+impl<C: TaskClient> KeyReader for TaskReader<C> {
     fn server(&mut self) -> SocketAddr {
         self.client.choose(None)
     }
@@ -43,7 +43,7 @@ impl<C: TaskClient> ReadOne for TaskReader<C> {
             scan: None,
         };
         self.runtime.block_on(async {
-            let failure = match timeout(limit.min(LONGEST), self.client.call(call)).await {
+            let failure = match timeout(limit.min(ATTEMPT_TIMEOUT), self.client.call(call)).await {
                 Ok(Ok(found)) => return Ok(found),
                 Ok(Err(failure)) => failure,
                 Err(_) => Failure::new(ErrorKind::Timeout, "no answer in time"),

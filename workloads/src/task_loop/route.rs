@@ -12,7 +12,7 @@ pub(crate) struct Route {
     servers: Vec<SocketAddr>,
     current: SocketAddr,
     /// Whether a redirect chose the current server. A redirect is more recent than the leader watch's information.
-    was_sent: bool,
+    was_redirected: bool,
 }
 
 impl Route {
@@ -21,7 +21,7 @@ impl Route {
         Route {
             servers: servers.to_vec(),
             current: servers[first % servers.len()],
-            was_sent: false,
+            was_redirected: false,
         }
     }
 
@@ -36,7 +36,7 @@ impl Route {
     }
 
     pub(crate) fn choose(&mut self, leader: Option<SocketAddr>) -> SocketAddr {
-        self.current = leader.filter(|_| !self.was_sent).unwrap_or(self.current);
+        self.current = leader.filter(|_| !self.was_redirected).unwrap_or(self.current);
         self.current
     }
 
@@ -46,7 +46,7 @@ impl Route {
         let leader = named
             .and_then(|name| members.resolve(name))
             .filter(|address| self.servers.contains(address));
-        self.was_sent = leader.is_some();
+        self.was_redirected = leader.is_some();
         self.current = leader.unwrap_or_else(|| members.after(self.current));
         let to = match (leader, named) {
             (Some(leader), _) => leader.to_string(),
@@ -65,7 +65,7 @@ impl Route {
             ErrorKind::Connection | ErrorKind::Timeout | ErrorKind::ClusterDown
         ) {
             self.current = MemberAddresses::new(&self.servers).after(self.current);
-            self.was_sent = false;
+            self.was_redirected = false;
         }
     }
 }

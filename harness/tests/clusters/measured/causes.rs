@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use crate::support::lab::{Lab, TRIES, report_repeat};
+use crate::support::lab::{Lab, MAX_ATTEMPTS, report_repeat};
 use crate::support::needs_program;
 use crate::support::program::Ended;
 
@@ -47,7 +47,7 @@ fn diagnose(lab: &Lab, flaw: &str, more: &str) -> (Vec<String>, Ended) {
 
 /// Other work on the machine may leave the cause of one run unknown, but it must never lead to a wrong one.
 fn assert_named(lab: &Lab, flaw: &str, more: &str) -> Ended {
-    for _ in 0..TRIES {
+    for _ in 0..MAX_ATTEMPTS {
         let (named, ended) = diagnose(lab, flaw, more);
         // A symptom is also reported when the cause is unknown.
         if let Some(first) = named.first().filter(|name| *name != "memory-growth") {

@@ -26,11 +26,11 @@ const APT_HAS_A_CACHE: &str = r#"echo 'Dir::Cache { pkgcache "/run/pkgcache.bin"
 const SECRET: &str = "hunter2-of-the-registry";
 
 /// Asserts that no file below `dir` contains any of the secrets.
-fn assert_tells_nothing_of(dir: &Path, secrets: &[&str]) {
+fn assert_contains_no_secret(dir: &Path, secrets: &[&str]) {
     for entry in fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {
-            assert_tells_nothing_of(&path, secrets);
+            assert_contains_no_secret(&path, secrets);
             continue;
         }
         let bytes = fs::read(&path).unwrap();
@@ -125,7 +125,7 @@ faults: [{{name: slow, type: {{process.pause: {{for: 100ms, period: 300ms}}}}, o
     assert_eq!(run.trials().unwrap().len(), 1);
     let key = fs::read_to_string(hosts.dir().join("key")).unwrap();
     let of_the_key = key.lines().nth(1).unwrap();
-    assert_tells_nothing_of(run.path(), &[SECRET, of_the_key]);
+    assert_contains_no_secret(run.path(), &[SECRET, of_the_key]);
     hosts.on(1, "test ! -e /run/bench/.cache && test ! -e /root/.cache");
     hosts.heal("prepared");
 

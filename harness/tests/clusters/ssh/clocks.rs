@@ -19,7 +19,7 @@ faults: [{name: slow, type: {process.pause: {for: 200ms, period: 500ms}}, on: {n
 ";
 
 /// A bound that is much longer than the trial and much shorter than any clock offset.
-const NEAR: f64 = 3600.0;
+const MAX_TRIAL_SECONDS: f64 = 3600.0;
 
 #[test]
 fn timestamps_use_the_controllers_clock() {
@@ -73,7 +73,7 @@ fn timestamps_use_the_controllers_clock() {
         .map(|event| event.at)
         .chain(samples)
         .chain(probes);
-    let far = times.filter(|time| time.seconds().abs() > NEAR);
+    let far = times.filter(|time| time.seconds().abs() > MAX_TRIAL_SECONDS);
     assert_eq!(far.collect::<Vec<TrialTime>>(), []);
 
     let intervals = trial.intervals().unwrap();

@@ -41,7 +41,7 @@ fn tolerates_interactive_ssh_settings() {
     let own = hosts.file("own_config", &(sane + &more));
     let file = hosts.experiment("terminal", QUIET);
     change(&file, config.to_str().unwrap(), own.to_str().unwrap());
-    hosts.instead(1, "odd-shell", ODD_SHELL);
+    hosts.shadow_program(1, "odd-shell", ODD_SHELL);
     let shell = "sed -i 's,^root:.*,root:x:0:0:root:/root:/usr/local/bin/odd-shell,' /etc/passwd";
     hosts.on(1, shell);
     hosts.check(&file).expect(0);

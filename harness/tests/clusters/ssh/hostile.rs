@@ -18,7 +18,7 @@ printf 'vax\033[31m"$(touch /tmp/witness)`touch /tmp/witness`\047; touch /tmp/wi
 "#;
 
 /// Asserts that no injected command ran on the host or locally, and that no escape sequence was printed.
-fn assert_not_obeyed(hosts: &Hosts, said: &str) {
+fn assert_not_executed(hosts: &Hosts, said: &str) {
     for witness in [hosts.dir().join("h1/tmp/witness"), "/tmp/witness".into()] {
         assert!(!witness.exists(), "{}: {said}", witness.display());
     }
@@ -40,7 +40,7 @@ fn tolerates_output_from_the_login_shell() {
     let checked = hosts.check(&file);
     checked.expect(0);
     for said in [checked.said(), hosts.heal("talkative")] {
-        assert_not_obeyed(&hosts, &said);
+        assert_not_executed(&hosts, &said);
     }
 }
 
@@ -48,22 +48,22 @@ fn tolerates_output_from_the_login_shell() {
 fn remote_output_is_shown_but_not_executed() {
     let Some(hosts) = Hosts::up(2) else { return };
     let file = hosts.experiment("odd", QUIET);
-    hosts.instead(1, "uname", ARCHITECTURE);
+    hosts.shadow_program(1, "uname", ARCHITECTURE);
     let refused = hosts.check(&file);
     refused.expect(4).says(&[
         "h1",
         "vax\\u{1b}[31m",
         "build depbench for that architecture",
     ]);
-    assert_not_obeyed(&hosts, &refused.said());
+    assert_not_executed(&hosts, &refused.said());
 
     // The agent's last output must be sanitised too.
     hosts.on(1, "rm /usr/local/bin/uname");
-    hosts.instead(1, "odd", "cat /tmp/last-words >&2; exit 1");
+    hosts.shadow_program(1, "odd", "cat /tmp/last-words >&2; exit 1");
     let last_words = "\u{1b}[31m$(touch /tmp/witness)\u{7}\n";
     fs::write(hosts.dir().join("h1/tmp/last-words"), last_words).unwrap();
     let odd = "login: {program: /usr/local/bin/odd}";
     let refused = hosts.check(&hosts.experiment_with("odd", odd, QUIET));
     refused.expect(4).says(&["h1", "\\u{1b}[31m$(touch"]);
-    assert_not_obeyed(&hosts, &refused.said());
+    assert_not_executed(&hosts, &refused.said());
 }

@@ -9,7 +9,7 @@ use std::sync::OnceLock;
 use results::RunDir;
 use tempfile::TempDir;
 
-use crate::support::lab::{TRIES, report_repeat};
+use crate::support::lab::{MAX_ATTEMPTS, report_repeat};
 use crate::support::leftovers::{pids, texts};
 use crate::support::program::{Ended, Program};
 use crate::support::{
@@ -142,7 +142,7 @@ impl Hosts {
     /// Runs an experiment until all its trials are valid, and returns the results.
     pub(crate) fn run_valid(&self, file: &Path) -> RunDir {
         let out = file.with_extension("out");
-        let mut left = TRIES;
+        let mut left = MAX_ATTEMPTS;
         loop {
             let ended = self.start_run(file).end();
             if ended.status.success() {
@@ -152,7 +152,7 @@ impl Hosts {
             println!("{ended}");
             report_repeat("the run was inconclusive");
             left -= 1;
-            assert!(left > 0, "{TRIES} runs were invalid");
+            assert!(left > 0, "{MAX_ATTEMPTS} runs were invalid");
             fs::remove_dir_all(&out).unwrap();
         }
     }
@@ -192,7 +192,7 @@ impl Hosts {
     }
 
     /// Installs a script on a host that shadows `program`.
-    pub(crate) fn instead(&self, host: usize, program: &str, script: &str) {
+    pub(crate) fn shadow_program(&self, host: usize, program: &str, script: &str) {
         let path = self.dir().join(format!("h{host}/tmp/{program}"));
         fs::write(path, format!("#!/bin/sh\n{script}\n")).unwrap();
         self.on(
@@ -265,7 +265,7 @@ impl Hosts {
     }
 
     /// Returns the journal entries and node directories on all hosts except `host`.
-    pub(crate) fn left_but_on(&self, host: usize) -> Vec<PathBuf> {
+    pub(crate) fn leftovers_except_on(&self, host: usize) -> Vec<PathBuf> {
         let mut left = self.left();
         left.retain(|path| !path.starts_with(self.state(host)));
         left

@@ -59,7 +59,7 @@ fn a_link_is_cut_for_longer_than_the_lease() {
     hosts.link("cut", slow);
     // The node is unreachable, so it must detect the loss of its controller by itself.
     wait_until("the cut-off host healed itself", || {
-        hosts.left().len() == hosts.left_but_on(slow).len()
+        hosts.left().len() == hosts.leftovers_except_on(slow).len()
     });
     hosts.link("join", slow);
     let (said, noted) = assert_lost_once(run, &file.with_extension("out"), slow);
@@ -94,7 +94,7 @@ fn a_run_is_interrupted_while_a_host_is_unreachable() {
         "run --resume ",
     ]);
     // The controller has cleaned up the reachable hosts itself.
-    assert_eq!(hosts.left_but_on(away), Vec::<PathBuf>::new(), "{ended}");
+    assert_eq!(hosts.leftovers_except_on(away), Vec::<PathBuf>::new(), "{ended}");
     // The unreachable host cleans up when its lease expires.
     hosts.assert_clean();
     hosts.link("join", away);
@@ -108,7 +108,7 @@ fn a_host_loses_its_power_and_starts_again() {
     let slow = slow_host(&mut run);
     hosts.link("crash", slow);
     assert!(
-        hosts.left().len() > hosts.left_but_on(slow).len(),
+        hosts.left().len() > hosts.leftovers_except_on(slow).len(),
         "nothing could undo anything there"
     );
     // The cgroups belong to this machine, so they survive the host's simulated power loss.
@@ -132,7 +132,7 @@ fn a_host_does_not_rejoin_in_time() {
     let host = format!("h{slow}");
     run.end().expect(4).says(&[&host, "--resume"]);
     wait_until("the other hosts are clean", || {
-        hosts.left_but_on(slow).is_empty()
+        hosts.leftovers_except_on(slow).is_empty()
     });
 
     let unreached = hosts.depbench(&["heal", file.to_str().unwrap()]);
@@ -170,7 +170,7 @@ fn waiting_for_a_host_that_is_lost_can_be_interrupted() {
     run.signal(Signal::SIGINT);
     let ended = run.end();
     ended.expect(130).says(&["run --resume "]);
-    assert_eq!(hosts.left_but_on(slow), Vec::<PathBuf>::new(), "{ended}");
+    assert_eq!(hosts.leftovers_except_on(slow), Vec::<PathBuf>::new(), "{ended}");
     hosts.assert_no_masters();
     hosts.link("boot", slow);
     hosts.heal("waited");

@@ -9,7 +9,7 @@ use crate::support::wait_until;
 fn reports_a_hung_shell() {
     let Some(hosts) = Hosts::up(2) else { return };
     let file = hosts.experiment("hung", QUIET);
-    hosts.instead(1, "uname", "exec sleep 100000");
+    hosts.shadow_program(1, "uname", "exec sleep 100000");
     // Both commands wait for the same timeout, so they run concurrently.
     let verbs = ["heal", "check"].map(|verb| hosts.start(&[verb, file.to_str().unwrap()]));
     for verb in verbs {
@@ -29,7 +29,7 @@ fn waits_for_a_slow_upload() {
     hosts.on(1, "rm /root/.cache/depbench/*");
     // Only the upload runs `cat` on standard input.
     let late = "[ $# -gt 0 ] || sleep 25\nexec /bin/cat \"$@\"";
-    hosts.instead(1, "cat", late);
+    hosts.shadow_program(1, "cat", late);
     hosts.check(&file).expect(0);
 }
 
@@ -40,7 +40,7 @@ fn network_faults_need_connection_details_from_sshd() {
     let rest = QUIET.replace("baseline: 1s", "baseline: 1s, fault: 1s") + fault;
     let file = hosts.experiment_with("untold", "data_address: 10.78.0.11", &rest);
     hosts.check(&file).never_says(&["SSH_CONNECTION"]);
-    hosts.instead(1, "sh", "unset SSH_CONNECTION; exec /bin/sh \"$@\"");
+    hosts.shadow_program(1, "sh", "unset SSH_CONNECTION; exec /bin/sh \"$@\"");
     let told = "on h1: sshd on the node does not identify the controller's connection";
     hosts.check(&file).expect(4).says(&[told]);
 }
@@ -55,7 +55,7 @@ fn formatting_is_announced_and_can_be_interrupted() {
     let file = hosts.experiment("large", QUIET);
     let prepared = format!("roles: [server], prepare: {{mkfs: {{device: {device}}}}}}}");
     change(&file, "roles: [server]}", &prepared);
-    hosts.instead(1, "mkfs.ext4", "exec sleep 77777");
+    hosts.shadow_program(1, "mkfs.ext4", "exec sleep 77777");
     let is_formatting = || hosts.runs(1, "sleep 77777");
     let run = ["run", file.to_str().unwrap(), "--out", "out"];
     let consent = ["--yes-format", &format!("h1:{device}")];

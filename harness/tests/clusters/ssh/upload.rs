@@ -9,7 +9,7 @@ use super::hosts::{Hosts, change};
 use crate::support::{PROGRAM, wait_until};
 
 /// The number of bytes that the host reads before it stalls.
-const TAKEN: usize = 5_000_000;
+const BYTES_BEFORE_STALL: usize = 5_000_000;
 
 /// Where the first host keeps programs.
 pub(super) fn cache(hosts: &Hosts) -> PathBuf {
@@ -37,8 +37,8 @@ fn an_interrupted_upload_stops_promptly_and_resumes() {
     let Some(hosts) = Hosts::bare(2) else { return };
     let file = hosts.experiment("uploaded", QUIET);
     let stalling =
-        format!("[ $# -gt 0 ] && exec /bin/cat \"$@\"\nhead -c {TAKEN}\nexec sleep 100000");
-    hosts.instead(1, "cat", &stalling);
+        format!("[ $# -gt 0 ] && exec /bin/cat \"$@\"\nhead -c {BYTES_BEFORE_STALL}\nexec sleep 100000");
+    hosts.shadow_program(1, "cat", &stalling);
     let mut controller = hosts.at_terminal(&["run", file.to_str().unwrap(), "--out", "out"]);
     let partial = || {
         let mut entries = fs::read_dir(cache(&hosts)).into_iter().flatten().flatten();
@@ -46,7 +46,7 @@ fn an_interrupted_upload_stops_promptly_and_resumes() {
     };
     wait_until("the upload stalls, and is shown", || {
         let taken = partial().map_or(0, |entry| entry.metadata().unwrap().len());
-        taken == TAKEN as u64 && shows_share(&controller.said())
+        taken == BYTES_BEFORE_STALL as u64 && shows_share(&controller.said())
     });
     controller.press_ctrl_c();
     let ended = controller.end();
@@ -57,7 +57,7 @@ fn an_interrupted_upload_stops_promptly_and_resumes() {
     hosts.assert_no_masters();
 
     hosts.on(1, "rm /usr/local/bin/cat");
-    let told = format!("of which {} are already there\n", mebibytes(TAKEN));
+    let told = format!("of which {} are already there\n", mebibytes(BYTES_BEFORE_STALL));
     hosts.check(&file).expect(0).says(&[&told]);
     assert!(partial().is_none());
 }

@@ -9,7 +9,7 @@ use std::path::Path;
 use depbench::run::RunReport;
 use results::RunDir;
 
-use super::lab::{TRIES, report_repeat};
+use super::lab::{MAX_ATTEMPTS, report_repeat};
 use super::needs_program;
 use super::program::Ended;
 
@@ -180,7 +180,7 @@ impl Testbed<'_> {
     }
 
     fn until_decided(&self, arguments: &[&str]) -> Ended {
-        for _ in 0..TRIES {
+        for _ in 0..MAX_ATTEMPTS {
             let ended = self.call(&[arguments, &["--out=out"]].concat());
             if ended.status.code() != Some(2) {
                 return ended;
@@ -189,7 +189,7 @@ impl Testbed<'_> {
             report_repeat("the run was inconclusive");
             fs::remove_dir_all(self.dir.join("out")).unwrap();
         }
-        panic!("{arguments:?} was inconclusive {TRIES} times");
+        panic!("{arguments:?} was inconclusive {MAX_ATTEMPTS} times");
     }
 
     fn results(&self) -> RunDir {

@@ -14,7 +14,7 @@ use super::program::{Ended, Program};
 use super::{NOBODY, PROGRAM, install_program, needs_root, wait_until_none};
 
 /// How often an inconclusive experiment is run before its test fails. A wrong verdict is never repeated.
-pub const TRIES: usize = 3;
+pub const MAX_ATTEMPTS: usize = 3;
 
 /// A load that leaves most of a CPU to the tests beside it.
 pub const LIGHT: &str = "workload: {clients: 8, connections: 4, mode: {open: {rate: 200/s}}}\n";
@@ -139,9 +139,9 @@ impl Lab {
         })
     }
 
-    /// Repeats a run whose trials are invalid, [`TRIES`] times at most; then the test fails with the reasons.
+    /// Repeats a run whose trials are invalid, [`MAX_ATTEMPTS`] times at most; then the test fails with the reasons.
     pub fn until_valid<T>(&self, run: impl Fn() -> T) -> T {
-        let mut left = TRIES;
+        let mut left = MAX_ATTEMPTS;
         loop {
             // Remove the results of the previous attempt.
             let _none = fs::remove_dir_all(self.out());
@@ -152,7 +152,7 @@ impl Lab {
             }
             report_repeat(&reasons.join("; "));
             left -= 1;
-            assert!(left > 0, "{TRIES} runs were invalid: {reasons:#?}");
+            assert!(left > 0, "{MAX_ATTEMPTS} runs were invalid: {reasons:#?}");
         }
     }
 

@@ -5,20 +5,20 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 /// This is longer than any wait in these tests should take, even on a busy machine.
-pub const PATIENCE: Duration = Duration::from_secs(300);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The polling interval.
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// Polls until `look` returns a value, and returns that value.
 pub fn wait_for<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     loop {
         let began = Instant::now();
         if let Some(found) = look() {
             return found;
         }
-        assert!(Instant::now() < deadline, "not within {PATIENCE:?}: {what}");
+        assert!(Instant::now() < deadline, "not within {WAIT_TIMEOUT:?}: {what}");
         // Poll less often if the check is expensive, so that it leaves the CPU to the process under test.
         sleep((began.elapsed() * 4).clamp(PAUSE, PAUSE * 10));
     }
@@ -31,7 +31,7 @@ pub fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
 
 /// Polls until `look` returns an empty result.
 pub fn wait_until_none<T: Debug + Default + PartialEq>(what: &str, mut look: impl FnMut() -> T) {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     loop {
         let left = look();
         if left == T::default() {
@@ -39,7 +39,7 @@ pub fn wait_until_none<T: Debug + Default + PartialEq>(what: &str, mut look: imp
         }
         assert!(
             Instant::now() < deadline,
-            "still there after {PATIENCE:?}: {what}: {left:#?}"
+            "still there after {WAIT_TIMEOUT:?}: {what}: {left:#?}"
         );
         sleep(PAUSE);
     }

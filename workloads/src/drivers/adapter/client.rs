@@ -14,7 +14,7 @@ use crate::error::LoadError;
 use crate::load::Found;
 use crate::task_loop::{Call, Failure, Route, TaskClient};
 
-const CONNECT_WITHIN: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long an adapter must stay silent after its first `connect`. A closed loop leaves no pause in which an extra reply shows.
 const SILENCE_AFTER_CONNECT: Duration = Duration::from_millis(50);
@@ -100,10 +100,10 @@ impl TaskClient for AdapterClient {
                 .as_mut()
                 .map_or(Ok(()), AdapterProcess::check_silent)
         };
-        match timeout(CONNECT_WITHIN, connect).await {
+        match timeout(CONNECT_TIMEOUT, connect).await {
             Ok(connected) => connected.map_err(|failure| failure.to_string()),
             Err(_) => Err(format!(
-                "the adapter did not answer `connect` within {CONNECT_WITHIN:?}"
+                "the adapter did not answer `connect` within {CONNECT_TIMEOUT:?}"
             )),
         }
     }

@@ -48,7 +48,7 @@ impl Driver for AdapterDriver {
         &self,
         servers: &'s [SocketAddr],
         settings: &DriverSettings,
-    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
         let spec = settings.adapter.clone().ok_or(LoadError::NoDriver)?;
         let client = AdapterClient::start(spec, Route::new(servers, 0), Rc::default());
         Ok(Box::new(TaskReader::new(client)?))

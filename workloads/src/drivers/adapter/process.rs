@@ -21,10 +21,10 @@ use super::lines::{self, Answer, PING};
 use crate::task_loop::Failure;
 
 /// A worker has 30 s to get ready.
-const START_WITHIN: Duration = Duration::from_secs(20);
+const START_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A workload's values are at most 1 MiB long.
-const LONGEST_LINE_MIB: u64 = 2;
+const MAX_LINE_MIB: u64 = 2;
 
 /// The maximum number of pings that are timed, and the time after which no further one is sent.
 const PINGS: (usize, Duration) = (100, Duration::from_millis(200));
@@ -90,12 +90,12 @@ impl AdapterProcess {
     }
 
     async fn ping(&mut self) -> Result<(), String> {
-        match timeout(START_WITHIN, self.ask(PING)).await {
+        match timeout(START_TIMEOUT, self.ask(PING)).await {
             Ok(Ok(Answer::Done(_))) => Ok(()),
             Ok(Ok(_)) => Err("the adapter must answer the line `ping` with `ok`".to_owned()),
             Ok(Err(failure)) => Err(failure.detail),
             Err(_) => Err(format!(
-                "the adapter did not answer the line `ping` within {START_WITHIN:?}: does it flush its output after each line?"
+                "the adapter did not answer the line `ping` within {START_TIMEOUT:?}: does it flush its output after each line?"
             )),
         }
     }
@@ -104,7 +104,7 @@ impl AdapterProcess {
     pub(super) async fn ask(&mut self, request: &[u8]) -> Result<Answer, Failure> {
         self.check_silent()?;
         let mut line = Vec::new();
-        let mut output = (&mut self.output).take(LONGEST_LINE_MIB << 20);
+        let mut output = (&mut self.output).take(MAX_LINE_MIB << 20);
         let read: io::Result<usize> = async {
             self.input.write_all(request).await?;
             output.read_until(b'\n', &mut line).await
@@ -112,7 +112,7 @@ impl AdapterProcess {
         .await;
         let detail = match read {
             Ok(_) if line.ends_with(b"\n") => return lines::answer(request, &String::from_utf8_lossy(&line)),
-            _ if output.limit() == 0 => format!("the adapter printed a line of more than {LONGEST_LINE_MIB} MiB"),
+            _ if output.limit() == 0 => format!("the adapter printed a line of more than {MAX_LINE_MIB} MiB"),
             _ => "the adapter ended without an answer; its standard error is in the log of the load worker".to_owned(),
         };
         Err(Failure::new(ErrorKind::Connection, detail))
@@ -143,7 +143,7 @@ impl AdapterProcess {
     /// Discards the reply to a request that timed out. Returns the adapter if it can be used again.
     pub(super) async fn skip_late_reply(mut self) -> Option<AdapterProcess> {
         let mut line = Vec::new();
-        let mut output = (&mut self.output).take(LONGEST_LINE_MIB << 20);
+        let mut output = (&mut self.output).take(MAX_LINE_MIB << 20);
         output.read_until(b'\n', &mut line).await.ok()?;
         (line.ends_with(b"\n") && lines::is_answer(&String::from_utf8_lossy(&line))).then_some(self)
     }

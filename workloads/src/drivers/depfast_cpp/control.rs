@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use results::OpKind;
 
-use super::START_WITHIN;
+use super::START_TIMEOUT;
 use crate::exchange::{Blocking, Exchange, invalid, length_at, set_length};
 
 /// The type of the transactions that write.
@@ -74,7 +74,7 @@ impl ControlConnection {
         procedures: Procedures,
     ) -> io::Result<ControlConnection> {
         let blocking = Blocking::new()?;
-        let exchange = blocking.within(START_WITHIN, Exchange::connect(address))?;
+        let exchange = blocking.within(START_TIMEOUT, Exchange::connect(address))?;
         Ok(ControlConnection {
             exchange,
             blocking,
@@ -109,7 +109,7 @@ impl ControlConnection {
                 )),
             };
         self.blocking
-            .within(START_WITHIN, self.exchange.ask(&request, parse))
+            .within(START_TIMEOUT, self.exchange.ask(&request, parse))
     }
 }
 

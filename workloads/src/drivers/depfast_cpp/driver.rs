@@ -25,7 +25,7 @@ impl Driver for DeptranDriver {
         &self,
         _: &'s [SocketAddr],
         _: &DriverSettings,
-    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
         Err(LoadError::NoDriver)
     }
 }

@@ -63,7 +63,7 @@ impl TaskClient for Caller {
 
     async fn recover(&mut self, kind: ErrorKind) {
         match kind {
-            ErrorKind::Connection => self.member.clone().broke(),
+            ErrorKind::Connection => self.member.clone().mark_broken(),
             // Reconnect, as all other drivers do, so that TCP's retransmission backoff does not outlast a partition.
             ErrorKind::Timeout => self.member.renew(),
             _ => {}

@@ -86,7 +86,7 @@ impl MemberChannel {
     }
 
     /// Removes the channel from the rotation until it has reconnected.
-    pub(super) fn broke(self: Rc<Self>) {
+    pub(super) fn mark_broken(self: Rc<Self>) {
         if !self.is_broken.replace(true) {
             self.renew();
             tokio::task::spawn_local(async move {

@@ -10,7 +10,7 @@ use crate::drivers::prelude::*;
 use crate::leader_watch::ANSWER_TIMEOUT;
 use crate::task_loop;
 
-const CONNECT_WITHIN: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(crate) struct EtcdDriver;
 
@@ -31,7 +31,7 @@ impl Driver for EtcdDriver {
 
     fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
         let watch = watch_leader(job)?;
-        let connector = Connector::with(&job.credentials, CONNECT_WITHIN)?;
+        let connector = Connector::with(&job.credentials, CONNECT_TIMEOUT)?;
         // Every channel in use counts as one of the workload's connections. With more of them etcd would be slower.
         let channels_each = if job.to_leader { 1 } else { job.servers.len() };
         let count = job.connections() as usize;
@@ -48,7 +48,7 @@ impl Driver for EtcdDriver {
         &self,
         servers: &'s [SocketAddr],
         _: &DriverSettings,
-    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
         Ok(Box::new(EtcdReader::new(servers)?))
     }
 }

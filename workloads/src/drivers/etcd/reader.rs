@@ -7,11 +7,11 @@ use tokio::time::timeout;
 
 use super::client::{EtcdClient, reason};
 use super::connector::Connector;
-use crate::driver::ReadOne;
+use crate::driver::KeyReader;
 use crate::load::{Found, read_value};
 
 /// Limits each attempt, so that one unresponsive member cannot use up the whole timeout.
-const LONGEST: Duration = Duration::from_secs(1);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Reads one value at a time, and switches to the next member after a failure.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ impl<'s> EtcdReader<'s> {
             .build()?;
         let client = {
             let _inside = runtime.enter();
-            Connector::new(LONGEST).lazy(servers[0])
+            Connector::new(ATTEMPT_TIMEOUT).lazy(servers[0])
         };
         Ok(EtcdReader {
             servers,
@@ -40,7 +40,7 @@ impl<'s> EtcdReader<'s> {
     }
 }
 
-impl ReadOne for EtcdReader<'_> {
+impl KeyReader for EtcdReader<'_> {
     fn server(&mut self) -> SocketAddr {
         self.servers[self.at]
     }
@@ -49,7 +49,7 @@ impl ReadOne for EtcdReader<'_> {
         let EtcdReader {
             runtime, client, ..
         } = self;
-        let limit = limit.min(LONGEST);
+        let limit = limit.min(ATTEMPT_TIMEOUT);
         let answer = runtime.block_on(async { timeout(limit, client.get(key.to_vec())).await });
         let failure = match answer {
             Ok(Ok(value)) => return Ok(value.as_deref().map(read_value)),
@@ -59,7 +59,7 @@ impl ReadOne for EtcdReader<'_> {
         let server = self.servers[self.at];
         self.at = (self.at + 1) % self.servers.len();
         let _inside = self.runtime.enter();
-        self.client = Connector::new(LONGEST).lazy(self.servers[self.at]);
+        self.client = Connector::new(ATTEMPT_TIMEOUT).lazy(self.servers[self.at]);
         Err(format!("{server}: {failure}"))
     }
 }

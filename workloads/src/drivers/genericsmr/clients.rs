@@ -142,7 +142,7 @@ impl ClientGroup for ReplicaClients {
     }
 
     /// Requests time out individually instead of closing the connection, because a new connection would get no replies.
-    fn waits_since(&self, _: usize) -> Option<Monotonic> {
+    fn oldest_send_time(&self, _: usize) -> Option<Monotonic> {
         None
     }
 

@@ -15,7 +15,7 @@ use crate::report::SILENCE;
 const MAX_UNWRITTEN: usize = 64 << 10;
 
 /// The time that a replica is given to register client ids. It may crash if it does so while it executes commands.
-pub(super) const REGISTERED_WITHIN: Duration = Duration::from_millis(500);
+pub(super) const REGISTRATION_DELAY: Duration = Duration::from_millis(500);
 
 /// The number of bits in a command's number. Copilot's replicas keep a table of these numbers for each client.
 const OP_BITS: u32 = 21;
@@ -55,7 +55,7 @@ pub(super) struct ReplicaConnection {
     pub(super) cursor: u64,
     /// The requests to resend.
     retries: VecDeque<u64>,
-    debt: Option<Outstanding>,
+    outstanding: Option<Outstanding>,
     buffers: Buffers,
 }
 
@@ -76,7 +76,7 @@ impl ReplicaConnection {
             registered: None,
             cursor: 0,
             retries: VecDeque::new(),
-            debt: None,
+            outstanding: None,
             buffers: Buffers::default(),
         }
     }
@@ -84,7 +84,7 @@ impl ReplicaConnection {
     /// Returns whether the replica has had time to register the ids.
     pub(super) fn is_registered(&self, now: Monotonic) -> bool {
         let registered = self.registered;
-        registered.is_some_and(|since| now.since(since) >= REGISTERED_WITHIN)
+        registered.is_some_and(|since| now.since(since) >= REGISTRATION_DELAY)
     }
 
     pub(super) fn is_open(&self) -> bool {
@@ -93,7 +93,7 @@ impl ReplicaConnection {
 
     pub(super) fn close(&mut self) {
         self.connection.close();
-        self.debt = None;
+        self.outstanding = None;
         self.buffers.clear();
     }
 
@@ -107,9 +107,9 @@ impl ReplicaConnection {
     /// Returns whether the replica has had outstanding requests for `SILENCE` without responding. It is true once per such
     /// period.
     pub(super) fn is_silent(&mut self, now: Monotonic) -> bool {
-        let debt = self.debt.as_mut().filter(|debt| debt.report_at <= now);
-        debt.is_some_and(|debt| {
-            debt.report_at = now + SILENCE;
+        let outstanding = self.outstanding.as_mut().filter(|outstanding| outstanding.report_at <= now);
+        outstanding.is_some_and(|outstanding| {
+            outstanding.report_at = now + SILENCE;
             true
         })
     }
@@ -133,8 +133,8 @@ impl ReplicaConnection {
             pending.last_sent = now;
             let (client, op) = ids.command(seq);
             messages::propose(out, client, op, &pending.flight.request);
-            let report_at = self.debt.map_or(now + SILENCE, |debt| debt.report_at);
-            self.debt = Some(Outstanding {
+            let report_at = self.outstanding.map_or(now + SILENCE, |outstanding| outstanding.report_at);
+            self.outstanding = Some(Outstanding {
                 last: seq,
                 report_at,
             });
@@ -164,15 +164,15 @@ impl ReplicaConnection {
         state: &mut SessionState,
         mut answered: impl FnMut(&mut SessionState, u64, ProposeReply),
     ) -> io::Result<()> {
-        let ReplicaConnection { debt, buffers, .. } = self;
+        let ReplicaConnection { outstanding, buffers, .. } = self;
         let parse = |bytes: &[u8]| {
             let Some((reply, length)) = ProposeReply::parse(bytes)? else {
                 return Ok(None);
             };
             let seq = request_of(reply.op, state.below());
-            if let Some(owed) = debt {
+            if let Some(owed) = outstanding {
                 owed.report_at = now + SILENCE;
-                debt.take_if(|owed| request_of(reply.op, owed.last) == owed.last);
+                outstanding.take_if(|owed| request_of(reply.op, owed.last) == owed.last);
             }
             answered(state, seq, reply);
             Ok(Some(length))

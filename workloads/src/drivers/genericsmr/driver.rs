@@ -26,7 +26,7 @@ impl Driver for GenericsmrDriver {
         &self,
         servers: &'s [SocketAddr],
         _: &DriverSettings,
-    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
         Ok(Box::new(SmrReader::new(servers)))
     }
 }

@@ -2,14 +2,14 @@ use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 
-use super::connection::REGISTERED_WITHIN;
+use super::connection::REGISTRATION_DELAY;
 use super::enrolment::Enrolment;
 use super::messages::{self, ProposeReply};
-use crate::driver::ReadOne;
+use crate::driver::KeyReader;
 use crate::load::{Found, LoadRequest};
 
 /// Limits each attempt, so that one unresponsive replica cannot use up the whole timeout.
-const LONGEST: Duration = Duration::from_secs(1);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Reads one value at a time, and switches to the next replica after a failure.
 #[derive(Debug)]
@@ -46,7 +46,7 @@ impl<'s> SmrReader<'s> {
     }
 }
 
-impl ReadOne for SmrReader<'_> {
+impl KeyReader for SmrReader<'_> {
     fn server(&mut self) -> SocketAddr {
         self.replicas
             .as_ref()
@@ -61,7 +61,7 @@ impl ReadOne for SmrReader<'_> {
             Some(replicas) => replicas,
             none => none.insert(Replicas::connect(self.supervisors[0])?),
         };
-        Ok(replicas.read(key, limit.min(LONGEST))?.map(Found::Write))
+        Ok(replicas.read(key, limit.min(ATTEMPT_TIMEOUT))?.map(Found::Write))
     }
 }
 
@@ -73,7 +73,7 @@ impl Replicas {
         let connect = |server: SocketAddr| {
             let mut registration = Vec::new();
             messages::register(&mut registration, client);
-            let mut stream = TcpStream::connect_timeout(&server, LONGEST)?;
+            let mut stream = TcpStream::connect_timeout(&server, ATTEMPT_TIMEOUT)?;
             stream.write_all(&registration)?;
             Ok(ReaderConnection {
                 server,
@@ -86,7 +86,7 @@ impl Replicas {
             .into_iter()
             .map(|server| connect(server).map_err(|error: io::Error| format!("{server}: {error}")));
         let replicas = replicas.collect::<Result<Vec<_>, _>>()?;
-        std::thread::sleep(REGISTERED_WITHIN);
+        std::thread::sleep(REGISTRATION_DELAY);
         Ok(Replicas {
             client,
             replicas,

@@ -17,10 +17,10 @@ use super::spec::HttpSpec;
 use crate::load::{Access, Found};
 use crate::task_loop::{Call, Failure, Route, TaskClient};
 
-const CONNECT_WITHIN: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The longest value of a workload fits, even if JSON escapes each of its bytes.
-const LONGEST_BODY_MIB: usize = 8;
+const MAX_BODY_MIB: usize = 8;
 
 /// One client with its connection.
 pub(super) struct HttpClient {
@@ -46,7 +46,7 @@ impl HttpClient {
     }
 
     async fn open(&self) -> io::Result<SendRequest<String>> {
-        let stream = timeout(CONNECT_WITHIN, TcpStream::connect(self.route.current())).await??;
+        let stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(self.route.current())).await??;
         stream.set_nodelay(true)?;
         // Small servers often look for `Content-Length` in exactly this spelling.
         let handshake = Builder::new()
@@ -98,7 +98,7 @@ impl TaskClient for HttpClient {
                 ..broken(&error)
             })?
             .into_parts();
-        let body = Limited::new(body, LONGEST_BODY_MIB << 20).collect().await;
+        let body = Limited::new(body, MAX_BODY_MIB << 20).collect().await;
         let body = body.map_err(|error| broken(&*error))?.to_bytes();
         self.idle = Some((server, sender));
         answers.judge(
@@ -117,7 +117,7 @@ fn broken(error: &(dyn Error + 'static)) -> Failure {
     if error.is::<LengthLimitError>() {
         Failure::new(
             ErrorKind::Protocol,
-            format!("the answer is longer than {LONGEST_BODY_MIB} MiB"),
+            format!("the answer is longer than {MAX_BODY_MIB} MiB"),
         )
     } else if error.downcast_ref().is_some_and(hyper::Error::is_parse) {
         Failure::new(

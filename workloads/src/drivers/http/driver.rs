@@ -33,7 +33,7 @@ impl Driver for HttpDriver {
         &self,
         servers: &'s [SocketAddr],
         settings: &DriverSettings,
-    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
         let client = client_maker(settings)?(Route::new(servers, 0));
         Ok(Box::new(TaskReader::new(async { Ok(client) })?))
     }

@@ -32,7 +32,7 @@ impl Driver for MongodbDriver {
         &self,
         servers: &'s [SocketAddr],
         _: &DriverSettings,
-    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
         Ok(Box::new(PipelinedReader::<MongodbProtocol>::new(servers)?))
     }
 }

@@ -30,7 +30,7 @@ impl Driver for NatsDriver {
         &self,
         servers: &'s [SocketAddr],
         _: &DriverSettings,
-    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
         Ok(Box::new(PipelinedReader::<Nats>::new(servers)?))
     }
 }

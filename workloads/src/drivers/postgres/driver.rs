@@ -33,7 +33,7 @@ impl Driver for PostgresDriver {
         &self,
         servers: &'s [SocketAddr],
         _: &DriverSettings,
-    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
         // A standby that lags would make acknowledged writes seem lost.
         let (blocking, mut is_primary) = (Blocking::new()?, primary_check());
         let primary = servers.iter().position(|server| {

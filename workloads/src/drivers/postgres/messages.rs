@@ -5,7 +5,7 @@ use std::io;
 use crate::exchange::invalid;
 
 /// A longer message is assumed to belong to another protocol. A workload's values are at most 1 MiB long.
-const LONGEST_MESSAGE: usize = 4 << 20;
+const MAX_MESSAGE_BYTES: usize = 4 << 20;
 
 /// The messages that a server sends until it is ready for the next query.
 #[derive(Debug, Default)]
@@ -97,7 +97,7 @@ pub(super) fn reply(bytes: &[u8]) -> io::Result<Option<Reply<'_>>> {
     while let Some((&[tag, ref length @ ..], rest)) = bytes[reply.length..].split_first_chunk::<5>()
     {
         let length = u32::from_be_bytes(*length) as usize;
-        if !(4..=LONGEST_MESSAGE).contains(&length) {
+        if !(4..=MAX_MESSAGE_BYTES).contains(&length) {
             return Err(invalid(
                 "the server does not speak the protocol of PostgreSQL",
             ));

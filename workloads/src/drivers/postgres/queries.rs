@@ -11,7 +11,7 @@ use super::session::PostgresSession;
 use crate::error::LoadError;
 use crate::exchange::{Blocking, Exchange};
 
-const CREATE_WITHIN: Duration = Duration::from_secs(20);
+const CREATE_TIMEOUT: Duration = Duration::from_secs(20);
 const IS_STANDBY: &str = "SELECT pg_is_in_recovery()";
 
 /// Asks a member whether it is the primary or a standby.
@@ -58,7 +58,7 @@ pub(super) fn create_table(servers: &[SocketAddr]) -> Result<(), LoadError> {
     let blocking = Blocking::new()?;
     let mut failures = Vec::new();
     for server in servers {
-        match blocking.within(CREATE_WITHIN, create_table_at(*server)) {
+        match blocking.within(CREATE_TIMEOUT, create_table_at(*server)) {
             Ok(_) => return Ok(()),
             Err(error) => failures.push(format!("{server}: {error}")),
         }

@@ -9,7 +9,7 @@ use crate::load::{Access, read_value};
 use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 
 /// The limit in bytes is well above a workload's longest value. Every connection buffers a reply until it is complete.
-const LONGEST_REPLY: usize = 4 << 20;
+const MAX_REPLY_BYTES: usize = 4 << 20;
 
 /// `SET` and `GET`.
 #[derive(Debug, Default)]
@@ -33,14 +33,14 @@ impl WireProtocol for Resp {
         oldest: Option<Access>,
     ) -> io::Result<Option<ServerMessage<'b>>> {
         let Some(scanned) = scan_reply(bytes).map_err(invalid)? else {
-            return match bytes.len() > LONGEST_REPLY {
+            return match bytes.len() > MAX_REPLY_BYTES {
                 true => Err(invalid(
                     "the server sends a reply of more than 4 MiB, which is longer than any value of a load",
                 )),
                 false => Ok(None),
             };
         };
-        let op = oldest.ok_or_else(|| unasked(bytes))?;
+        let op = oldest.ok_or_else(|| unsolicited_reply(bytes))?;
         let answer = match scanned.error {
             None => ServerAnswer::Done(match op {
                 Access::Write => None,
@@ -63,7 +63,7 @@ impl WireProtocol for Resp {
 }
 
 /// Returns the error for an unsolicited reply. Redis sends one when it rejects a connection, for example in protected mode.
-fn unasked(bytes: &[u8]) -> io::Error {
+fn unsolicited_reply(bytes: &[u8]) -> io::Error {
     match parse_reply(bytes) {
         Ok(Some((error @ Reply::Error(_), _))) => invalid(reply_text(&error)),
         _ => unsolicited(),
@@ -85,7 +85,7 @@ mod tests {
     #[test]
     fn rejects_an_oversized_reply() {
         let mut reply = b"$500000000\r\n".to_vec();
-        reply.resize(LONGEST_REPLY, b'x');
+        reply.resize(MAX_REPLY_BYTES, b'x');
         assert!(matches!(Resp.read(&reply, Some(Access::Read)), Ok(None)));
         reply.push(b'x');
         let refused = Resp.read(&reply, Some(Access::Read));

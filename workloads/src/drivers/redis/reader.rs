@@ -5,7 +5,7 @@ use std::time::Duration;
 use resp::{ErrorReply, Reply, encode, parse_reply};
 
 use super::reply_text;
-use crate::driver::ReadOne;
+use crate::driver::KeyReader;
 use crate::event_loop::members::MemberAddresses;
 use crate::load::{Found, read_value};
 
@@ -54,7 +54,7 @@ impl<'s> RedisReader<'s> {
     }
 }
 
-impl ReadOne for RedisReader<'_> {
+impl KeyReader for RedisReader<'_> {
     fn server(&mut self) -> SocketAddr {
         self.server
     }

@@ -13,7 +13,7 @@ use crate::job::LoadJob;
 use crate::leader_watch::LeaderWatch;
 
 /// The timeout for querying a server's replication role.
-const ANSWER_WITHIN: Duration = Duration::from_secs(5);
+const ROLE_QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Keeps track of the primary, if the load is to go there and the first server that answers has a role.
 pub(super) fn watch_primary(job: &LoadJob) -> Result<Option<LeaderWatch>, LoadError> {
@@ -23,7 +23,7 @@ pub(super) fn watch_primary(job: &LoadJob) -> Result<Option<LeaderWatch>, LoadEr
     let blocking = Blocking::new()?;
     let ask = |server: &SocketAddr| {
         blocking
-            .within(ANSWER_WITHIN, replication_role(*server))
+            .within(ROLE_QUERY_TIMEOUT, replication_role(*server))
             .ok()
     };
     let leads = async |server| match replication_role(server).await? {

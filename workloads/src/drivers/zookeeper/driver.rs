@@ -30,7 +30,7 @@ impl Driver for ZookeeperDriver {
         &self,
         servers: &'s [SocketAddr],
         _: &DriverSettings,
-    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
         Ok(Box::new(PipelinedReader::<ZookeeperSession>::new(servers)?))
     }
 }

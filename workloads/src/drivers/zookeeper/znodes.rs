@@ -8,10 +8,10 @@ use crate::error::LoadError;
 
 /// The number of znodes per transaction. A batch costs little more than a single znode, and stays far below the limit of one
 /// megabyte per request.
-const BATCH: u64 = 1000;
+const BATCH_SIZE: u64 = 1000;
 
 /// The timeout of each socket operation.
-const STEP: Duration = Duration::from_secs(5);
+const IO_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The timeout for finding a member that creates the first batch.
 const START_TIMEOUT: Duration = Duration::from_secs(5);
@@ -51,14 +51,14 @@ pub(super) fn create(servers: &[SocketAddr], keys: u64) -> Result<(), LoadError>
 
 /// Creates znodes at `server`, resuming after the `created` znodes of earlier attempts.
 fn create_at(server: SocketAddr, keys: u64, created: &mut u64, give_up: Instant) -> io::Result<()> {
-    let mut client = ZookeeperClient::connect(server, STEP)?;
+    let mut client = ZookeeperClient::connect(server, IO_TIMEOUT)?;
     let parent = client.ask(messages::create_parent)?;
     accept(parent.error)?;
     while *created < keys {
         if Instant::now() > give_up {
             return Err(io::ErrorKind::TimedOut.into());
         }
-        let batch = *created..*created + BATCH;
+        let batch = *created..*created + BATCH_SIZE;
         let names = batch.clone().map(|key| format!("key:{key:012}"));
         let reply = client.ask(|out, number| messages::create_all(out, number, names))?;
         accept(reply.error)?;

@@ -4,7 +4,7 @@ use super::StatusFormat;
 use super::number::after;
 use super::since_start::{Counted, SinceStart};
 use crate::program::names::{is_counted_already, is_failure, is_sum};
-use crate::program::status::{Amount, OperationStatus, Told};
+use crate::program::status::{Amount, OperationStatus, ParsedLines};
 
 /// go-ycsb truncates the mean to whole microseconds, so adding this gives the midpoint of the possible values.
 const HALF_MICROSECOND: f64 = 0.0005;
@@ -13,7 +13,7 @@ const HALF_MICROSECOND: f64 = 0.0005;
 pub(super) struct GoYcsb(SinceStart);
 
 impl StatusFormat for GoYcsb {
-    fn read(&mut self, line: &str, told: &mut Told) -> bool {
+    fn read(&mut self, line: &str, parsed: &mut ParsedLines) -> bool {
         let Some((name, numbers)) = line.split_once(" - Takes(s): ") else {
             return false;
         };
@@ -30,7 +30,7 @@ impl StatusFormat for GoYcsb {
             .added(name, Counted { count, mean }, HALF_MICROSECOND);
         // go-ycsb lists failures as soon as one occurs, so their absence means zero.
         let (some, none) = (Amount::New(added.count), Amount::New(0.0));
-        told.statuses.push(match is_failure(name) {
+        parsed.statuses.push(match is_failure(name) {
             true => OperationStatus::new(name, none, Some(some)),
             false => OperationStatus::new(name, some, Some(none)).with_mean(added.mean),
         });
@@ -45,7 +45,7 @@ impl StatusFormat for GoYcsb {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::told;
+    use super::super::tests::parse_batch;
     use super::*;
 
     fn lines(rows: &[(&str, u32, u32)]) -> String {
@@ -67,7 +67,7 @@ mod tests {
             ("TOTAL", 150, 300),
             ("UPDATE", 50, 500),
         ];
-        assert_eq!(told(&mut format, &lines(&first)).len(), 2);
+        assert_eq!(parse_batch(&mut format, &lines(&first)).len(), 2);
         let second = [
             ("READ", 110, 400),
             ("READ_ERROR", 7, 90),
@@ -75,7 +75,7 @@ mod tests {
             ("TOTAL", 160, 431),
             ("UPDATE", 50, 500),
         ];
-        let second = told(&mut format, &lines(&second));
+        let second = parse_batch(&mut format, &lines(&second));
         assert!(
             second[0].starts_with("read: 10 ok, 0 failed, 2.40"),
             "{second:?}"

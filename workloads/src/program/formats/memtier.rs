@@ -2,7 +2,7 @@
 
 use super::number::{after, before};
 use super::{CommandLine, StatusFormat, Unreadable};
-use crate::program::status::{Amount, OperationStatus, Told};
+use crate::program::status::{Amount, OperationStatus, ParsedLines};
 
 /// memtier_benchmark's count of operations includes those that the server refused, but it also prints a line for each of them.
 #[derive(Debug, Default)]
@@ -20,7 +20,7 @@ fn growth(last: &mut f64, now: f64) -> f64 {
 }
 
 impl StatusFormat for Memtier {
-    fn read(&mut self, line: &str, told: &mut Told) -> bool {
+    fn read(&mut self, line: &str, parsed: &mut ParsedLines) -> bool {
         if line.contains("handle error response:") {
             self.refusals += 1.0;
             return false;
@@ -40,7 +40,7 @@ impl StatusFormat for Memtier {
             Amount::New(answers - refused),
             Some(Amount::New(errors)),
         );
-        told.statuses.push(status.with_mean(mean));
+        parsed.statuses.push(status.with_mean(mean));
         true
     }
 
@@ -61,7 +61,7 @@ impl StatusFormat for Memtier {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::told;
+    use super::super::tests::parse_batch;
     use super::*;
 
     #[test]
@@ -84,7 +84,7 @@ mod tests {
                 "all: 0 ok, 2 failed, ? ? ? ?",
             ),
         ] {
-            assert_eq!(told(&mut format, line), [expected]);
+            assert_eq!(parse_batch(&mut format, line), [expected]);
         }
     }
 
@@ -98,7 +98,7 @@ mod tests {
                 "[RUN #1 50%,   0 secs]  1 threads  2 conns: {total:11} ops,       4 (avg:       4) ops/sec, 0.43KB/sec \
                  (avg: 0.43KB/sec),  0.25 (avg:  0.25) msec latency"
             );
-            told(&mut format, &(refusal.repeat(refusals) + &status))
+            parse_batch(&mut format, &(refusal.repeat(refusals) + &status))
         };
         // The fifth refusal is printed before it is counted.
         assert_eq!(second(5, 4), ["all: 0 ok, 4 failed, ? ? ? ?"]);

@@ -22,12 +22,12 @@ pub(super) fn before(line: &str, label: &str) -> Option<f64> {
 
 /// A number from an arbitrary program, in which commas and points may also be thousands separators.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Written<'a>(&'a str);
+pub(super) struct PrintedNumber<'a>(&'a str);
 
-impl<'a> Written<'a> {
-    pub(super) fn new(text: &'a str) -> Written<'a> {
+impl<'a> PrintedNumber<'a> {
+    pub(super) fn new(text: &'a str) -> PrintedNumber<'a> {
         // A class such as `[0-9.,]+` also takes the punctuation after a number.
-        Written(text.trim().trim_end_matches([',', '.']))
+        PrintedNumber(text.trim().trim_end_matches([',', '.']))
     }
 
     /// Returns the program's decimal mark, if this number determines it unambiguously.
@@ -48,7 +48,7 @@ impl<'a> Written<'a> {
     }
 
     /// Returns whether the number has an ambiguous comma, as in `1,234`.
-    pub(super) fn has_doubtful_comma(self) -> bool {
+    pub(super) fn has_ambiguous_comma(self) -> bool {
         self.0.contains(',') && self.decimal_mark().is_none()
     }
 
@@ -80,19 +80,19 @@ mod tests {
             ("12,", 12.0),
         ] {
             for usual in [DecimalMark::Point, DecimalMark::Comma] {
-                assert_eq!(Written::new(text).value(usual), Some(expected), "{text}");
+                assert_eq!(PrintedNumber::new(text).value(usual), Some(expected), "{text}");
             }
-            assert!(!Written::new(text).has_doubtful_comma(), "{text}");
+            assert!(!PrintedNumber::new(text).has_ambiguous_comma(), "{text}");
         }
         for text in ["-nan", "inf", "-1", "1.2k", ""] {
-            assert_eq!(Written::new(text).value(DecimalMark::Point), None, "{text}");
+            assert_eq!(PrintedNumber::new(text).value(DecimalMark::Point), None, "{text}");
         }
     }
 
     #[test]
     fn three_digits_after_a_mark_can_be_read_in_two_ways() {
-        let written = Written::new("1,234");
-        assert!(written.has_doubtful_comma());
+        let written = PrintedNumber::new("1,234");
+        assert!(written.has_ambiguous_comma());
         assert_eq!(written.value(DecimalMark::Point), Some(1234.0));
         assert_eq!(written.value(DecimalMark::Comma), Some(1.234));
     }

@@ -6,11 +6,11 @@ use regex_lite::{Captures, Regex};
 use results::LatencyFigures;
 use vocab::problem::nearest;
 
-use super::number::Written;
+use super::number::PrintedNumber;
 use super::{StatusFormat, Unreadable};
 use crate::program::names::{is_counted_already, is_failure, is_sum};
 use crate::program::spec::DecimalMark;
-use crate::program::status::{Amount, OperationStatus, Told};
+use crate::program::status::{Amount, OperationStatus, ParsedLines};
 
 /// The capture groups for operation counts. One of the first three is required.
 const COUNTS: [&str; 6] = [
@@ -103,7 +103,7 @@ impl Pattern {
     }
 
     /// Returns one status for each match in `line`.
-    fn statuses(&mut self, line: &str, told: &mut Told) -> Vec<OperationStatus> {
+    fn statuses(&mut self, line: &str, parsed: &mut ParsedLines) -> Vec<OperationStatus> {
         let mut found = Vec::new();
         for groups in self.regex.captures_iter(line) {
             let names = self.regex.capture_names().flatten();
@@ -111,9 +111,9 @@ impl Pattern {
             let numbers: Vec<_> = numbers
                 .filter_map(|name| Some((name, groups.name(name)?)))
                 .collect();
-            let marks = numbers.iter().map(|(_, text)| Written::new(text.as_str()));
+            let marks = numbers.iter().map(|(_, text)| PrintedNumber::new(text.as_str()));
             self.shown_marks
-                .extend(marks.filter_map(Written::decimal_mark));
+                .extend(marks.filter_map(PrintedNumber::decimal_mark));
             let only_shown = self
                 .shown_marks
                 .first()
@@ -126,13 +126,13 @@ impl Pattern {
                 // A number of operations has no fraction.
                 let is_whole = COUNTS.contains(&name) && !name.ends_with("rate");
                 let number = text.as_str();
-                if mark.is_none() && !is_whole && Written::new(number).has_doubtful_comma() {
-                    told.objection = Some(format!(
+                if mark.is_none() && !is_whole && PrintedNumber::new(number).has_ambiguous_comma() {
+                    parsed.objection = Some(format!(
                         "printed `{number}`, in which the comma may separate the thousands or the decimals: set \
                          `decimal_mark` to `point` or `comma` in `workload.command`"
                     ));
                 } else if is_cut(line, &groups, text.range()) {
-                    told.objection = Some(format!(
+                    parsed.objection = Some(format!(
                         "printed `{line}`, of which the group `{name}` takes only `{number}`, a part of a number: let \
                          it take commas and points, as `(?<{name}>[0-9.,]+)` does"
                     ));
@@ -168,28 +168,28 @@ impl Pattern {
 }
 
 impl StatusFormat for Pattern {
-    fn read(&mut self, line: &str, told: &mut Told) -> bool {
-        let mut found = self.statuses(line, told);
+    fn read(&mut self, line: &str, parsed: &mut ParsedLines) -> bool {
+        let mut found = self.statuses(line, parsed);
         if found.is_empty() {
             found = self.without_latencies(line);
         }
         let is_status = !found.is_empty();
-        told.statuses.extend(found);
+        parsed.statuses.extend(found);
         is_status
     }
 
-    fn finish(&mut self, told: &mut Told) {
-        told.statuses
+    fn finish(&mut self, parsed: &mut ParsedLines) {
+        parsed.statuses
             .retain(|status| !is_counted_already(&status.name));
-        for status in &told.statuses {
+        for status in &parsed.statuses {
             let failed = is_failure(&status.name);
             self.names_failures |= failed;
             self.has_parts[usize::from(failed)] |= !is_sum(&status.name);
         }
-        told.statuses.retain(|status| {
+        parsed.statuses.retain(|status| {
             !(is_sum(&status.name) && self.has_parts[usize::from(is_failure(&status.name))])
         });
-        for status in &mut told.statuses {
+        for status in &mut parsed.statuses {
             if is_failure(&status.name) {
                 status.errors = Some(std::mem::replace(&mut status.ok, Amount::New(0.0)));
             } else if self.names_failures {
@@ -221,7 +221,7 @@ fn is_cut(line: &str, groups: &Captures<'_>, number: std::ops::Range<usize>) -> 
 }
 
 fn status(groups: &Captures<'_>, mark: DecimalMark) -> Option<OperationStatus> {
-    let number = |name: &str| Written::new(groups.name(name)?.as_str()).value(mark);
+    let number = |name: &str| PrintedNumber::new(groups.name(name)?.as_str()).value(mark);
     let latency = |name: &str| {
         let mut units = UNITS.iter();
         units.find_map(|(unit, millis)| Some(number(&format!("{name}_{unit}"))? * millis))
@@ -248,7 +248,7 @@ fn status(groups: &Captures<'_>, mark: DecimalMark) -> Option<OperationStatus> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::told;
+    use super::super::tests::parse_batch;
     use super::*;
 
     const RATE_AND_MEAN: &str = r"(?<rate>[0-9.,]+) ops/s, mean (?<mean_ms>[0-9.,]+) ms";
@@ -261,16 +261,16 @@ mod tests {
     fn capture_group_names_identify_the_numbers() {
         let mut pattern =
             pattern(r"(?<rate>[0-9.,]+) ops/s, (?<errors>\d+) errors, p99 (?<p99_us>\d+) us");
-        let found = told(&mut pattern, "12 s: 5,021.5 ops/s, 3 errors, p99 1320 us");
+        let found = parse_batch(&mut pattern, "12 s: 5,021.5 ops/s, 3 errors, p99 1320 us");
         assert_eq!(found, ["all: 5021.5/s ok, 3 failed, ? ? 1.320 ?"]);
-        assert!(!pattern.read("connected to 3 servers", &mut Told::default()));
+        assert!(!pattern.read("connected to 3 servers", &mut ParsedLines::default()));
     }
 
     #[test]
     fn a_sum_is_not_added_to_its_parts_and_failures_are_errors() {
         let text = r"(?<operation>\w+): (?<total>\d+)";
         let mut parts = pattern(text);
-        let found = told(
+        let found = parse_batch(
             &mut parts,
             "ALL: 9511\nREAD: 4700; UPDATE: 4811; READ_MODIFY_WRITE: 12",
         );
@@ -279,7 +279,7 @@ mod tests {
             "write: 4811 so far ok, ? failed, ? ? ? ?",
         ];
         assert_eq!(found, expected);
-        let found = told(
+        let found = parse_batch(
             &mut parts,
             "READ: 4700\nREAD_ERROR: 5\nTOTAL: 9511\nTOTAL_ERROR: 5",
         );
@@ -289,7 +289,7 @@ mod tests {
         ];
         assert_eq!(found, expected);
         // The total is used if its parts are not listed.
-        let found = told(&mut pattern(text), "TOTAL: 9511\nREAD_ERROR: 5");
+        let found = parse_batch(&mut pattern(text), "TOTAL: 9511\nREAD_ERROR: 5");
         assert_eq!(found[0], "all: 9511 so far ok, 0 failed, ? ? ? ?");
     }
 
@@ -318,25 +318,25 @@ mod tests {
             ),
         ] {
             assert_eq!(
-                told(&mut pattern(RATE_AND_MEAN), line),
+                parse_batch(&mut pattern(RATE_AND_MEAN), line),
                 [expected],
                 "{line}"
             );
         }
-        let found = told(&mut pattern("(?<count>[0-9,]+) done"), "5,021 done");
+        let found = parse_batch(&mut pattern("(?<count>[0-9,]+) done"), "5,021 done");
         assert_eq!(found, ["all: 5021 ok, ? failed, ? ? ? ?"]);
     }
 
     #[test]
     fn rejects_an_ambiguous_comma() {
         let line = "1 s: 5,021 ops/s, mean 2 ms";
-        let found = told(&mut pattern(RATE_AND_MEAN), line);
+        let found = parse_batch(&mut pattern(RATE_AND_MEAN), line);
         assert!(
             found[0].contains("`5,021`") && found[0].contains("`decimal_mark`"),
             "{found:?}"
         );
         for (mark, rate) in [(DecimalMark::Point, "5021"), (DecimalMark::Comma, "5.021")] {
-            let found = told(&mut Pattern::new(RATE_AND_MEAN, Some(mark)).unwrap(), line);
+            let found = parse_batch(&mut Pattern::new(RATE_AND_MEAN, Some(mark)).unwrap(), line);
             assert_eq!(found, [format!("all: {rate}/s ok, ? failed, 2.000 ? ? ?")]);
         }
     }
@@ -351,7 +351,7 @@ mod tests {
             (r"(?<count>\d+),(?<errors>\d+)$", "Dec 26,197,3", false),
             (r"rate (?<rate>\d+)", "rate 197, 3 errors", false),
         ] {
-            let found = told(&mut pattern(text), line);
+            let found = parse_batch(&mut pattern(text), line);
             assert_eq!(found[0].contains("a part of a number"), is_cut, "{found:?}");
         }
     }
@@ -363,10 +363,10 @@ mod tests {
             r"(?<rate>[0-9.]+) ops/s, mean (?<mean_ms>\d+\.\d+) ms",
         ] {
             for mean in ["-nan", "NaN", "inf", "N/A"] {
-                let found = told(&mut pattern(text), &format!("0.0 ops/s, mean {mean} ms"));
+                let found = parse_batch(&mut pattern(text), &format!("0.0 ops/s, mean {mean} ms"));
                 assert_eq!(found, ["all: 0/s ok, ? failed, ? ? ? ?"]);
             }
-            assert_eq!(told(&mut pattern(text), "nan ops/s, mean nan ms"), [""; 0]);
+            assert_eq!(parse_batch(&mut pattern(text), "nan ops/s, mean nan ms"), [""; 0]);
         }
     }
 

@@ -2,7 +2,7 @@
 
 use super::number::{after, before};
 use super::{CommandLine, StatusFormat, Unreadable};
-use crate::program::status::{Amount, OperationStatus, Told};
+use crate::program::status::{Amount, OperationStatus, ParsedLines};
 
 #[derive(Debug, Default)]
 pub(super) struct Pgbench {
@@ -11,7 +11,7 @@ pub(super) struct Pgbench {
 }
 
 impl StatusFormat for Pgbench {
-    fn read(&mut self, line: &str, told: &mut Told) -> bool {
+    fn read(&mut self, line: &str, parsed: &mut ParsedLines) -> bool {
         if line.contains("client ") && line.contains(" aborted") {
             self.aborted += 1.0;
             return false;
@@ -24,7 +24,7 @@ impl StatusFormat for Pgbench {
         // Versions before 15 do not count failures.
         let errors = before(line, " failed").map(|failed| Amount::New(failed + unserved));
         let mean = after(line, " lat ").filter(|_| rate > 0.0);
-        told.statuses
+        parsed.statuses
             .push(OperationStatus::new("", Amount::Rate(rate), errors).with_mean(mean));
         true
     }
@@ -51,7 +51,7 @@ impl StatusFormat for Pgbench {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::told;
+    use super::super::tests::parse_batch;
     use super::*;
 
     #[test]
@@ -81,9 +81,9 @@ mod tests {
                 "all: 0/s ok, ? failed, ? ? ? ?",
             ),
         ] {
-            assert_eq!(told(&mut Pgbench::default(), lines), [expected]);
+            assert_eq!(parse_batch(&mut Pgbench::default(), lines), [expected]);
         }
         let summary = "tps = 560.312 (without initial connection time)";
-        assert_eq!(told(&mut Pgbench::default(), summary), [""; 0]);
+        assert_eq!(parse_batch(&mut Pgbench::default(), summary), [""; 0]);
     }
 }

@@ -2,14 +2,14 @@
 
 use super::number::after;
 use super::{CommandLine, StatusFormat, Unreadable};
-use crate::program::status::{Amount, OperationStatus, Told};
+use crate::program::status::{Amount, OperationStatus, ParsedLines};
 
 /// redis-benchmark records any longer latency as 3 s. Its histogram has three digits, so a mean of such requests may be a little
 /// lower.
-const CUT_AT_MS: f64 = 2990.0;
+const LATENCY_CAP_MS: f64 = 2990.0;
 
 /// After this many lines without an answer, the requests in flight may have waited for 3 s.
-const LINES_UNTIL_CUT: u32 = 11;
+const IDLE_LINES_UNTIL_CAP: u32 = 11;
 
 /// The messages that redis-benchmark prints when a server has refused or redirected a request.
 const REFUSALS: [&str; 2] = ["Error from server", "slots configuration changed"];
@@ -21,10 +21,10 @@ pub(super) struct RedisBenchmark {
 }
 
 impl StatusFormat for RedisBenchmark {
-    fn read(&mut self, line: &str, told: &mut Told) -> bool {
+    fn read(&mut self, line: &str, parsed: &mut ParsedLines) -> bool {
         let Some((test, numbers)) = line.split_once(": rps=") else {
             if REFUSALS.iter().any(|refusal| line.contains(refusal)) {
-                told.objection.get_or_insert_with(|| {
+                parsed.objection.get_or_insert_with(|| {
                     format!(
                         "counts requests that were refused or redirected as done, and there were some (`{line}`): make \
                          the load with depbench's own clients, or with memtier_benchmark"
@@ -38,9 +38,9 @@ impl StatusFormat for RedisBenchmark {
         };
         // The mean is `nan` if there were no replies.
         let mean = after(numbers, "avg_msec=");
-        let mean = mean.filter(|mean| *mean < CUT_AT_MS && self.idle_lines < LINES_UNTIL_CUT);
+        let mean = mean.filter(|mean| *mean < LATENCY_CAP_MS && self.idle_lines < IDLE_LINES_UNTIL_CAP);
         self.idle_lines = if rate > 0.0 { 0 } else { self.idle_lines + 1 };
-        told.statuses
+        parsed.statuses
             .push(OperationStatus::new(test, Amount::Rate(rate), None).with_mean(mean));
         true
     }
@@ -50,8 +50,8 @@ impl StatusFormat for RedisBenchmark {
     }
 
     fn check(&self, command: &CommandLine<'_>) -> Result<(), Unreadable> {
-        let is_it = command.starts("redis-benchmark") || command.starts("valkey-benchmark");
-        if is_it && command.has(|argument| argument == "--csv") {
+        let is_benchmark = command.starts("redis-benchmark") || command.starts("valkey-benchmark");
+        if is_benchmark && command.has(|argument| argument == "--csv") {
             return Err(Unreadable::new(
                 "with `--csv` the program prints no status lines while it runs",
                 "leave out `--csv`; depbench writes CSV files of its own",
@@ -63,7 +63,7 @@ impl StatusFormat for RedisBenchmark {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::told;
+    use super::super::tests::parse_batch;
     use super::*;
 
     const OUTAGE: &str = "SET: rps=0.0 (overall: 12166.5) avg_msec=-nan (overall: 0.092)";
@@ -73,15 +73,15 @@ mod tests {
         let mut format = RedisBenchmark::default();
         let line = "GET: rps=98932.0 (overall: 97251.7) avg_msec=0.259 (overall: 0.263)";
         assert_eq!(
-            told(&mut format, line),
+            parse_batch(&mut format, line),
             ["read: 98932/s ok, ? failed, 0.259 ? ? ?"]
         );
         assert_eq!(
-            told(&mut format, OUTAGE),
+            parse_batch(&mut format, OUTAGE),
             ["write: 0/s ok, ? failed, ? ? ? ?"]
         );
         let others = "====== SET ======\n  throughput summary: 97370.98 requests per second";
-        assert_eq!(told(&mut format, others), [""; 0]);
+        assert_eq!(parse_batch(&mut format, others), [""; 0]);
     }
 
     #[test]
@@ -90,7 +90,7 @@ mod tests {
             let back =
                 format!("SET: rps=3504.0 (overall: 3210.5) avg_msec={mean} (overall: 0.463)");
             let lines = format!("{OUTAGE}\n").repeat(lines) + &back;
-            told(&mut RedisBenchmark::default(), &lines).pop().unwrap()
+            parse_batch(&mut RedisBenchmark::default(), &lines).pop().unwrap()
         };
         assert_eq!(
             after_outage(4, "6.880"),
@@ -112,7 +112,7 @@ mod tests {
             "WARNING: Cluster slots configuration changed, fetching new one...",
             "Error from server 10.0.0.1:6379: CLUSTERDOWN The cluster is down.",
         ] {
-            let found = told(&mut RedisBenchmark::default(), line);
+            let found = parse_batch(&mut RedisBenchmark::default(), line);
             assert!(
                 found[0].starts_with("counts requests that were refused"),
                 "{found:?}"

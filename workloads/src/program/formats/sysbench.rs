@@ -2,13 +2,13 @@
 
 use super::number::after;
 use super::{CommandLine, StatusFormat, Unreadable};
-use crate::program::status::{Amount, OperationStatus, Told};
+use crate::program::status::{Amount, OperationStatus, ParsedLines};
 
 #[derive(Debug)]
 pub(super) struct Sysbench;
 
 impl StatusFormat for Sysbench {
-    fn read(&mut self, line: &str, told: &mut Told) -> bool {
+    fn read(&mut self, line: &str, parsed: &mut ParsedLines) -> bool {
         // Scripts without a database have events in place of transactions.
         let rate = after(line, " tps: ").or_else(|| after(line, " eps: "));
         let Some(rate) = rate.filter(|_| line.contains("s ] thds: ")) else {
@@ -21,7 +21,7 @@ impl StatusFormat for Sysbench {
         let percentile = |label| after(line, label).filter(|_| rate > 0.0);
         status.latency.p50 = percentile("(ms,50%):");
         status.latency.p99 = percentile("(ms,99%):");
-        told.statuses.push(status);
+        parsed.statuses.push(status);
         true
     }
 
@@ -46,7 +46,7 @@ impl StatusFormat for Sysbench {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::told;
+    use super::super::tests::parse_batch;
     use super::*;
 
     #[test]
@@ -71,10 +71,10 @@ mod tests {
                 "all: 1459.61/s ok, ? failed, ? 0.280 ? ?",
             ),
         ] {
-            assert_eq!(told(&mut Sysbench, line), [expected]);
+            assert_eq!(parse_batch(&mut Sysbench, line), [expected]);
         }
         assert_eq!(
-            told(&mut Sysbench, "[ 1s ] queue length: 0, concurrency: 1"),
+            parse_batch(&mut Sysbench, "[ 1s ] queue length: 0, concurrency: 1"),
             [""; 0]
         );
     }

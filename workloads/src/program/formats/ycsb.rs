@@ -12,7 +12,7 @@ use super::StatusFormat;
 use super::number::{after, ungrouped};
 use super::since_start::{Counted, SinceStart};
 use crate::program::names::{is_counted_already, is_failure};
-use crate::program::status::{Amount, OperationStatus, Told};
+use crate::program::status::{Amount, OperationStatus, ParsedLines};
 use crate::program::ycsb_names::{COMBINED, Measurement, YcsbOutcome};
 
 /// YCSB-cpp rounds means to a hundredth of a microsecond.
@@ -20,6 +20,12 @@ const CPP_ROUNDING_MS: f64 = 0.000_005;
 
 /// The counts are considered cumulative once they add up to the overall total in this many consecutive lines.
 const LINES_UNTIL_CUMULATIVE: u32 = 3;
+
+/// Counts look cumulative if their sum differs from the overall total by at most this share.
+const CUMULATIVE_TOLERANCE: f64 = 0.02;
+
+/// A line is tested for cumulative counts only if more than this share of the total comes from earlier lines.
+const MIN_EARLIER_SHARE: f64 = 0.25;
 
 #[derive(Debug, Default)]
 pub(super) struct Ycsb {
@@ -46,7 +52,7 @@ fn head(line: &str) -> Option<(f64, f64)> {
 }
 
 impl StatusFormat for Ycsb {
-    fn read(&mut self, line: &str, _told: &mut Told) -> bool {
+    fn read(&mut self, line: &str, _parsed: &mut ParsedLines) -> bool {
         if head(line).is_some() {
             self.pending.push(line.to_owned());
         } else if line.contains(&format!("[{COMBINED}")) && line.contains(": Count=") {
@@ -64,9 +70,9 @@ impl StatusFormat for Ycsb {
         true
     }
 
-    fn finish(&mut self, told: &mut Told) {
+    fn finish(&mut self, parsed: &mut ParsedLines) {
         for line in std::mem::take(&mut self.pending) {
-            self.status(&line, told);
+            self.status(&line, parsed);
         }
     }
 
@@ -84,7 +90,7 @@ impl StatusFormat for Ycsb {
 }
 
 impl Ycsb {
-    fn status(&mut self, line: &str, told: &mut Told) {
+    fn status(&mut self, line: &str, parsed: &mut ParsedLines) {
         let sections: Vec<Section<'_>> = line.split('[').skip(1).filter_map(Section::of).collect();
         self.has_counts |= !sections.is_empty();
         let mut statuses = self.by_operation(&sections);
@@ -98,16 +104,16 @@ impl Ycsb {
                 .filter(|earlier| *earlier <= total);
             let earlier = earlier.unwrap_or(0.0);
             if self.has_counts {
-                self.check_counts(&sections, earlier, total, told);
+                self.check_counts(&sections, earlier, total, parsed);
             } else if total > 0.0 {
-                statuses.push(from_total(line, total - earlier, told));
+                statuses.push(from_total(line, total - earlier, parsed));
             }
             // YCSB's first line is out of step with those that follow, so the phases should not begin with it.
             if seconds == 0.0 && last.is_none() {
                 return;
             }
         }
-        told.statuses.extend(statuses);
+        parsed.statuses.extend(statuses);
     }
 
     fn by_operation(&mut self, sections: &[Section<'_>]) -> Vec<OperationStatus> {
@@ -144,20 +150,20 @@ impl Ycsb {
         sections: &[Section<'_>],
         earlier: f64,
         total: f64,
-        told: &mut Told,
+        parsed: &mut ParsedLines,
     ) {
         let counted = sections.iter().filter(|section| {
-            !section.is_of_cpp() && section.measured.outcome != YcsbOutcome::OkFromDueTime
+            !section.is_ycsb_cpp() && section.measured.outcome != YcsbOutcome::OkFromDueTime
         });
         let counted: f64 = counted.map(|section| section.count).sum();
-        let is_cumulative = earlier > total / 4.0 && (counted - total).abs() <= total * 0.02;
+        let is_cumulative = earlier > total * MIN_EARLIER_SHARE && (counted - total).abs() <= total * CUMULATIVE_TOLERANCE;
         self.cumulative_lines = if is_cumulative {
             self.cumulative_lines + 1
         } else {
             0
         };
         if self.cumulative_lines >= LINES_UNTIL_CUMULATIVE {
-            told.objection = Some(
+            parsed.objection = Some(
                 "prints counts since its start, whereas those of YCSB are since the line before: read its lines with a \
                  `pattern` that has the group `total`"
                     .to_owned(),
@@ -168,7 +174,7 @@ impl Ycsb {
 
 /// With `measurementtype` `histogram`, `timeseries` or `raw` only the growth of the total is known, and the names of the
 /// operations in that time.
-fn from_total(line: &str, new: f64, told: &mut Told) -> OperationStatus {
+fn from_total(line: &str, new: f64, parsed: &mut ParsedLines) -> OperationStatus {
     let words: Vec<&str> = line.split([' ', '[']).collect();
     let names = words.windows(2).filter_map(|pair| match *pair {
         [name, next] if next.starts_with("AverageLatency") || next == "count:" => Some(name),
@@ -180,7 +186,7 @@ fn from_total(line: &str, new: f64, told: &mut Told) -> OperationStatus {
         .filter(is_operation)
         .partition(|name| is_failure(name));
     if !failed.is_empty() && !served.is_empty() {
-        told.objection = Some(
+        parsed.objection = Some(
             "does not report how many of its operations failed, and some did: run YCSB with `-p measurementtype=hdrhistogram`"
                 .to_owned(),
         );
@@ -213,7 +219,7 @@ impl Section<'_> {
     }
 
     /// YCSB-cpp has no commas between its numbers, and all of them are cumulative.
-    fn is_of_cpp(&self) -> bool {
+    fn is_ycsb_cpp(&self) -> bool {
         self.numbers.contains(" Max=") && !self.numbers.contains(", ")
     }
 
@@ -221,7 +227,7 @@ impl Section<'_> {
         let count = self.count;
         let millis = |label| Some(after(self.numbers, label).filter(|_| count > 0.0)? / 1000.0);
         let mean = millis(" Avg=");
-        if self.is_of_cpp() {
+        if self.is_ycsb_cpp() {
             let added = since_start.added(self.name, Counted { count, mean }, CPP_ROUNDING_MS);
             let latency = LatencyFigures {
                 mean: added.mean,
@@ -241,11 +247,11 @@ impl Section<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::told;
+    use super::super::tests::parse_batch;
     use super::*;
 
     fn alone(lines: &str) -> Vec<String> {
-        told(&mut Ycsb::default(), lines)
+        parse_batch(&mut Ycsb::default(), lines)
     }
 
     #[test]
@@ -261,22 +267,22 @@ mod tests {
         let mut format = Ycsb::default();
         let first =
             "2017-05-20 18:55:34:606 0 sec: 3 operations; [READ: Count=3, Max=9, Min=7, Avg=8]";
-        assert_eq!(told(&mut format, first), [""; 0]);
-        assert_eq!(told(&mut format, line), expected);
+        assert_eq!(parse_batch(&mut format, first), [""; 0]);
+        assert_eq!(parse_batch(&mut format, line), expected);
         assert_eq!(format.period(), Some(Duration::from_secs(10)));
         for other in [
             "[OVERALL], RunTime(ms), 20892",
             "DBWrapper: report latency for each error is false",
             "",
         ] {
-            assert!(!format.read(other, &mut Told::default()), "{other}");
+            assert!(!format.read(other, &mut ParsedLines::default()), "{other}");
         }
     }
 
     #[test]
     fn ycsb_cpp_counts_are_cumulative() {
         let mut format = Ycsb::default();
-        told(
+        parse_batch(
             &mut format,
             "2026-12-26 15:36:51 1 sec: 1529 operations; [READ: Count=1005 Max=58.51 Min=0.13 Avg=100.00] \
              [UPDATE: Count=524 Max=18.31 Min=0.28 Avg=70.00]",
@@ -287,13 +293,13 @@ mod tests {
             "read: 100 ok, 0 failed, 1.205 ? ? ?",
             "write: 0 ok, 8 failed, ? ? ? ?",
         ];
-        assert_eq!(told(&mut format, line), expected);
+        assert_eq!(parse_batch(&mut format, line), expected);
         let nothing = [
             "read: 0 ok, 0 failed, ? ? ? ?",
             "write: 0 ok, 0 failed, ? ? ? ?",
         ];
         for _ in 0..5 {
-            assert_eq!(told(&mut format, line), nothing);
+            assert_eq!(parse_batch(&mut format, line), nothing);
         }
     }
 
@@ -307,7 +313,7 @@ mod tests {
                 let line = format!(
                     "{second} sec: {total} operations; [READ: Count={count}, Max=9, Min=7, Avg=8]"
                 );
-                last = told(&mut format, &line);
+                last = parse_batch(&mut format, &line);
             }
             last.remove(0)
         };
@@ -388,7 +394,7 @@ mod tests {
                 let line = format!(
                     "2026-12-26 15:37:13:620 1 sec: {total} operations; 172.83 current ops/sec; {sections}"
                 );
-                told(&mut format, &line).remove(0)
+                parse_batch(&mut format, &line).remove(0)
             };
             assert_eq!(
                 second(200, &["READ", "UPDATE"]),
@@ -409,7 +415,7 @@ mod tests {
     fn a_run_without_status_lines_is_noticed() {
         let runs_silently = |lines| {
             let mut format = Ycsb::default();
-            told(&mut format, lines);
+            parse_batch(&mut format, lines);
             format.runs_silently()
         };
         assert!(runs_silently("Command line: -t -db redis\nStarting test."));

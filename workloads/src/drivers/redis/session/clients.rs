@@ -97,8 +97,8 @@ impl ClientGroup for SessionClients {
         &mut self.connections[index].connection
     }
 
-    fn waits_since(&self, connection: usize) -> Option<Monotonic> {
-        self.connections[connection].waits_since()
+    fn oldest_send_time(&self, connection: usize) -> Option<Monotonic> {
+        self.connections[connection].oldest_send_time()
     }
 
     /// Fails the requests that have timed out, and resends those that neither pilot has answered to both.

@@ -66,7 +66,7 @@ impl SessionConnection {
     }
 
     /// Returns the send time of the oldest unanswered request.
-    pub(super) fn waits_since(&self) -> Option<Monotonic> {
+    pub(super) fn oldest_send_time(&self) -> Option<Monotonic> {
         self.expected.front().map(|(_, sent)| *sent)
     }
 

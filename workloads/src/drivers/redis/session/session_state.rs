@@ -6,7 +6,7 @@ use vocab::time::Monotonic;
 use crate::load::{InFlight, LoadRequest};
 
 /// The maximum number of times that the retry interval doubles.
-const DOUBLINGS: u32 = 5;
+const MAX_RETRY_DOUBLINGS: u32 = 5;
 
 /// A request that has not been answered.
 #[derive(Debug, Clone, Copy)]
@@ -120,7 +120,7 @@ impl SessionState {
         for seq in &late {
             if let Some(command) = self.get(*seq) {
                 command.last_sent = now;
-                command.retries = (command.retries + 1).min(DOUBLINGS);
+                command.retries = (command.retries + 1).min(MAX_RETRY_DOUBLINGS);
             }
         }
         late
