@@ -289,7 +289,10 @@ fn all_kinds_of_operation_reach_a_preloaded_store() {
         &[server.address],
         serde_json::from_str(workload).unwrap(),
     ));
-    let served = reported.intervals().into_iter().filter(|interval| interval.ok > 0);
+    let served = reported
+        .intervals()
+        .into_iter()
+        .filter(|interval| interval.ok > 0);
     let kinds: std::collections::BTreeSet<_> = served.map(|interval| interval.op).collect();
     assert_eq!(
         (kinds.len(), reported.errors(ErrorKind::Server)),

@@ -143,7 +143,9 @@ fn waiting_for_a_stalled_server_shows_in_the_open_loop() {
     assert!(totals.dropped > 0 && totals.late > 0, "{totals:?}");
     // Requests due in the stall waited.
     let intervals = reported.intervals();
-    let longest = intervals.iter().filter_map(|interval| interval.latency.max_ms());
+    let longest = intervals
+        .iter()
+        .filter_map(|interval| interval.latency.max_ms());
     assert!(longest.fold(0.0, f64::max) > 50.0, "{intervals:?}");
 }
 

@@ -157,7 +157,9 @@ fn connections_follow_the_leader() {
         .iter()
         .find(|interval| interval.errors.contains_key(&ErrorKind::Connection));
     let broken = broken.unwrap().start;
-    let goes_on = intervals.iter().any(|interval| interval.start > broken && interval.ok > 0);
+    let goes_on = intervals
+        .iter()
+        .any(|interval| interval.start > broken && interval.ok > 0);
     assert!(
         goes_on,
         "no answer of the next leader: {:?}",

@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use vocab::units::Span;
 
 use crate::support::state::TestState;
-use crate::support::{WAIT_TIMEOUT, PROGRAM, node, spawn};
+use crate::support::{PROGRAM, WAIT_TIMEOUT, node, spawn};
 
 struct Agent {
     child: Child,

@@ -112,7 +112,11 @@ fn twins_are_tried_again_together() {
         .end();
     ended.says(&["in its twin cluster, "]);
     let trials = lab.results().completed_trials().unwrap();
-    let found = Vec::from_iter(trials.iter().map(|trial| (trial.outcome(), trial.attempts())));
+    let found = Vec::from_iter(
+        trials
+            .iter()
+            .map(|trial| (trial.outcome(), trial.attempts())),
+    );
     assert_eq!(
         found,
         [2, 1, 2, 1].map(|attempts| ("valid", attempts)),

@@ -83,7 +83,9 @@ fn own_metrics_are_recorded_and_drawn() {
     assert!(
         metrics
             .iter()
-            .any(|metric| metric.name.ends_with("applied_total") && metric.is_counter && metric.value > 0.0),
+            .any(|metric| metric.name.ends_with("applied_total")
+                && metric.is_counter
+                && metric.value > 0.0),
         "{metrics:?}"
     );
     let page = fs::read_to_string(lab.out().join("report.html")).unwrap();

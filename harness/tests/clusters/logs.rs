@@ -44,7 +44,9 @@ targets:
     let printed = beginning.len() + left_out.parse::<usize>().unwrap() + end.len();
     assert_eq!(printed, 12 + 40_000_000 + 16);
     let events = trial.events().unwrap();
-    let mut warnings = events.iter().filter(|event| event.kind == EventKind::Warning);
+    let mut warnings = events
+        .iter()
+        .filter(|event| event.kind == EventKind::Warning);
     assert!(warnings.any(|event| event.detail.starts_with("loud printed so much")));
 
     let name = lab.results().environment().run.to_string();

@@ -59,7 +59,10 @@ phases: {{warmup: 1s, baseline: 3s}}
     let reads = intervals
         .iter()
         .filter(|interval| interval.op == Ops::Only(OpKind::Read));
-    assert!(reads.map(|interval| interval.ok).sum::<u64>() > 200, "{intervals:?}");
+    assert!(
+        reads.map(|interval| interval.ok).sum::<u64>() > 200,
+        "{intervals:?}"
+    );
 }
 
 #[test]

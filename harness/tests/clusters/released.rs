@@ -19,7 +19,7 @@ use vocab::time::Wall;
 use crate::runs::rows;
 use crate::support::lab::Lab;
 use crate::support::replicas::Group;
-use crate::support::{WAIT_TIMEOUT, PROGRAM};
+use crate::support::{PROGRAM, WAIT_TIMEOUT};
 
 fn released(name: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released");
@@ -157,7 +157,9 @@ fn alternatives<'a>(root: &'a Value, schema: &'a Value) -> Vec<&'a Value> {
     let lists = ["allOf", "oneOf", "anyOf"].map(|list| schema[list].as_array());
     match lists.into_iter().flatten().next() {
         Some(list) => {
-            let each = list.iter().map(|alternative| alternatives(root, alternative));
+            let each = list
+                .iter()
+                .map(|alternative| alternatives(root, alternative));
             each.flatten().collect()
         }
         None => vec![schema],
@@ -183,7 +185,8 @@ impl Schemas {
             single => vec![single.clone()],
         };
         let known = types(today);
-        if before["const"] != today["const"] || !types(before).iter().all(|kind| known.contains(kind))
+        if before["const"] != today["const"]
+            || !types(before).iter().all(|kind| known.contains(kind))
         {
             return vec![format!("{at}: {} {}", before["type"], before["const"])];
         }

@@ -264,9 +264,9 @@ faults:
     }
     // The first server is a pilot, which sends to both others.
     let probes = trial.probes().unwrap();
-    let through = probes
-        .iter()
-        .filter(|reading| reading.moment == ProbeMoment::During && reading.probe == "delayed_packets");
+    let through = probes.iter().filter(|reading| {
+        reading.moment == ProbeMoment::During && reading.probe == "delayed_packets"
+    });
     let through: Vec<f64> = through.map(|reading| reading.value).collect();
     assert!(
         through.len() == 2 && through.iter().all(|packets| *packets > 0.0),

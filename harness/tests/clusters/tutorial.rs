@@ -98,7 +98,10 @@ fn the_page_shows_the_files_and_the_phrases_that_are_tested() {
     assert_eq!(sessions.len(), EXPECTED.len());
     assert_eq!(PAGE.matches("\n$ ").count(), EXPECTED.len());
     for (block, (_, _, phrases)) in sessions.into_iter().zip(EXPECTED) {
-        assert!(phrases.iter().all(|phrase| block.contains(phrase)), "{block}");
+        assert!(
+            phrases.iter().all(|phrase| block.contains(phrase)),
+            "{block}"
+        );
     }
 }
 

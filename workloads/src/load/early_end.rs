@@ -53,7 +53,9 @@ impl EarlyEnd {
 /// Shortens the fault phase to a whole number of seconds, so that workers agree although the signal reaches them at different
 /// times.
 fn shorten(segments: &mut [PhaseSegment], earliest: Duration) -> Option<Duration> {
-    let fault = segments.iter().position(|segment| segment.phase == Phase::Fault)?;
+    let fault = segments
+        .iter()
+        .position(|segment| segment.phase == Phase::Fault)?;
     let start: Duration = segments[..fault]
         .iter()
         .map(|segment| segment.length.duration())

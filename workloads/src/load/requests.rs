@@ -297,7 +297,10 @@ mod tests {
             (0..10_000).map(|_| requests.next()).collect::<Vec<_>>()
         };
         let drawn = draw(1);
-        let writes = drawn.iter().filter(|request| request.kind == OpKind::Write).count();
+        let writes = drawn
+            .iter()
+            .filter(|request| request.kind == OpKind::Write)
+            .count();
         assert!((2300..2700).contains(&writes), "{writes}");
         assert!(drawn.iter().all(|request| request.key < 100_000));
         assert_eq!(drawn, draw(1));

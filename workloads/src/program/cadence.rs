@@ -25,7 +25,9 @@ impl Cadence {
             self.0.pop_front();
         }
         self.0.push_back(elapsed / statuses);
-        usual.filter(|usual| elapsed > *usual * statuses + usual.mul_f64(LATE_TOLERANCE_SHARE).max(LATE_TOLERANCE))
+        usual.filter(|usual| {
+            elapsed > *usual * statuses + usual.mul_f64(LATE_TOLERANCE_SHARE).max(LATE_TOLERANCE)
+        })
     }
 
     /// Estimates the program's configured period: at first the `announced` one, and then the shorter of the first two observed.

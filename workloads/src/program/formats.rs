@@ -69,8 +69,8 @@ impl CommandLine<'_> {
         self.0.first().and_then(|path| path.rsplit('/').next()) == Some(program)
     }
 
-    fn has(&self, is_benchmark: impl Fn(&str) -> bool) -> bool {
-        self.0.iter().skip(1).any(|argument| is_benchmark(argument))
+    fn has(&self, predicate: impl Fn(&str) -> bool) -> bool {
+        self.0.iter().skip(1).any(|argument| predicate(argument))
     }
 }
 
@@ -92,7 +92,11 @@ fn known() -> [(&'static str, Box<dyn StatusFormat>); 6] {
 /// Returns the name of the built-in format that recognises `line` as a status line.
 pub(super) fn recognise(line: &str) -> Option<&'static str> {
     let mut known = known().into_iter();
-    known.find_map(|(name, mut format)| format.read(line, &mut ParsedLines::default()).then_some(name))
+    known.find_map(|(name, mut format)| {
+        format
+            .read(line, &mut ParsedLines::default())
+            .then_some(name)
+    })
 }
 
 /// Creates the parser for the output of `command`.

@@ -64,8 +64,8 @@ impl Histograms {
             .map_err(|error| with_path(&self.dir, error.to_string()))?
         {
             let mut read = self.logs.get(&path).map_or(0, |log| log.read);
-            let lines =
-                read_lines(&path, &mut read).map_err(|error| with_path(&path, error.to_string()))?;
+            let lines = read_lines(&path, &mut read)
+                .map_err(|error| with_path(&path, error.to_string()))?;
             let Some(first) = lines.lines().next() else {
                 continue;
             };
@@ -91,8 +91,8 @@ impl Histograms {
             // Skip the comments and the column headers.
             let lines = lines.lines().filter(|line| !line.starts_with(['#', '"']));
             for histogram in lines.filter_map(|line| line.rsplit(',').next()) {
-                let latency =
-                    Latency::decode(histogram).map_err(|error| with_path(&path, error.to_string()))?;
+                let latency = Latency::decode(histogram)
+                    .map_err(|error| with_path(&path, error.to_string()))?;
                 found.push((ops, latency));
             }
         }
@@ -175,7 +175,9 @@ mod tests {
 
     fn line(micros: &[u64]) -> String {
         let mut latency = Latency::new();
-        micros.iter().for_each(|value| latency.record_micros(*value));
+        micros
+            .iter()
+            .for_each(|value| latency.record_micros(*value));
         format!("0.127,1.007,2.769,{}\n", latency.encode())
     }
 

@@ -75,7 +75,9 @@ impl IntervalBuilder {
     /// Sets the phases, or changes those that are not over.
     pub(super) fn plan(&mut self, segments: &[PhaseSegment]) {
         self.planned = plan_intervals(segments, None);
-        let phases = self.planned.chunk_by(|interval, next| interval.phase == next.phase);
+        let phases = self
+            .planned
+            .chunk_by(|interval, next| interval.phase == next.phase);
         let phases = phases.map(|all| (all[0].phase, all[0].offset(), all[all.len() - 1].end()));
         self.phases = phases.collect();
     }
@@ -288,7 +290,12 @@ mod tests {
     fn shown(intervals: &[Interval]) -> Vec<(Phase, i64, u128, u64)> {
         let shown = intervals.iter().map(|interval| {
             let start = interval.start.nanos() / 1_000_000;
-            (interval.phase, start, interval.length.duration().as_millis(), interval.ok)
+            (
+                interval.phase,
+                start,
+                interval.length.duration().as_millis(),
+                interval.ok,
+            )
         });
         shown.collect()
     }

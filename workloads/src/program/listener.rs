@@ -63,7 +63,12 @@ impl<'a> StatusCollector<'a> {
         };
         let mut last = None;
         while let Some(batch) = listener.until(deadline)? {
-            if batch.parsed.statuses.iter().any(|status| status.ok.is_some()) {
+            if batch
+                .parsed
+                .statuses
+                .iter()
+                .any(|status| status.ok.is_some())
+            {
                 listener.last = Some(batch.at);
                 listener.passed_over = None;
                 return Ok((listener, batch));

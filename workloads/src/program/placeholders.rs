@@ -18,7 +18,8 @@ const MEMBER_PLACEHOLDERS: [&str; 4] = ["name", "address", "port", "index"];
 const GLOBAL_PLACEHOLDERS: [&str; 5] = ["members", "addresses", "count", "data", "seconds"];
 
 /// The placeholders for the workload's fields of the same names.
-const WORKLOAD_PLACEHOLDERS: [&str; 6] = ["clients", "connections", "write", "value", "keys", "rate"];
+const WORKLOAD_PLACEHOLDERS: [&str; 6] =
+    ["clients", "connections", "write", "value", "keys", "rate"];
 
 /// Returns the names of all placeholders.
 pub(super) fn all() -> impl Iterator<Item = &'static str> {
@@ -64,7 +65,11 @@ impl LoadPlace {
         let index = self.members.iter().position(leads).unwrap_or(0);
         let (node, address) = self.members.get(index)?;
         let listed = |text: fn(&SocketAddr) -> String| {
-            let all: Vec<_> = self.members.iter().map(|(_, address)| text(address)).collect();
+            let all: Vec<_> = self
+                .members
+                .iter()
+                .map(|(_, address)| text(address))
+                .collect();
             all.join(",")
         };
         Some(match found.name {

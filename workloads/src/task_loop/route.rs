@@ -36,7 +36,9 @@ impl Route {
     }
 
     pub(crate) fn choose(&mut self, leader: Option<SocketAddr>) -> SocketAddr {
-        self.current = leader.filter(|_| !self.was_redirected).unwrap_or(self.current);
+        self.current = leader
+            .filter(|_| !self.was_redirected)
+            .unwrap_or(self.current);
         self.current
     }
 

@@ -48,7 +48,9 @@ impl Replicas {
     pub(crate) fn start(protocol: Protocol) -> Replicas {
         let listen = || TcpListener::bind("127.0.0.1:0").unwrap();
         let listeners: Vec<_> = (0..3).map(|_| listen()).collect();
-        let addresses = listeners.iter().map(|listener| listener.local_addr().unwrap());
+        let addresses = listeners
+            .iter()
+            .map(|listener| listener.local_addr().unwrap());
         let group = Arc::new(Mutex::new(Group {
             protocol,
             addresses: addresses.collect(),

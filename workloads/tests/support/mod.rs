@@ -198,7 +198,8 @@ impl Reported {
     fn assert_consistent(&self) {
         let intervals = self.intervals();
         let totals = self.totals();
-        let sum = |of: fn(&Interval) -> u64| intervals.iter().map(|interval| of(interval)).sum::<u64>();
+        let sum =
+            |of: fn(&Interval) -> u64| intervals.iter().map(|interval| of(interval)).sum::<u64>();
         assert_eq!(sum(|interval| interval.ok), totals.ok);
         assert_eq!(
             sum(Interval::error_count),
@@ -218,7 +219,11 @@ impl Reported {
             .filter(|interval| interval.op == results::Ops::Only(op))
             .map(|interval| {
                 let start = interval.start.nanos() / 1_000_000;
-                (interval.phase, start, interval.length.duration().as_millis())
+                (
+                    interval.phase,
+                    start,
+                    interval.length.duration().as_millis(),
+                )
             })
             .collect()
     }

@@ -130,7 +130,10 @@ fn assert_complete(trial: &TrialDir) {
         );
     }
     let samples = trial.samples().unwrap();
-    let nodes: BTreeSet<String> = samples.iter().map(|sample| sample.node.to_string()).collect();
+    let nodes: BTreeSet<String> = samples
+        .iter()
+        .map(|sample| sample.node.to_string())
+        .collect();
     let servers = ["s1", "s2", "s3"];
     let others = ["c1", "hub"];
     assert!(nodes.iter().eq(others.iter().chain(&servers)), "{nodes:?}");

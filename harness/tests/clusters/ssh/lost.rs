@@ -94,7 +94,11 @@ fn a_run_is_interrupted_while_a_host_is_unreachable() {
         "run --resume ",
     ]);
     // The controller has cleaned up the reachable hosts itself.
-    assert_eq!(hosts.leftovers_except_on(away), Vec::<PathBuf>::new(), "{ended}");
+    assert_eq!(
+        hosts.leftovers_except_on(away),
+        Vec::<PathBuf>::new(),
+        "{ended}"
+    );
     // The unreachable host cleans up when its lease expires.
     hosts.assert_clean();
     hosts.link("join", away);
@@ -122,7 +126,7 @@ fn a_host_loses_its_power_and_starts_again() {
 }
 
 #[test]
-fn a_host_does_not_rejoin_in_time() {
+fn a_host_that_does_not_rejoin_in_time_can_be_healed_later() {
     let Some(hosts) = Hosts::up(4) else { return };
     let file = experiment(&hosts, "gone");
     change(&file, "rejoin_within: 60s", "rejoin_within: 5s");
@@ -170,7 +174,11 @@ fn waiting_for_a_host_that_is_lost_can_be_interrupted() {
     run.signal(Signal::SIGINT);
     let ended = run.end();
     ended.expect(130).says(&["run --resume "]);
-    assert_eq!(hosts.leftovers_except_on(slow), Vec::<PathBuf>::new(), "{ended}");
+    assert_eq!(
+        hosts.leftovers_except_on(slow),
+        Vec::<PathBuf>::new(),
+        "{ended}"
+    );
     hosts.assert_no_masters();
     hosts.link("boot", slow);
     hosts.heal("waited");

@@ -36,8 +36,9 @@ fn shows_share(screen: &str) -> bool {
 fn an_interrupted_upload_stops_promptly_and_resumes() {
     let Some(hosts) = Hosts::bare(2) else { return };
     let file = hosts.experiment("uploaded", QUIET);
-    let stalling =
-        format!("[ $# -gt 0 ] && exec /bin/cat \"$@\"\nhead -c {BYTES_BEFORE_STALL}\nexec sleep 100000");
+    let stalling = format!(
+        "[ $# -gt 0 ] && exec /bin/cat \"$@\"\nhead -c {BYTES_BEFORE_STALL}\nexec sleep 100000"
+    );
     hosts.shadow_program(1, "cat", &stalling);
     let mut controller = hosts.at_terminal(&["run", file.to_str().unwrap(), "--out", "out"]);
     let partial = || {
@@ -57,7 +58,10 @@ fn an_interrupted_upload_stops_promptly_and_resumes() {
     hosts.assert_no_masters();
 
     hosts.on(1, "rm /usr/local/bin/cat");
-    let told = format!("of which {} are already there\n", mebibytes(BYTES_BEFORE_STALL));
+    let told = format!(
+        "of which {} are already there\n",
+        mebibytes(BYTES_BEFORE_STALL)
+    );
     hosts.check(&file).expect(0).says(&[&told]);
     assert!(partial().is_none());
 }

@@ -87,7 +87,9 @@ impl Recorded {
         let since = since.since(self.start).as_nanos() as i64;
         self.operations
             .iter()
-            .filter(|operation| matches!(operation.input, Input::Write(_)) && operation.output == Output::Ok)
+            .filter(|operation| {
+                matches!(operation.input, Input::Write(_)) && operation.output == Output::Ok
+            })
             .filter(|operation| operation.invoked.nanos() >= since)
             .count()
     }

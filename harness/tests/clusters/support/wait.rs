@@ -18,7 +18,10 @@ pub fn wait_for<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
         if let Some(found) = look() {
             return found;
         }
-        assert!(Instant::now() < deadline, "not within {WAIT_TIMEOUT:?}: {what}");
+        assert!(
+            Instant::now() < deadline,
+            "not within {WAIT_TIMEOUT:?}: {what}"
+        );
         // Poll less often if the check is expensive, so that it leaves the CPU to the process under test.
         sleep((began.elapsed() * 4).clamp(PAUSE, PAUSE * 10));
     }

@@ -147,7 +147,10 @@ impl ClientGroup for ReplicaClients {
     }
 
     fn maintain(&mut self, now: Monotonic, timeout: Duration, context: &mut Context<'_>) {
-        self.enrolled |= self.connections.iter().all(|replica| replica.is_registered(now));
+        self.enrolled |= self
+            .connections
+            .iter()
+            .all(|replica| replica.is_registered(now));
         self.give_up(now, timeout, context);
         if self.protocol.has_pilots() {
             self.repeat(now, context);

@@ -107,7 +107,10 @@ impl ReplicaConnection {
     /// Returns whether the replica has had outstanding requests for `SILENCE` without responding. It is true once per such
     /// period.
     pub(super) fn is_silent(&mut self, now: Monotonic) -> bool {
-        let outstanding = self.outstanding.as_mut().filter(|outstanding| outstanding.report_at <= now);
+        let outstanding = self
+            .outstanding
+            .as_mut()
+            .filter(|outstanding| outstanding.report_at <= now);
         outstanding.is_some_and(|outstanding| {
             outstanding.report_at = now + SILENCE;
             true
@@ -133,7 +136,9 @@ impl ReplicaConnection {
             pending.last_sent = now;
             let (client, op) = ids.command(seq);
             messages::propose(out, client, op, &pending.flight.request);
-            let report_at = self.outstanding.map_or(now + SILENCE, |outstanding| outstanding.report_at);
+            let report_at = self
+                .outstanding
+                .map_or(now + SILENCE, |outstanding| outstanding.report_at);
             self.outstanding = Some(Outstanding {
                 last: seq,
                 report_at,
@@ -164,7 +169,11 @@ impl ReplicaConnection {
         state: &mut SessionState,
         mut answered: impl FnMut(&mut SessionState, u64, ProposeReply),
     ) -> io::Result<()> {
-        let ReplicaConnection { outstanding, buffers, .. } = self;
+        let ReplicaConnection {
+            outstanding,
+            buffers,
+            ..
+        } = self;
         let parse = |bytes: &[u8]| {
             let Some((reply, length)) = ProposeReply::parse(bytes)? else {
                 return Ok(None);

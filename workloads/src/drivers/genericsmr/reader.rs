@@ -61,7 +61,9 @@ impl KeyReader for SmrReader<'_> {
             Some(replicas) => replicas,
             none => none.insert(Replicas::connect(self.supervisors[0])?),
         };
-        Ok(replicas.read(key, limit.min(ATTEMPT_TIMEOUT))?.map(Found::Write))
+        Ok(replicas
+            .read(key, limit.min(ATTEMPT_TIMEOUT))?
+            .map(Found::Write))
     }
 }
 

@@ -226,7 +226,8 @@ mod tests {
         let names = || ["a".to_owned(), "b".to_owned()].into_iter();
         let created = written(&|out| create_all(out, 3, names()));
         let new = "00000000000000010000001f00000005776f726c6400000006616e796f6e6500000000";
-        let create_request = |name| format!("0000000100ffffffff0000000b2f64657062656e63682f{name}{new}");
+        let create_request =
+            |name| format!("0000000100ffffffff0000000b2f64657062656e63682f{name}{new}");
         let expected = format!(
             "000000030000000e{}{}ffffffff01ffffffff",
             create_request("61"),

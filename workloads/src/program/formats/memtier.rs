@@ -49,7 +49,9 @@ impl StatusFormat for Memtier {
     }
 
     fn check(&self, command: &CommandLine<'_>) -> Result<(), Unreadable> {
-        if command.starts("memtier_benchmark") && command.has(|argument| argument == "--cluster-mode") {
+        if command.starts("memtier_benchmark")
+            && command.has(|argument| argument == "--cluster-mode")
+        {
             return Err(Unreadable::new(
                 "with `--cluster-mode` memtier_benchmark counts redirected requests as done, and does not report how many there are",
                 "leave out `--cluster-mode`, so that a redirection counts as an error",

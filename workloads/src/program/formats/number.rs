@@ -80,12 +80,20 @@ mod tests {
             ("12,", 12.0),
         ] {
             for usual in [DecimalMark::Point, DecimalMark::Comma] {
-                assert_eq!(PrintedNumber::new(text).value(usual), Some(expected), "{text}");
+                assert_eq!(
+                    PrintedNumber::new(text).value(usual),
+                    Some(expected),
+                    "{text}"
+                );
             }
             assert!(!PrintedNumber::new(text).has_ambiguous_comma(), "{text}");
         }
         for text in ["-nan", "inf", "-1", "1.2k", ""] {
-            assert_eq!(PrintedNumber::new(text).value(DecimalMark::Point), None, "{text}");
+            assert_eq!(
+                PrintedNumber::new(text).value(DecimalMark::Point),
+                None,
+                "{text}"
+            );
         }
     }
 

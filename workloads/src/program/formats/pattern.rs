@@ -111,7 +111,9 @@ impl Pattern {
             let numbers: Vec<_> = numbers
                 .filter_map(|name| Some((name, groups.name(name)?)))
                 .collect();
-            let marks = numbers.iter().map(|(_, text)| PrintedNumber::new(text.as_str()));
+            let marks = numbers
+                .iter()
+                .map(|(_, text)| PrintedNumber::new(text.as_str()));
             self.shown_marks
                 .extend(marks.filter_map(PrintedNumber::decimal_mark));
             let only_shown = self
@@ -179,7 +181,8 @@ impl StatusFormat for Pattern {
     }
 
     fn finish(&mut self, parsed: &mut ParsedLines) {
-        parsed.statuses
+        parsed
+            .statuses
             .retain(|status| !is_counted_already(&status.name));
         for status in &parsed.statuses {
             let failed = is_failure(&status.name);
@@ -366,7 +369,10 @@ mod tests {
                 let found = parse_batch(&mut pattern(text), &format!("0.0 ops/s, mean {mean} ms"));
                 assert_eq!(found, ["all: 0/s ok, ? failed, ? ? ? ?"]);
             }
-            assert_eq!(parse_batch(&mut pattern(text), "nan ops/s, mean nan ms"), [""; 0]);
+            assert_eq!(
+                parse_batch(&mut pattern(text), "nan ops/s, mean nan ms"),
+                [""; 0]
+            );
         }
     }
 

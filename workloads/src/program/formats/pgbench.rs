@@ -24,7 +24,8 @@ impl StatusFormat for Pgbench {
         // Versions before 15 do not count failures.
         let errors = before(line, " failed").map(|failed| Amount::New(failed + unserved));
         let mean = after(line, " lat ").filter(|_| rate > 0.0);
-        parsed.statuses
+        parsed
+            .statuses
             .push(OperationStatus::new("", Amount::Rate(rate), errors).with_mean(mean));
         true
     }

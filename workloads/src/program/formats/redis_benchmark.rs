@@ -38,9 +38,11 @@ impl StatusFormat for RedisBenchmark {
         };
         // The mean is `nan` if there were no replies.
         let mean = after(numbers, "avg_msec=");
-        let mean = mean.filter(|mean| *mean < LATENCY_CAP_MS && self.idle_lines < IDLE_LINES_UNTIL_CAP);
+        let mean =
+            mean.filter(|mean| *mean < LATENCY_CAP_MS && self.idle_lines < IDLE_LINES_UNTIL_CAP);
         self.idle_lines = if rate > 0.0 { 0 } else { self.idle_lines + 1 };
-        parsed.statuses
+        parsed
+            .statuses
             .push(OperationStatus::new(test, Amount::Rate(rate), None).with_mean(mean));
         true
     }
@@ -90,7 +92,9 @@ mod tests {
             let back =
                 format!("SET: rps=3504.0 (overall: 3210.5) avg_msec={mean} (overall: 0.463)");
             let lines = format!("{OUTAGE}\n").repeat(lines) + &back;
-            parse_batch(&mut RedisBenchmark::default(), &lines).pop().unwrap()
+            parse_batch(&mut RedisBenchmark::default(), &lines)
+                .pop()
+                .unwrap()
         };
         assert_eq!(
             after_outage(4, "6.880"),

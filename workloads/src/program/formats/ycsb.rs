@@ -156,7 +156,8 @@ impl Ycsb {
             !section.is_ycsb_cpp() && section.measured.outcome != YcsbOutcome::OkFromDueTime
         });
         let counted: f64 = counted.map(|section| section.count).sum();
-        let is_cumulative = earlier > total * MIN_EARLIER_SHARE && (counted - total).abs() <= total * CUMULATIVE_TOLERANCE;
+        let is_cumulative = earlier > total * MIN_EARLIER_SHARE
+            && (counted - total).abs() <= total * CUMULATIVE_TOLERANCE;
         self.cumulative_lines = if is_cumulative {
             self.cumulative_lines + 1
         } else {

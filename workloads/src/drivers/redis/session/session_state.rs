@@ -116,7 +116,8 @@ impl SessionState {
     /// Returns the requests that were last sent more than `interval` ago, and marks them as sent at `now`. The interval doubles
     /// with each retry, because retries would otherwise add to the load of a server whose queue is already that long.
     pub(crate) fn take_retries(&mut self, now: Monotonic, interval: Duration) -> Vec<u64> {
-        let late = self.select(|command| now.since(command.last_sent) > interval * (1 << command.retries));
+        let late =
+            self.select(|command| now.since(command.last_sent) > interval * (1 << command.retries));
         for seq in &late {
             if let Some(command) = self.get(*seq) {
                 command.last_sent = now;
