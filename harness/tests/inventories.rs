@@ -82,7 +82,7 @@ fn variables_become_fields() {
     let first = node(spec, "s1");
     assert_eq!(first.destination(), "10.0.0.1");
     assert_eq!(first.login.port.unwrap().get(), 2222);
-    // The inner group's goes before the outer one's.
+    // The inner group's variable overrides the outer group's.
     assert_eq!(first.login.user.as_deref(), Some("bench"));
     let identity = std::env::home_dir().unwrap().join(".ssh/bench");
     assert_eq!(first.login.identity, Some(identity));
@@ -110,7 +110,7 @@ fn variables_become_fields() {
 }
 
 #[test]
-fn results_know_the_nodes_not_the_inventory() {
+fn the_saved_experiment_lists_the_nodes_instead_of_the_inventory() {
     let inventory = "servers: {hosts: {s1: }}\nclients: {hosts: {c1: {ansible_host: 10.0.0.9}}}\n";
     let settings =
         "{file: inventory.yml, host_keys: accept-new, disk: {own: 256MiB}, login: {user: bench}}";
@@ -128,7 +128,7 @@ fn results_know_the_nodes_not_the_inventory() {
     assert_eq!(again.spec, experiment.spec);
 }
 
-/// Nobody's machines are asked for anything because somebody starts an example as it is.
+/// Running an unedited example must not contact anyone's machines.
 #[test]
 fn the_example_for_the_playbook_can_be_shown_but_not_used() {
     let example = concat!(
@@ -168,7 +168,7 @@ targets: [{depfast-raft: {}}]
     );
 }
 
-/// An inventory and what Ansible makes of it.
+/// An inventory and Ansible's interpretation of it.
 #[derive(Deserialize)]
 struct Case {
     what: String,
@@ -189,7 +189,7 @@ fn machines_are_reached_as_ansible_reaches_them() {
     }
 }
 
-/// Role, name, account, host, port and key.
+/// Formats a node's role, name, account, host, port and key.
 fn reached(node: &SshNode) -> String {
     let role = match node.roles.first().unwrap() {
         SshRole::Server => "server",
@@ -218,7 +218,7 @@ fn an_inventory_is_read_to_its_end() {
 }
 
 #[test]
-fn what_ansible_prints_has_the_variables_of_files_beside_it() {
+fn an_exported_inventory_includes_adjacent_variable_files() {
     let json = r#"{"_meta": {"hostvars": {"s1": {"ansible_user": "bench"}}}, "servers": {"hosts": ["s1"]}, "clients": {"hosts": ["c1"]}}"#;
     let folder = folder(json, "inventory.yml");
     std::fs::create_dir(folder.path().join("group_vars")).unwrap();
@@ -245,7 +245,7 @@ fn an_inventory_that_is_too_large_is_refused() {
 const HOSTS: &str = "servers: {hosts: {'s[1:3]': }}\nclients: {hosts: {c1: }}\n";
 
 #[test]
-fn what_is_for_others_is_passed_over() {
+fn ignores_unrelated_variables() {
     let others = "all:
   vars:
     ansible_become_password: !vault |
@@ -269,7 +269,7 @@ fn what_is_for_others_is_passed_over() {
 }
 
 #[test]
-fn what_only_ansible_can_read_has_a_way_out() {
+fn suggests_a_workaround_for_values_that_only_ansible_can_read() {
     for (variable, problem) in [
         (
             "ansible_user: !vault 3632",
@@ -299,7 +299,7 @@ fn what_only_ansible_can_read_has_a_way_out() {
 }
 
 #[test]
-fn machines_may_go_by_the_names_of_a_cloud_and_by_addresses() {
+fn accepts_cloud_host_names_and_ip_addresses() {
     let inventory = "servers: {hosts: {ec2-18-185-7-11.eu-central-1.compute.amazonaws.com: , 'fd00::1': , 10.0.0.3: }}
 clients: {hosts: {ip-172-31-5-21.eu-central-1.compute.internal: }}";
     let experiment = experiment(inventory, "inventory.yml");
@@ -308,14 +308,14 @@ clients: {hosts: {ip-172-31-5-21.eu-central-1.compute.internal: }}";
     assert_eq!(node(spec, cloud).destination(), cloud);
     assert_eq!(node(spec, "fd00--1").destination(), "fd00::1");
     assert_eq!(node(spec, "10.0.0.3").destination(), "10.0.0.3");
-    // A variable that is empty says nothing.
+    // An empty variable is treated as unset.
     let empty = "servers: {hosts: {'fd00::1': {ansible_host: ''}}}\nclients: {hosts: {c1: }}";
     let experiment = self::experiment(empty, "inventory.yml");
     assert_eq!(node(ssh(&experiment), "fd00--1").destination(), "fd00::1");
 }
 
 #[test]
-fn files_are_where_the_inventory_says_from_everywhere() {
+fn inventory_paths_resolve_from_any_directory() {
     let inventory = format!(
         "all: {{vars: {{ansible_ssh_common_args: -F ssh_config, ansible_private_key_file: keys/k}}}}\n{HOSTS}"
     );
@@ -324,7 +324,7 @@ fn files_are_where_the_inventory_says_from_everywhere() {
         "{file: ./inventory.yml, programs: {aarch64: other/depbench}}",
     );
     let experiment = load(&folder.path().join("experiment.yaml")).unwrap();
-    // What a run keeps is read from another folder, when it goes on.
+    // A resumed run reads its saved experiment from another folder.
     let kept = from_text("runs/x/experiment.yaml", experiment.resolved()).unwrap();
     for experiment in [experiment, kept] {
         let spec = ssh(&experiment);
@@ -339,7 +339,7 @@ fn files_are_where_the_inventory_says_from_everywhere() {
 }
 
 #[test]
-fn inventories_are_read_as_windows_saves_them() {
+fn reads_inventories_in_windows_encodings() {
     let text = format!("\u{feff}{}", HOSTS.replace('\n', "\r\n"));
     let utf16 = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect();
     let each: [Vec<u8>; 3] = [

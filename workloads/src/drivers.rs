@@ -1,4 +1,4 @@
-//! The protocols, one folder each. A new one is a folder beside the others, and its lines in this file.
+//! The drivers, with one folder per protocol. To add a driver, create its folder and list it in this file.
 
 #[macro_use]
 mod kinds;
@@ -53,13 +53,13 @@ drivers! {
     "none" => None(none::NoDriver),
 }
 
-/// What the `driver.rs` of every protocol needs.
+/// The imports that every protocol's `driver.rs` needs.
 mod prelude {
     pub(super) use std::net::SocketAddr;
     pub(super) use std::rc::Rc;
 
     pub(super) use super::DriverSettings;
-    pub(super) use crate::driver::{Capabilities, Driver, ReadOne};
+    pub(super) use crate::driver::{Capabilities, Driver, KeyReader};
     pub(super) use crate::error::LoadError;
     pub(super) use crate::job::LoadJob;
     pub(super) use crate::leader_watch::LeaderWatch;

@@ -1,4 +1,4 @@
-//! The comparison with redis-benchmark runs; what it finds is not judged here.
+//! Tests that the comparison with redis-benchmark runs, without judging its result.
 
 use std::io::ErrorKind;
 use std::num::NonZeroU32;
@@ -7,7 +7,7 @@ use std::time::Duration;
 use depbench_workloads::compare::{CompareError, ComparisonPlan, compare_with_redis_benchmark};
 
 #[test]
-fn both_take_turns_on_one_server() {
+fn both_generators_run_against_one_server() {
     let plan = ComparisonPlan {
         connections: NonZeroU32::new(8).unwrap(),
         pipeline: NonZeroU32::new(2).unwrap(),

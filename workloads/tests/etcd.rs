@@ -1,4 +1,4 @@
-//! The etcd driver and the poll against a real etcd.
+//! Tests the etcd driver and the status query against a real etcd.
 
 #![expect(clippy::unwrap_used, reason = "what fails here fails the test")]
 
@@ -82,7 +82,7 @@ fn etcd_job(servers: &[SocketAddr], workload: Workload) -> LoadJob {
 }
 
 #[test]
-fn both_loops_reach_etcd_and_what_it_does_is_linearizable() {
+fn closed_and_open_loops_run_and_etcd_is_linearizable() {
     let data = tempfile::tempdir().unwrap();
     let Some(server) = start_etcd(data.path(), &[]) else {
         return;
@@ -156,13 +156,13 @@ fn a_killed_member_loses_connections() {
 }
 
 #[test]
-fn without_a_member_there_is_no_load() {
+fn fails_if_no_member_is_reachable() {
     let (result, _) = Running::start(etcd_job(&[reserve_address()], small())).finish();
     assert!(matches!(result, Err(LoadError::Unreachable { .. })));
 }
 
 #[test]
-fn a_store_that_reaches_its_quota_is_told_by_its_member_and_by_the_load() {
+fn the_member_and_the_load_report_an_exceeded_quota() {
     let data = tempfile::tempdir().unwrap();
     let Some(server) = start_etcd(data.path(), &["--quota-backend-bytes=1000000"]) else {
         return;
@@ -185,7 +185,7 @@ fn a_store_that_reaches_its_quota_is_told_by_its_member_and_by_the_load() {
 #[test]
 fn connections_can_be_encrypted() {
     let data = tempfile::tempdir().unwrap();
-    // Those that etcd makes itself are of a kind that few libraries know (P-521).
+    // etcd's auto-generated certificates use P-521, which few libraries support.
     let [certificate, key] = ["cert.pem", "key.pem"].map(|name| data.path().join(name));
     let made = Command::new("openssl")
         .args(["req", "-x509", "-nodes", "-subj", "/O=depbench"])
@@ -212,7 +212,7 @@ fn connections_can_be_encrypted() {
             identity: None,
         };
         LoadJob {
-            // That waits until the member leads.
+            // This makes the load wait until the member is the leader.
             to_leader: true,
             credentials: Credentials {
                 tls: Some(tls),
@@ -229,7 +229,7 @@ fn connections_can_be_encrypted() {
     assert!(result.is_err());
 }
 
-/// Has etcd do something over its JSON gateway.
+/// Sends a request to the authentication API of etcd's JSON gateway.
 fn post(server: SocketAddr, path: &str, body: &str) {
     let mut stream = TcpStream::connect(server).unwrap();
     let length = body.len();
@@ -243,7 +243,7 @@ fn post(server: SocketAddr, path: &str, body: &str) {
 }
 
 #[test]
-fn requests_can_be_sent_in_the_name_of_a_user() {
+fn authenticates_as_a_user() {
     let data = tempfile::tempdir().unwrap();
     let Some(server) = start_etcd(data.path(), &[]) else {
         return;
@@ -289,8 +289,11 @@ fn all_kinds_of_operation_reach_a_preloaded_store() {
         &[server.address],
         serde_json::from_str(workload).unwrap(),
     ));
-    let served = reported.intervals().into_iter().filter(|one| one.ok > 0);
-    let kinds: std::collections::BTreeSet<_> = served.map(|one| one.op).collect();
+    let served = reported
+        .intervals()
+        .into_iter()
+        .filter(|interval| interval.ok > 0);
+    let kinds: std::collections::BTreeSet<_> = served.map(|interval| interval.op).collect();
     assert_eq!(
         (kinds.len(), reported.errors(ErrorKind::Server)),
         (4, 0),
@@ -306,7 +309,7 @@ fn all_kinds_of_operation_reach_a_preloaded_store() {
 #[test]
 fn one_client_takes_the_members_in_turn_and_skips_one_that_is_down() {
     let data = [(); 2].map(|()| tempfile::tempdir().unwrap());
-    // They are not one cluster, so each has only what was sent to it.
+    // The servers do not form a cluster, so each stores only the writes that it received.
     let [Some(one), Some(other)] = data.each_ref().map(|data| start_etcd(data.path(), &[])) else {
         return;
     };

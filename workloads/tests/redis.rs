@@ -35,7 +35,7 @@ fn start_redis(address: SocketAddr, more: &[&str]) -> Option<Server> {
     Server::start("redis-server", &args, address)
 }
 
-/// Sends one inline request; gives the first line of the reply.
+/// Sends one inline request and returns the first line of the reply.
 fn ask(server: SocketAddr, request: &str) -> String {
     let mut stream = TcpStream::connect(server).unwrap();
     stream
@@ -71,7 +71,7 @@ fn the_closed_loop_reports_every_second_of_every_phase() {
     ];
     assert_eq!(reported.segments(OpKind::Write), segments);
     assert_eq!(reported.segments(OpKind::Read), segments);
-    assert!(reported.intervals().iter().all(|one| one.ok > 0));
+    assert!(reported.intervals().iter().all(|interval| interval.ok > 0));
     assert!(reported.totals().errors.is_empty());
     assert!(reported.totals().unfinished <= 16);
     assert!(matches!(reported.0[0], LoadReport::Ready { connected: 4 }));
@@ -99,7 +99,7 @@ fn the_open_loop_keeps_its_rate() {
 }
 
 #[test]
-fn a_lost_server_is_counted_and_found_again() {
+fn clients_count_errors_and_reconnect_after_a_restart() {
     let address = reserve_address();
     let Some(server) = start_redis(address, &[]) else {
         return;
@@ -143,7 +143,9 @@ fn waiting_for_a_stalled_server_shows_in_the_open_loop() {
     assert!(totals.dropped > 0 && totals.late > 0, "{totals:?}");
     // Requests due in the stall waited.
     let intervals = reported.intervals();
-    let longest = intervals.iter().filter_map(|one| one.latency.max_ms());
+    let longest = intervals
+        .iter()
+        .filter_map(|interval| interval.latency.max_ms());
     assert!(longest.fold(0.0, f64::max) > 50.0, "{intervals:?}");
 }
 
@@ -210,7 +212,7 @@ fn a_cluster_that_is_down_is_not_flooded() {
 }
 
 #[test]
-fn without_a_server_there_is_no_load() {
+fn fails_if_no_server_is_reachable() {
     let (result, reported) = Running::start(redis_job(&[reserve_address()], small())).finish();
     assert!(matches!(result, Err(LoadError::Unreachable { .. })));
     let [LoadReport::Failed { message }] = &reported.0[..] else {
@@ -236,10 +238,10 @@ fn sampled_keys_are_recorded_and_can_be_checked() {
     let reported = run(redis_job(&[server.address], workload.clone()));
     let operations = reported.operations();
     let (_, read_back) = operations.split_at(operations.len() - 10);
-    let keys = read_back.iter().map(|one| one.key);
+    let keys = read_back.iter().map(|read| read.key);
     assert!(keys.eq(0..10), "each once more");
     assert!(operations.len() > 1000, "{}", operations.len());
-    assert!(operations.iter().all(|one| one.key < 10));
+    assert!(operations.iter().all(|operation| operation.key < 10));
     ask(server.address, "FLUSHALL");
     assert_eq!(
         check(&operations, StepLimit::default()),
@@ -259,7 +261,7 @@ fn sampled_keys_are_recorded_and_can_be_checked() {
 }
 
 #[test]
-fn a_lost_write_is_found_out_without_any_read_in_the_load() {
+fn detects_a_lost_write_in_a_write_only_load() {
     let Some(server) = start_redis(reserve_address(), &[]) else {
         return;
     };
@@ -318,7 +320,7 @@ fn the_load_ends_when_its_reports_are_no_longer_read() {
     run_worker(&job, Closed).unwrap();
 }
 
-/// A counter of the server, by what stands in front of it in INFO.
+/// Returns the counter that follows `name` in the server's `INFO`.
 fn counter(server: SocketAddr, name: &str) -> u64 {
     let mut stream = TcpStream::connect(server).unwrap();
     stream.write_all(b"INFO all\r\nQUIT\r\n").unwrap();
@@ -335,7 +337,7 @@ fn load(server: &Server, workload: &str) -> Reported {
 }
 
 #[test]
-fn preloaded_keys_are_all_there_and_count_nowhere() {
+fn preloaded_keys_are_stored_but_not_counted() {
     let Some(server) = start_redis(reserve_address(), &[]) else {
         return;
     };
@@ -353,7 +355,7 @@ fn preloaded_keys_are_all_there_and_count_nowhere() {
 }
 
 #[test]
-fn a_read_modify_write_is_both_and_counts_once() {
+fn a_read_modify_write_sends_two_requests_and_counts_once() {
     for mode in [r#"{"closed": {}}"#, r#"{"open": {"rate": "1000/s"}}"#] {
         let Some(server) = start_redis(reserve_address(), &[]) else {
             return;

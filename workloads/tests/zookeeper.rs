@@ -20,7 +20,7 @@ use support::{Running, Server, job, run, run_while, sleep};
 use testkit::process::reserve_address;
 use vocab::units::{Bytes, Share, Span};
 
-/// Debian's, and what prints the log.
+/// The class path, with Debian's ZooKeeper and a logging backend.
 const CLASSES: &str = "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar";
 
 /// Starts an ensemble that follows a leader; `None`, with the reason printed, when ZooKeeper is not installed.
@@ -60,7 +60,7 @@ fn start_ensemble(dir: &Path, members: usize) -> Option<Vec<Server>> {
     let started = started?;
     let ready = (0..300).any(|_| {
         sleep(100);
-        started.iter().all(|one| mode(one.address).is_some())
+        started.iter().all(|server| mode(server.address).is_some())
     });
     assert!(ready, "the members elect no leader");
     Some(started)
@@ -87,20 +87,20 @@ fn zookeeper_job(servers: &[Server], workload: Workload) -> LoadJob {
     job(DriverKind::Zookeeper, &addresses, workload)
 }
 
-/// A request that waits for half of these short phases counts as a timeout, which a busy machine brings about.
+/// A request that waits for half of these short phases counts as a timeout, which a busy machine can cause.
 fn none_failed(totals: &LoadTotals) -> bool {
     totals.errors.keys().all(|kind| *kind == ErrorKind::Timeout)
 }
 
 #[test]
-fn both_loops_reach_all_members_and_what_they_do_is_linearizable() {
+fn closed_and_open_loops_run_and_the_ensemble_is_linearizable() {
     let dir = tempfile::tempdir().unwrap();
     let Some(servers) = start_ensemble(dir.path(), 3) else {
         return;
     };
     let leaders = servers
         .iter()
-        .filter(|one| mode(one.address) == Some(ServerMode::Leader));
+        .filter(|server| mode(server.address) == Some(ServerMode::Leader));
     assert_eq!(leaders.count(), 1);
 
     let reported = run(zookeeper_job(&servers, small()));
@@ -138,7 +138,7 @@ fn connections_follow_the_leader() {
     let Some(mut servers) = start_ensemble(dir.path(), 3) else {
         return;
     };
-    let leads = |one: &Server| mode(one.address) == Some(ServerMode::Leader);
+    let leads = |server: &Server| mode(server.address) == Some(ServerMode::Leader);
     let job = LoadJob {
         to_leader: true,
         ..zookeeper_job(&servers, small())
@@ -155,9 +155,11 @@ fn connections_follow_the_leader() {
     let intervals = reported.intervals();
     let broken = intervals
         .iter()
-        .find(|one| one.errors.contains_key(&ErrorKind::Connection));
+        .find(|interval| interval.errors.contains_key(&ErrorKind::Connection));
     let broken = broken.unwrap().start;
-    let goes_on = intervals.iter().any(|one| one.start > broken && one.ok > 0);
+    let goes_on = intervals
+        .iter()
+        .any(|interval| interval.start > broken && interval.ok > 0);
     assert!(
         goes_on,
         "no answer of the next leader: {:?}",
@@ -185,7 +187,7 @@ fn a_stalled_member_makes_requests_time_out() {
     let reported = run_while(zookeeper_job(&servers, workload), || servers[0].stall(600));
     assert!(reported.errors(ErrorKind::Timeout) > 0, "{reported:?}");
     let mut writes = reported.intervals().into_iter();
-    let last = writes.rfind(|one| one.op == Ops::Only(OpKind::Write));
+    let last = writes.rfind(|interval| interval.op == Ops::Only(OpKind::Write));
     assert!(last.unwrap().ok > 0, "it goes on afterwards");
     let lost = reported.0.iter().filter(|report| {
         matches!(report, LoadReport::Notice(notice) if notice.kind == NoticeKind::ConnectionLost)
@@ -194,7 +196,7 @@ fn a_stalled_member_makes_requests_time_out() {
 }
 
 #[test]
-fn without_a_member_there_is_no_load() {
+fn fails_if_no_member_is_reachable() {
     let job = job(DriverKind::Zookeeper, &[reserve_address()], small());
     let (result, _) = Running::start(job).finish();
     assert!(matches!(result, Err(LoadError::Unreachable { .. })));

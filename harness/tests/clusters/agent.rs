@@ -1,4 +1,4 @@
-//! The agent alone, spoken to by hand: however the conversation ends, it undoes and ends.
+//! Tests the agent directly over its protocol. However the connection ends, the agent must undo its changes and exit.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use vocab::units::Span;
 
 use crate::support::state::TestState;
-use crate::support::{PATIENCE, PROGRAM, node, spawn};
+use crate::support::{PROGRAM, WAIT_TIMEOUT, node, spawn};
 
 struct Agent {
     child: Child,
@@ -59,8 +59,8 @@ fn start(arguments: impl IntoIterator<Item = std::ffi::OsString>) -> Agent {
 }
 
 impl Agent {
-    /// An agent that is ready, with a process that would run for long.
-    async fn at_work(state: &TestState, lease: Span) -> Agent {
+    /// Starts an agent that is ready and has a long-running process.
+    async fn with_process(state: &TestState, lease: Span) -> Agent {
         let mut agent = start(options(state, lease).arguments());
         let hello = read_hello(&mut agent.stdout).await.unwrap();
         assert_eq!(hello.greeting, Greeting::Ready);
@@ -101,12 +101,12 @@ impl Agent {
         }
     }
 
-    /// Waits for its end, whatever it still says; gives the exit code.
+    /// Discards the agent's remaining output, waits for it to exit, and returns the exit code.
     async fn end(mut self) -> i32 {
         let rest =
             async { while let Ok(Some(_)) = read_frame::<FromAgent>(&mut self.stdout).await {} };
-        timeout(PATIENCE, rest).await.unwrap();
-        let ended = timeout(PATIENCE, self.child.wait()).await.unwrap();
+        timeout(WAIT_TIMEOUT, rest).await.unwrap();
+        let ended = timeout(WAIT_TIMEOUT, self.child.wait()).await.unwrap();
         ended.unwrap().code().unwrap()
     }
 }
@@ -114,7 +114,7 @@ impl Agent {
 #[tokio::test]
 async fn a_goodbye_is_answered_when_all_is_undone() {
     let state = TestState::new("bye");
-    let mut agent = Agent::at_work(&state, Span::seconds(15)).await;
+    let mut agent = Agent::with_process(&state, Span::seconds(15)).await;
     let answer = agent.ask(AgentRequest::Goodbye).await.unwrap();
     let AgentResponse::Goodbye(problems) = answer else {
         panic!("{answer:?}")
@@ -125,16 +125,16 @@ async fn a_goodbye_is_answered_when_all_is_undone() {
 }
 
 #[tokio::test]
-async fn end_of_file_is_a_dead_controller() {
+async fn exits_on_end_of_file() {
     let state = TestState::new("eof");
     let Agent {
         mut child,
         stdin,
         stdout,
         ..
-    } = Agent::at_work(&state, Span::seconds(15)).await;
+    } = Agent::with_process(&state, Span::seconds(15)).await;
     drop((stdin, stdout));
-    let ended = timeout(PATIENCE, child.wait()).await.unwrap();
+    let ended = timeout(WAIT_TIMEOUT, child.wait()).await.unwrap();
     assert_eq!(ended.unwrap().code(), Some(0));
     state.assert_clean();
 }
@@ -142,7 +142,7 @@ async fn end_of_file_is_a_dead_controller() {
 #[tokio::test]
 async fn silence_ends_the_lease_and_heartbeats_renew_it() {
     let state = TestState::new("lease");
-    let mut agent = Agent::at_work(&state, Span::seconds(4)).await;
+    let mut agent = Agent::with_process(&state, Span::seconds(4)).await;
     for _ in 0..60 {
         write_frame(&mut agent.stdin, &ToAgent::Heartbeat, &[])
             .await
@@ -164,9 +164,9 @@ async fn silence_ends_the_lease_and_heartbeats_renew_it() {
 }
 
 #[tokio::test]
-async fn what_is_no_frame_ends_it() {
+async fn exits_on_a_malformed_frame() {
     let state = TestState::new("junk");
-    let mut agent = Agent::at_work(&state, Span::seconds(15)).await;
+    let mut agent = Agent::with_process(&state, Span::seconds(15)).await;
     agent
         .stdin
         .write_all(b"GET / HTTP/1.1\r\n\r\n")
@@ -177,9 +177,9 @@ async fn what_is_no_frame_ends_it() {
 }
 
 #[tokio::test]
-async fn a_signal_ends_it() {
+async fn exits_on_a_signal() {
     let state = TestState::new("term");
-    let agent = Agent::at_work(&state, Span::seconds(15)).await;
+    let agent = Agent::with_process(&state, Span::seconds(15)).await;
     let guardian = agent.child.id().unwrap();
     let tree = node::procfs::ProcessTree::under(guardian as i32).unwrap();
     let of_guardian = tree.processes[1].process.pid;
@@ -189,9 +189,9 @@ async fn a_signal_ends_it() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_done_is_answered_and_nothing_breaks() {
+async fn rejects_invalid_requests_and_keeps_running() {
     let state = TestState::new("wrong");
-    let mut agent = Agent::at_work(&state, Span::seconds(15)).await;
+    let mut agent = Agent::with_process(&state, Span::seconds(15)).await;
     let file = |path: &str| AgentRequest::GetFile {
         path: path.into(),
         offset: 0,
@@ -248,7 +248,7 @@ async fn an_agent_that_cannot_set_itself_up_says_why() {
         (vec!["agent".into(), "{}".into()], "options"),
     ] {
         let mut agent = start(arguments);
-        let hello = timeout(PATIENCE, read_hello(&mut agent.stdout))
+        let hello = timeout(WAIT_TIMEOUT, read_hello(&mut agent.stdout))
             .await
             .unwrap()
             .unwrap();
@@ -263,7 +263,7 @@ async fn an_agent_that_cannot_set_itself_up_says_why() {
 }
 
 #[tokio::test]
-async fn another_program_is_no_agent() {
+async fn the_handshake_fails_without_an_agent() {
     let mut agent = start(["--version".into()]);
     let error = read_hello(&mut agent.stdout).await.unwrap_err();
     assert!(error.to_string().contains("no agent answered"), "{error}");

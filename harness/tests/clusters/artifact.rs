@@ -23,7 +23,7 @@ sweep: {{targets.depfast-cpp.protocol: [raft, copilot]}}
     for trial in &trials {
         let intervals = trial.intervals().unwrap();
         assert!(
-            intervals.len() == 5 && intervals.iter().all(|one| one.ok > 0),
+            intervals.len() == 5 && intervals.iter().all(|interval| interval.ok > 0),
             "{intervals:?}"
         );
         // Little's law: no request is missed or counted twice, and latencies have the right unit.
@@ -44,7 +44,7 @@ sweep: {{targets.depfast-cpp.protocol: [raft, copilot]}}
 }
 
 #[test]
-fn a_folder_without_a_build_is_told_before_the_first_trial() {
+fn reports_a_missing_build_before_the_first_trial() {
     let lab = Lab::new("nobuild");
     let run = lab.start(
         "cluster: {local: {servers: 3, disk: shared}}\ntargets: [{depfast-cpp: {path: ./}}]\n",

@@ -1,4 +1,4 @@
-//! Members that end by themselves: under a fault that is a result, and before it the trial is tried again.
+//! Tests members that crash. A crash under a fault is a result, whereas a crash before the fault causes a retry.
 
 use std::fs;
 
@@ -112,7 +112,11 @@ fn twins_are_tried_again_together() {
         .end();
     ended.says(&["in its twin cluster, "]);
     let trials = lab.results().completed_trials().unwrap();
-    let found = Vec::from_iter(trials.iter().map(|one| (one.outcome(), one.attempts())));
+    let found = Vec::from_iter(
+        trials
+            .iter()
+            .map(|trial| (trial.outcome(), trial.attempts())),
+    );
     assert_eq!(
         found,
         [2, 1, 2, 1].map(|attempts| ("valid", attempts)),

@@ -1,4 +1,4 @@
-//! Whatever is killed, and however much at once: within the lease nothing of ours is left.
+//! Tests that everything is cleaned up within the lease, whichever processes are killed.
 
 use std::process::Command;
 use std::time::Duration;
@@ -14,10 +14,10 @@ use crate::support::live::{Live, kill_at_once};
 use crate::support::program::Program;
 use crate::support::state::TestState;
 use crate::support::{
-    PATIENCE, calls, helper, in_every_mode, node, order, small, spawn, wait_until,
+    WAIT_TIMEOUT, calls, helper, in_every_mode, node, order, small, spawn, wait_until,
 };
 
-/// Short, so that tests are.
+/// A short lease keeps the tests fast.
 const LEASE: Span = Span::seconds(6);
 
 /// Starts a busy server on `s1` and makes it slow.
@@ -77,7 +77,7 @@ fn send(signal: Signal, pid: i32) {
     kill(Pid::from_raw(pid), signal).unwrap();
 }
 
-/// Kills some processes of a cluster at once; nobody has to do anything about it.
+/// Kills some of a cluster's processes simultaneously, and checks that the clean-up needs no intervention.
 fn is_undone_after_killing(test: &str, victims: impl Fn(&Held) -> Vec<i32> + Sync) {
     in_every_mode(test, async |mode| {
         let state = TestState::new(test);
@@ -119,7 +119,7 @@ fn the_controller_falls_silent() {
 }
 
 #[test]
-fn all_three_are_killed_at_once_and_heal_restores_while_a_live_run_goes_on() {
+fn heal_cleans_up_a_fully_killed_run_and_spares_a_live_one() {
     in_every_mode("all", async |mode| {
         let state = TestState::new("all");
         let neighbour = state.neighbour("live");
@@ -152,7 +152,7 @@ fn an_agent_is_killed_and_its_node_rebuilt() {
         let s1 = cluster.node(&node("s1")).unwrap().clone();
         let waiting = s1.spawn(spawn("sleeper", &["sleep", "1000"])).await;
         send(Signal::SIGKILL, s1.agent_pid().unwrap());
-        let reason = timeout(PATIENCE, s1.until_lost()).await.unwrap();
+        let reason = timeout(WAIT_TIMEOUT, s1.until_lost()).await.unwrap();
         println!("lost: {reason}");
         let event = events.recv().await.unwrap();
         assert!(
@@ -201,7 +201,7 @@ async fn an_agent_that_hangs_is_lost() {
     let mut cluster = state.up_with_lease(spec, LEASE).await;
     let s1 = cluster.node(&node("s1")).unwrap().clone();
     send(Signal::SIGSTOP, s1.agent_pid().unwrap());
-    let reason = timeout(PATIENCE, s1.until_lost()).await.unwrap();
+    let reason = timeout(WAIT_TIMEOUT, s1.until_lost()).await.unwrap();
     assert!(reason.contains("silent"), "{reason}");
     rebuild(&mut cluster, "s1").await;
     cluster.down().await.unwrap();
@@ -209,13 +209,13 @@ async fn an_agent_that_hangs_is_lost() {
 }
 
 #[test]
-fn a_fault_whose_time_is_over_is_cleared_by_the_agent() {
+fn the_agent_clears_an_expired_fault() {
     in_every_mode("over", async |mode| {
         let state = TestState::new("over");
         let cluster = state.up(small(1, 1, mode)).await;
         let mut events = cluster.events();
         make_slow(&cluster, Span::millis(300)).await;
-        let event = timeout(PATIENCE, events.recv()).await.unwrap().unwrap();
+        let event = timeout(WAIT_TIMEOUT, events.recv()).await.unwrap().unwrap();
         let NodeEvent::FaultCleared {
             fault,
             victim,
@@ -246,16 +246,16 @@ async fn a_dropped_cluster_goes_away_by_itself() {
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
     };
-    timeout(PATIENCE, gone).await.unwrap();
+    timeout(WAIT_TIMEOUT, gone).await.unwrap();
 }
 
 #[test]
-fn what_is_left_is_found() {
+fn the_leftover_check_finds_a_stray_process() {
     let state = TestState::new("find");
     let mut sleep = Command::new("sleep");
     sleep.arg("600").env("DEPBENCH_RUN", state.run().as_str());
     let left = Program::start(sleep, state.path());
-    // Between fork and exec it has the environment of this test.
+    // Between fork and exec, the child still has this test's environment.
     wait_until("a stray process is found", || !state.leftovers().is_empty());
     left.kill();
     state.assert_clean();

@@ -1,4 +1,4 @@
-//! What servers print: it fills no disk, and it commands no terminal.
+//! Tests that the output of servers can neither fill the disk nor send escape sequences to the terminal.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -44,8 +44,10 @@ targets:
     let printed = beginning.len() + left_out.parse::<usize>().unwrap() + end.len();
     assert_eq!(printed, 12 + 40_000_000 + 16);
     let events = trial.events().unwrap();
-    let mut warnings = events.iter().filter(|one| one.kind == EventKind::Warning);
-    assert!(warnings.any(|one| one.detail.starts_with("loud printed so much")));
+    let mut warnings = events
+        .iter()
+        .filter(|event| event.kind == EventKind::Warning);
+    assert!(warnings.any(|event| event.detail.starts_with("loud printed so much")));
 
     let name = lab.results().environment().run.to_string();
     let on_node = format!("nodes/depbench-{name}-s1/logs/loud.out");
@@ -66,7 +68,7 @@ targets:
 }
 
 #[test]
-fn what_a_member_answers_is_shown_as_text() {
+fn escape_sequences_from_a_member_are_shown_as_text() {
     let lab = Lab::new("escapes");
     lab.file(
         r#"cluster: {local: {servers: 1, clients: 1, disk: shared}}

@@ -1,4 +1,4 @@
-//! A node is a machine of its own: its budgets, the size that an experiment gives it, and what faults do to both.
+//! Tests a node's budgets and configured machine size, and how faults interact with them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -71,7 +71,7 @@ async fn inject(node: &Node, name: &str, fault: &str) -> FaultOrder {
 }
 
 #[tokio::test]
-async fn faults_come_on_top_of_the_size_and_return_to_it_in_any_order() {
+async fn clearing_faults_in_any_order_restores_the_machine_size() {
     if !needs_root("size") {
         return;
     }
@@ -198,7 +198,7 @@ faults: [{{name: slow, type: {{net.delay: {{delay: 20ms}}}}, on: {{role: leader}
     assert!(p50(Phase::Baseline) >= 29.9, "{}", p50(Phase::Baseline));
     assert!(p50(Phase::Fault) >= 69.9, "{}", p50(Phase::Fault));
 
-    let measured = cell.healthy_nodes().into_iter().map(|one| one.resource);
+    let measured = cell.healthy_nodes().into_iter().map(|usage| usage.resource);
     assert_eq!(Vec::from_iter(measured), [Resource::Disk, Resource::Cpu]);
     let table = fs::read_to_string(lab.out().join("locality.csv")).unwrap();
     assert!(table.contains("depfast-raft,flush,"), "{table}");
@@ -243,7 +243,7 @@ targets: [{{depfast-raft: {{}}}}]
 }
 
 #[test]
-fn a_size_that_no_mode_can_give_is_refused() {
+fn rejects_a_machine_size_that_no_mode_supports() {
     let Some(lab) = Lab::as_root("no-size") else {
         return;
     };

@@ -1,4 +1,4 @@
-//! The authors' Copilot and its other protocols. Their build is nobody's but the user's: its folder is taken from
+//! The authors' Copilot and its other protocols. The user must supply the build, whose folder is taken from
 //! `DEPBENCH_REFERENCE_COPILOT`.
 
 use std::fs;
@@ -18,7 +18,8 @@ const BUILD_VARIABLE: &str = "DEPBENCH_REFERENCE_COPILOT";
 #[ignore = "needs a build from source in DEPBENCH_REFERENCE_COPILOT"]
 fn every_protocol_serves_and_its_history_is_judged() {
     let build = build_folder(BUILD_VARIABLE);
-    // A run for each, so that only what was invalid is repeated: both copilots now and then garble their own messages.
+    // Each protocol gets its own run, so that only invalid ones are repeated. Both Copilot variants occasionally garble their own
+    // messages.
     for protocol in ["copilot", "latent-copilot", "epaxos", "multi-paxos"] {
         let lab = Lab::new("reference");
         lab.run_valid(&format!(
@@ -36,13 +37,13 @@ phases: {{warmup: 1s, baseline: 3s}}
         let environment = lab.results().environment().clone();
         let mut limitations = environment.limitations.iter();
         assert!(
-            limitations.any(|one| one.contains("integers of 8 bytes")),
+            limitations.any(|limitation| limitation.contains("integers of 8 bytes")),
             "{environment:?}"
         );
     }
 }
 
-/// It answers reads without a value, so there is no history to judge.
+/// Mencius answers reads without a value, so there is no history to judge.
 #[test]
 #[ignore = "needs a build from source in DEPBENCH_REFERENCE_COPILOT"]
 fn mencius_serves() {
@@ -57,8 +58,11 @@ phases: {{warmup: 1s, baseline: 3s}}
     let intervals = lab.results().trials().unwrap()[0].intervals().unwrap();
     let reads = intervals
         .iter()
-        .filter(|one| one.op == Ops::Only(OpKind::Read));
-    assert!(reads.map(|one| one.ok).sum::<u64>() > 200, "{intervals:?}");
+        .filter(|interval| interval.op == Ops::Only(OpKind::Read));
+    assert!(
+        reads.map(|interval| interval.ok).sum::<u64>() > 200,
+        "{intervals:?}"
+    );
 }
 
 #[test]

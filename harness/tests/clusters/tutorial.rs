@@ -5,7 +5,7 @@ use std::path::Path;
 
 use testkit::process::MachineLock;
 
-use crate::support::lab::{Lab, TRIES, report_repeat};
+use crate::support::lab::{Lab, MAX_ATTEMPTS, report_repeat};
 use crate::support::program::Program;
 use crate::support::{PROGRAM, needs_program};
 
@@ -44,12 +44,12 @@ fn read(file: &str) -> String {
 fn run(lab: &Lab, line: &str, code: i32, phrases: &[&str]) {
     let arguments = line.strip_prefix("$ sudo depbench ").unwrap();
     let script = format!("exec \"$0\" {arguments}");
-    for _ in 0..TRIES {
+    for _ in 0..MAX_ATTEMPTS {
         let command = lab.command("sh", &["-c", &script, PROGRAM]);
         let ended = Program::start(command, lab.path()).end();
         lab.assert_clean();
         let said = ended.said();
-        if ended.status.code() == Some(code) && phrases.iter().all(|one| said.contains(one)) {
+        if ended.status.code() == Some(code) && phrases.iter().all(|phrase| said.contains(phrase)) {
             return;
         }
         let is_inconclusive = ended.status.code() == Some(2)
@@ -64,7 +64,7 @@ fn run(lab: &Lab, line: &str, code: i32, phrases: &[&str]) {
             let _none = fs::remove_dir_all(lab.path().join(out));
         }
     }
-    panic!("`{line}` was inconclusive {TRIES} times");
+    panic!("`{line}` was inconclusive {MAX_ATTEMPTS} times");
 }
 
 /// Runs all commands that belong to one part, which uses this experiment.
@@ -98,7 +98,10 @@ fn the_page_shows_the_files_and_the_phrases_that_are_tested() {
     assert_eq!(sessions.len(), EXPECTED.len());
     assert_eq!(PAGE.matches("\n$ ").count(), EXPECTED.len());
     for (block, (_, _, phrases)) in sessions.into_iter().zip(EXPECTED) {
-        assert!(phrases.iter().all(|one| block.contains(one)), "{block}");
+        assert!(
+            phrases.iter().all(|phrase| block.contains(phrase)),
+            "{block}"
+        );
     }
 }
 

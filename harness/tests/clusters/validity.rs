@@ -35,7 +35,7 @@ pub(crate) fn script(text: &str) -> String {
 }
 
 #[test]
-fn members_that_are_each_a_cluster_are_refused() {
+fn rejects_members_that_form_separate_clusters() {
     if !needs_program("apart", "etcd") {
         return;
     }
@@ -79,7 +79,7 @@ fn replicas_of_redis_are_one_group_with_their_primary() {
 }
 
 #[test]
-fn a_baseline_in_which_writes_are_refused_is_none() {
+fn a_baseline_with_refused_writes_is_invalid() {
     if !needs_program("refusing", "redis-server") {
         return;
     }
@@ -105,7 +105,7 @@ fn a_server_that_dies_below_a_script_is_noticed() {
     let start = script(&format!(
         "{REDIS} & until redis-cli -h {{address}} dbsize | grep -q '^[1-9]'; do sleep 0.1; done; kill -9 $!; wait; {REDIS}"
     ));
-    // With a fault to come, each attempt ends as soon as the server has.
+    // Because the fault has not started yet, each attempt ends as soon as the server exits.
     let rest = "phases: {warmup: 2s, baseline: 20s, fault: 2s}
 faults: [{name: slow, type: {process.pause: {for: 100ms, period: 300ms}}, on: {node: s1}}]\n";
     let body = described(1, &[&start], rest);

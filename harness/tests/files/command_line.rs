@@ -1,4 +1,4 @@
-//! The verbs that need no cluster, run as a person runs them.
+//! Tests the commands that need no cluster, through the command line.
 
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -34,7 +34,7 @@ fn plan_shows_trials_in_order() {
 }
 
 #[test]
-fn a_wrong_file_is_shown_and_ends_with_3() {
+fn an_invalid_file_is_shown_and_exits_with_3() {
     let output = depbench(&["plan", "harness/tests/wrong_files/unknown-field.yaml"]);
     assert_eq!(output.status.code(), Some(3));
     let shown = text(&output.stderr);
@@ -50,7 +50,7 @@ fn a_wrong_file_is_shown_and_ends_with_3() {
 }
 
 #[test]
-fn a_missing_file_and_a_wrong_command_end_with_3() {
+fn a_missing_file_and_an_invalid_command_exit_with_3() {
     let output = depbench(&["plan", "nowhere.yaml"]);
     assert_eq!(output.status.code(), Some(3));
     assert!(
@@ -62,7 +62,7 @@ fn a_missing_file_and_a_wrong_command_end_with_3() {
 }
 
 #[test]
-fn init_writes_once_and_what_it_writes_is_right() {
+fn init_writes_a_valid_file_and_does_not_overwrite() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     assert_eq!(depbench_in(folder, &["init"]).status.code(), Some(0));
@@ -97,7 +97,7 @@ fn the_schema_is_json() {
 }
 
 #[test]
-fn completions_know_the_verbs() {
+fn completions_include_the_commands() {
     for shell in ["bash", "zsh", "fish"] {
         assert!(text(&depbench(&["completions", shell]).stdout).contains("plan"));
     }
@@ -122,7 +122,7 @@ fn a_reader_that_stops_early_is_no_error() {
     }
 }
 
-/// A server that does what its first `room` clients ask, and refuses the others as Redis does.
+/// A server that serves its first `room` clients, and refuses the others as Redis does.
 fn server_with_room_for(room: usize) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
@@ -150,7 +150,7 @@ fn server_with_room_for(room: usize) -> SocketAddr {
 fn a_load_whose_clients_are_not_all_served_fails() {
     let load = |clients: &str, room| {
         let server = server_with_room_for(room).to_string();
-        // More connections than a process may have open files, unless it asks for more.
+        // The connections exceed the soft limit on open files, so depbench must raise it.
         let output = Command::new("sh")
             .args(["-c", "ulimit -Sn 20 && exec \"$0\" load \"$@\""])
             .args([env!("CARGO_BIN_EXE_depbench"), &server])

@@ -83,7 +83,7 @@ fn each_metric_has_a_verdict_and_the_worst_is_the_exit_code() {
 }
 
 #[test]
-fn a_baseline_stands_for_its_run_and_only_what_is_alike_is_compared() {
+fn a_baseline_file_replaces_its_run_and_must_be_comparable() {
     let dir = runs(&[0.9, 0.5]);
     let say = |command, code| printed(dir.path(), command, code);
     say("report runs/r1", 0);
@@ -100,7 +100,7 @@ fn a_baseline_stands_for_its_run_and_only_what_is_alike_is_compared() {
         say("compare runs/r1 runs/r2", 1)
     );
 
-    // Noise in the reference can hide a loss, but cannot bring one about.
+    // Noise in the reference can hide a loss, but cannot cause one.
     keep(baseline.replace("\"quiet\": [", "\"quiet\": [], \"disturbed\": ["));
     say("compare base runs/r2 --metric fault.throughput", 1);
     assert_has(
@@ -110,7 +110,7 @@ fn a_baseline_stands_for_its_run_and_only_what_is_alike_is_compared() {
     // The baseline of an earlier version has fewer metrics.
     let mut earlier: serde_json::Value = serde_json::from_str(&baseline).unwrap();
     let metrics = earlier["cells"][0]["metrics"].as_array_mut().unwrap();
-    metrics.retain(|one| ["throughput", "p50", "p99"].contains(&one["of"].as_str().unwrap()));
+    metrics.retain(|metric| ["throughput", "p50", "p99"].contains(&metric["of"].as_str().unwrap()));
     keep(earlier.to_string());
     for runs in ["base runs/r1", "runs/r1 base"] {
         let said = printed(dir.path(), &format!("compare {runs} --tolerance 99%"), 0);
@@ -176,7 +176,7 @@ fn a_history_has_each_run_once_in_order_and_only_numbers() {
 }
 
 #[test]
-fn proposed_bounds_pass_a_like_run_and_fail_a_worse_one() {
+fn proposed_bounds_pass_a_similar_run_and_fail_a_worse_one() {
     let dir = runs(&[0.9, 0.9]);
     let bounds = printed(dir.path(), "calibrate runs", 0);
     let appended = crate::experiment(&format!("{}{bounds}", EXPERIMENT.trim_end()));

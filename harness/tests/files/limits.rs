@@ -1,4 +1,5 @@
-//! Files that would multiply into more than a machine holds are refused, and those that only look large are planned.
+//! Tests that files which would expand beyond the machine's memory are rejected, and that those which only look large are
+//! accepted.
 
 use std::fs;
 use std::process::Command;
@@ -8,7 +9,7 @@ use crate::{assert_has, text};
 const HEAD: &str = "name: x\ncluster: {local: {servers: 3}}\n";
 const RAFT: &str = "targets: [{depfast-raft: {}}]\n";
 
-/// What `plan` says with no more than 1 GiB for its data. It must end with this code.
+/// Runs `plan` with a data limit of 1 GiB, asserts its exit code, and returns its output.
 fn planned(body: &str, code: i32) -> String {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("x.yaml"), format!("{HEAD}{body}")).unwrap();
@@ -38,14 +39,14 @@ fn thousand_cells() -> String {
     format!("sweep: {{workload.clients: [{clients}]}}\n")
 }
 
-/// A target that is started with so many aliases of a text of this length.
+/// Returns a target whose command has `count` aliases of a string of `length` characters.
 fn aliases(count: usize, length: usize) -> String {
     let target = command(&format!("start: [x{}]", ", *a".repeat(count)));
     format!("description: &a {}\n{target}", "x".repeat(length))
 }
 
 #[test]
-fn aliases_count_with_their_text() {
+fn expanded_aliases_count_towards_the_size_limit() {
     assert_has(
         &planned(&aliases(15_000, 500_000), 3),
         &["more than 2 MiB of text, once aliases are expanded"],
@@ -54,7 +55,7 @@ fn aliases_count_with_their_text() {
 }
 
 #[test]
-fn cells_count_with_what_they_copy() {
+fn data_copied_into_cells_counts_towards_the_limits() {
     let sweep = thousand_cells();
     let many_values = command(&format!("start: [x{}]", ", x".repeat(15_000)));
     let long_label = format!(
@@ -72,7 +73,7 @@ fn cells_count_with_what_they_copy() {
 }
 
 #[test]
-fn what_cells_share_is_not_copied() {
+fn shared_data_is_not_copied_into_cells() {
     let sweep = thousand_cells();
     let described = format!("{RAFT}{sweep}description: {}", "x".repeat(900_000));
     assert_has(&planned(&described, 0), &["1000 trials of 1000 cells"]);
@@ -88,7 +89,7 @@ fn what_cells_share_is_not_copied() {
 }
 
 #[test]
-fn lists_count_wherever_they_are_filled_in() {
+fn each_use_of_a_list_counts_towards_the_size_limit() {
     let with = |placeholders: usize| {
         let (each, file) = ("x".repeat(400_000), "{l}".repeat(placeholders));
         command(&format!(

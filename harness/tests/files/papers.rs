@@ -11,7 +11,7 @@ use vocab::units::Span;
 use crate::{assert_has, experiment, files, names, printed, right};
 
 #[test]
-fn each_is_quick_or_as_long_as_in_the_paper_and_can_be_resumed() {
+fn each_figure_has_a_quick_and_a_full_scale_and_can_be_resumed() {
     assert_eq!(
         PaperFigure::ALL.len(),
         files("experiments/papers", "yaml").len()
@@ -42,8 +42,8 @@ fn each_is_quick_or_as_long_as_in_the_paper_and_can_be_resumed() {
                 .iter()
                 .all(|cell| cell.phases.baseline == Span::seconds(120))
         );
-        for one in [quick, paper] {
-            // Any other would need root.
+        for scaled in [quick, paper] {
+            // Any other budget would need root.
             let has_usual_budget = |spec: &LocalSpec| {
                 matches!(
                     spec.budget,
@@ -51,10 +51,10 @@ fn each_is_quick_or_as_long_as_in_the_paper_and_can_be_resumed() {
                 )
             };
             assert!(
-                matches!(&one.spec.cluster, ClusterSpec::Local(spec) if has_usual_budget(spec))
+                matches!(&scaled.spec.cluster, ClusterSpec::Local(spec) if has_usual_budget(spec))
             );
-            let again = experiment(&one.resolved());
-            assert_eq!((again.spec, again.cells), (one.spec, one.cells));
+            let again = experiment(&scaled.resolved());
+            assert_eq!((again.spec, again.cells), (scaled.spec, scaled.cells));
         }
     }
 }
@@ -84,7 +84,7 @@ fn both_scales_have_the_same_targets_cases_and_claims() {
 }
 
 #[test]
-fn one_is_written_out_for_an_inventory_or_a_cluster() {
+fn writes_an_experiment_for_an_inventory_or_a_cluster() {
     let dir = tempfile::tempdir().unwrap();
     let write = |name, text: &str| fs::write(dir.path().join(name), text).unwrap();
     write(

@@ -23,7 +23,7 @@ fn without_a_sweep_every_target_is_a_cell() {
 }
 
 #[test]
-fn a_grid_takes_every_combination_the_last_field_first() {
+fn a_grid_has_every_combination_and_varies_the_last_field_fastest() {
     let cells = cells(
         "targets: [{etcd: {}}]\nsweep: {workload.clients: [16, 32], workload.value: [16B, 1KiB]}",
     );
@@ -113,7 +113,7 @@ fn servers_can_be_swept() {
     assert_eq!(cells[1].cluster.servers(), 5);
 }
 
-/// Without a number of connections no client is without one, in any cell; what a run keeps says the same.
+/// If `connections` is omitted, it must fit the number of clients in every cell, and also in the saved experiment.
 #[test]
 fn connections_follow_the_clients() {
     let connections = |cells: &[Cell]| -> Vec<u32> {

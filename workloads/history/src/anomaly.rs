@@ -1,4 +1,4 @@
-//! Puts the common violations into words: a stale read, and a value that is gone.
+//! Describes the common violations in words: a stale read and a lost value.
 
 use std::collections::HashSet;
 
@@ -7,9 +7,9 @@ use vocab::time::TrialTime;
 use crate::{Input, Operation, Output, Violation};
 
 impl Violation {
-    /// What went wrong, as a sentence without its full stop. It is `None` for other violations.
+    /// Describes a stale read or a lost value in a sentence without a full stop. Returns `None` for other violations.
     pub fn in_words(&self) -> Option<String> {
-        // A value that was written twice may have come back lawfully.
+        // A value that was written twice may legitimately reappear.
         let mut values = HashSet::new();
         let is_unique = self
             .operations
@@ -24,14 +24,14 @@ impl Violation {
         let reads = || {
             self.operations
                 .iter()
-                .filter(|one| matches!(one.output, Output::Value(_)))
+                .filter(|operation| matches!(operation.output, Output::Value(_)))
         };
         reads().find_map(|last| {
             let Output::Value(Some(value)) = last.output else {
                 return None;
             };
             let known = self.confirmed_at(value)?;
-            let other = reads().find(|one| one.output != last.output && known < one.invoked && one.returned < last.invoked)?;
+            let other = reads().find(|read| read.output != last.output && known < read.invoked && read.returned < last.invoked)?;
             Some(format!(
                 "a read of key {} was stale, because the read at {:.1} s found another value than the key had both before and after it",
                 self.key,
@@ -46,7 +46,7 @@ impl Violation {
                 return None;
             };
             let start = format!("a read of key {} at {:.1} s", self.key, read.invoked.seconds());
-            let writes = || self.operations.iter().filter_map(|one| Some((one, written(one)?)));
+            let writes = || self.operations.iter().filter_map(|operation| Some((operation, written(operation)?)));
             // A value that nobody wrote is wrong, but it is not stale.
             if found.is_some_and(|found| writes().all(|(_, value)| value != found)) {
                 return None;
@@ -62,16 +62,16 @@ impl Violation {
         })
     }
 
-    /// The first moment at which a client knew that this value had been written.
+    /// Returns the earliest time at which a client knew that `value` had been written.
     fn confirmed_at(&self, value: u64) -> Option<TrialTime> {
-        let confirms = |one: &&Operation| {
-            one.output == Output::Value(Some(value))
-                || (written(one), one.output) == (Some(value), Output::Ok)
+        let confirms = |operation: &&Operation| {
+            operation.output == Output::Value(Some(value))
+                || (written(operation), operation.output) == (Some(value), Output::Ok)
         };
         self.operations
             .iter()
             .filter(confirms)
-            .map(|one| one.returned)
+            .map(|operation| operation.returned)
             .min()
     }
 }
@@ -87,13 +87,13 @@ fn written(operation: &Operation) -> Option<u64> {
 mod tests {
     use super::*;
 
-    /// The operations follow each other, one in each second.
+    /// Describes the violation in `operations`, which run one after another, one per second.
     fn words(operations: &[Operation]) -> Option<String> {
         let at = |tenths: i64| TrialTime::from_nanos(tenths * 100_000_000);
         let operations = operations
             .iter()
             .zip(0..)
-            .map(|(one, second)| one.took(at(10 * second), at(10 * second + 2)))
+            .map(|(operation, second)| operation.took(at(10 * second), at(10 * second + 2)))
             .collect();
         Violation { key: 7, operations }.in_words()
     }

@@ -1,4 +1,4 @@
-//! The driver of a system whose load another program makes.
+//! The placeholder driver for systems whose load comes from an external program.
 
 use crate::drivers::prelude::*;
 
@@ -27,7 +27,7 @@ impl Driver for NoDriver {
         &self,
         _: &'s [SocketAddr],
         _: &DriverSettings,
-    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
         Err(LoadError::NoDriver)
     }
 }

@@ -11,12 +11,12 @@ use super::reporter::Reporter;
 use crate::job::{LoadJob, PhaseSegment};
 use crate::report::LoadReport;
 
-/// The signal that asks for it. A worker whose job has windows blocks it in all its threads.
+/// Returns the signal that requests an early end. A worker whose job has windows blocks it in all its threads.
 pub(crate) fn end_signal() -> SigSet {
     SigSet::from(Signal::SIGUSR2)
 }
 
-/// Waits for that signal.
+/// Listens for the signal that ends the fault phase early.
 #[derive(Debug)]
 pub(crate) struct EarlyEnd {
     signals: SignalFd,
@@ -24,7 +24,7 @@ pub(crate) struct EarlyEnd {
 }
 
 impl EarlyEnd {
-    /// `None` if the job has no windows. Without a descriptor to spare, the phase lasts as long as it was planned.
+    /// Returns `None` if the job has no windows or no file descriptor is available. The phase then lasts as long as planned.
     pub(crate) fn of(job: &LoadJob) -> Option<EarlyEnd> {
         job.windows?;
         let flags = SfdFlags::SFD_NONBLOCK | SfdFlags::SFD_CLOEXEC;
@@ -34,8 +34,8 @@ impl EarlyEnd {
         })
     }
 
-    /// If the signal has come: reports when the fault phase ends, which is no sooner than `earliest` after the start of the
-    /// load, and returns the phases as they are now.
+    /// If the signal has arrived, shortens the fault phase, reports its new end and returns the updated phases. The phase ends no
+    /// sooner than `earliest` after the start of the load.
     pub(crate) fn asked(
         &mut self,
         earliest: Duration,
@@ -50,12 +50,15 @@ impl EarlyEnd {
     }
 }
 
-/// Ends the fault phase with a whole second of it, so that workers agree although they get the signal at different moments.
+/// Shortens the fault phase to a whole number of seconds, so that workers agree although the signal reaches them at different
+/// times.
 fn shorten(segments: &mut [PhaseSegment], earliest: Duration) -> Option<Duration> {
-    let fault = segments.iter().position(|one| one.phase == Phase::Fault)?;
+    let fault = segments
+        .iter()
+        .position(|segment| segment.phase == Phase::Fault)?;
     let start: Duration = segments[..fault]
         .iter()
-        .map(|one| one.length.duration())
+        .map(|segment| segment.length.duration())
         .sum();
     let seconds = earliest
         .saturating_sub(start)
@@ -74,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_fault_phase_ends_with_a_whole_second_of_it_and_never_later_than_planned() {
+    fn the_fault_phase_is_cut_to_whole_seconds_and_never_extended() {
         for (earliest, end) in [(3600, 4500), (4500, 4500), (4600, 5500), (99_000, 12_500)] {
             let phases = [
                 (Phase::Baseline, 2500),
@@ -88,7 +91,7 @@ mod tests {
             let found = shorten(&mut segments, Duration::from_millis(earliest));
             assert_eq!(found, Some(Duration::from_millis(end)));
             assert_eq!(
-                segments.map(|one| one.length),
+                segments.map(|segment| segment.length),
                 [2500, end - 2500, 3000].map(Span::millis)
             );
         }

@@ -48,13 +48,13 @@ impl KeyChooser {
         self.keys.count() + self.worker.nth_number(self.inserts.begin())
     }
 
-    /// Notes how a write to a key of [`KeyChooser::insert`] ended.
+    /// Records the outcome of a write to a key from [`KeyChooser::insert`].
     pub(super) fn insert_ended(&mut self, key: u64, succeeded: bool) {
         let number = (key - self.keys.count()) / u64::from(self.worker.count);
         self.inserts.end(number, succeeded);
     }
 
-    /// The original key behind which an inserted key is sorted, if inserts are spread among the others as in YCSB.
+    /// The original key after which an inserted key is sorted, if inserts are spread among the others as in YCSB.
     pub(super) fn sorted_behind(&self, key: u64) -> Option<u64> {
         match self.keys {
             Keys::Ycsb { count, .. } if key >= count => Some(ycsb_keys::hash(key) % count),
@@ -62,8 +62,8 @@ impl KeyChooser {
         }
     }
 
-    /// The key at a place in the order of age. The original keys come first, then the inserts of this worker: it cannot know
-    /// which inserts of other workers are acknowledged.
+    /// Returns the key at position `place` in insertion order. The original keys come first, followed by this worker's inserts
+    /// only, because it cannot know which inserts of other workers are acknowledged.
     fn by_age(&self, place: u64) -> u64 {
         let count = self.keys.count();
         let inserted = place.checked_sub(count);
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn skewed_keys_follow_the_law() {
+    fn skewed_keys_follow_zipfs_law() {
         // The sum of n^-0.99 up to 1000 is 7.73.
         let keys = draw(&mut chooser(r#"{"zipfian": {"count": 1000}}"#));
         assert_eq!(percent(&keys, 0..1), 13);
@@ -175,7 +175,7 @@ mod tests {
             shares[chooser.next(&mut random) as usize] += 1e-4;
         }
         let mut keys: Vec<(u64, f64)> = (0..).zip(shares).collect();
-        keys.sort_by(|one, other| other.1.total_cmp(&one.1));
+        keys.sort_by(|key, other| other.1.total_cmp(&key.1));
         keys
     }
 
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn no_key_is_drawn_that_does_not_exist() {
+    fn draws_only_existing_keys() {
         for distribution in ["zipfian", "latest", "uniform"] {
             for count in [1, 2, 3, 1_000_000_000_000] {
                 let mut chooser = chooser(&format!(
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_share_conflicts() {
+    fn only_the_configured_share_of_keys_conflicts() {
         let mut keys = draw(&mut chooser(
             r#"{"conflicts": {"count": 1000000, "share": "25%"}}"#,
         ));

@@ -6,13 +6,13 @@ use crate::spec::RateChange;
 #[derive(Debug)]
 pub(super) struct RateProfile(Vec<RateSegment>);
 
-/// A time in which the rate changes evenly, or not at all.
+/// A period in which the rate is constant or changes linearly.
 #[derive(Debug, Clone, Copy)]
 struct RateSegment {
     start: f64,
-    /// How long the requests before it would take at the first rate.
+    /// The time that all earlier requests would take at the initial rate.
     before: f64,
-    /// The rate at its start, in times the first one, and its growth.
+    /// The rate at the start of the segment, as a multiple of the initial rate. It grows by `slope` per nanosecond.
     factor: f64,
     slope: f64,
 }
@@ -53,14 +53,14 @@ impl RateProfile {
         RateProfile(segments)
     }
 
-    /// When the request is due that would be due at `even` if the rate never changed.
+    /// Maps the due time `even` at a constant rate to the due time under this profile.
     pub(super) fn moment(&self, even: f64) -> f64 {
         let RateSegment {
             start,
             before,
             factor,
             slope,
-        } = self.0[self.0.partition_point(|one| one.before <= even) - 1];
+        } = self.0[self.0.partition_point(|segment| segment.before <= even) - 1];
         // Solves factor * t + slope * t^2 / 2 = rest, in the form that also holds without a slope.
         let rest = even - before;
         start + 2.0 * rest / (factor + (factor * factor + 2.0 * slope * rest).max(0.0).sqrt())

@@ -9,29 +9,29 @@ use super::values::{SAMPLED, write_value};
 use crate::job::WorkerIndex;
 use crate::spec::{ValueSizes, Workload};
 
-/// In bytes: `key:` and twelve digits.
+/// The length in bytes of `key:` and twelve digits.
 const KEY_LENGTH: usize = 16;
 
-/// What one message does to a store.
+/// Whether a request reads or writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Access {
     Read,
     Write,
 }
 
-/// What a client asks next.
+/// A request that a client sends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct LoadRequest {
     pub(crate) op: Access,
-    /// What it counts as. A read-modify-write is two requests, the second of which is counted.
+    /// The kind under which the request is counted. A read-modify-write is two requests, the second of which is counted.
     pub(crate) kind: OpKind,
     /// The number of the key.
     pub(crate) key: u64,
-    /// Of a write: its number, unlike that of any other write of the trial; it goes into the value.
+    /// For a write, a number that is unique within the trial and is embedded in the value.
     pub(crate) write: u64,
     /// The size of the value in bytes for a write, or the number of keys for a scan.
     pub(crate) size: u32,
-    /// How many of its attempts have failed.
+    /// The number of failed attempts.
     pub(crate) failures: u8,
 }
 
@@ -52,7 +52,7 @@ impl LoadRequest {
         }
     }
 
-    /// How many keys it gets, if it is a scan.
+    /// Returns the number of keys to read, if the request is a scan.
     pub(crate) fn scan(&self) -> Option<u32> {
         (self.kind == OpKind::Scan).then_some(self.size)
     }
@@ -63,13 +63,13 @@ impl LoadRequest {
 pub(crate) struct InFlight {
     pub(crate) client: u32,
     pub(crate) request: LoadRequest,
-    /// When it was due: its latency counts from here.
+    /// The time at which the request was due, from which its latency is measured.
     pub(crate) due: Monotonic,
-    /// When it was first sent.
+    /// The time at which the request was first sent.
     pub(crate) sent: Monotonic,
 }
 
-/// Draws requests; the same seed draws the same ones.
+/// Generates requests deterministically from a seed.
 #[derive(Debug)]
 pub(crate) struct Requests {
     random: Xoshiro256PlusPlus,
@@ -80,7 +80,7 @@ pub(crate) struct Requests {
     smallest: u32,
     skewed_sizes: Option<Zipf<f64>>,
     next_write: u64,
-    /// With room for the number of an inserted key that is sorted among the others.
+    /// The key buffer, with room for the number of an inserted key that is sorted among the others.
     key: [u8; 30],
     value: Vec<u8>,
 }
@@ -109,7 +109,7 @@ impl Requests {
         }
     }
 
-    /// For one of several workers.
+    /// Sets the worker's index, for a load with several workers.
     pub(crate) fn of_worker(mut self, worker: WorkerIndex) -> Requests {
         self.keys.worker = worker;
         self
@@ -175,14 +175,14 @@ impl Requests {
         (&self.key[..length], &self.value[..size])
     }
 
-    /// A key before which a scan finds all that it asks for, if the original keys were preloaded.
+    /// Returns an exclusive end key that covers the whole scan, provided that the original keys were preloaded.
     pub(crate) fn end_of_scan(&self, request: &LoadRequest) -> Option<String> {
         let count = request.scan()?;
         let first = self.keys.sorted_behind(request.key).unwrap_or(request.key);
         Some(format!("key:{:012}", first + u64::from(count)))
     }
 
-    /// Notes how a write to an inserted key ended.
+    /// Records the outcome of a write to an inserted key.
     pub(super) fn insert_ended(&mut self, key: u64, succeeded: bool) {
         self.keys.insert_ended(key, succeeded);
     }
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn workloads_of_ycsb_have_its_shares() {
+    fn ycsb_workloads_have_the_standard_mix() {
         for (name, percent) in [
             ("a", [50, 50, 0, 0]),
             ("b", [95, 5, 0, 0]),
@@ -219,7 +219,7 @@ mod tests {
             ("f", [50, 0, 0, 50]),
         ] {
             let drawn = drawn(&format!(r#"{{"ycsb": "{name}"}}"#));
-            let of = |kind| drawn.iter().filter(move |one| one.kind == kind);
+            let of = |kind| drawn.iter().filter(move |request| request.kind == kind);
             let kinds = [OpKind::Read, OpKind::Write, OpKind::Scan, OpKind::Modify];
             assert_eq!(
                 kinds.map(|kind| (of(kind).count() + 500) / 1000),
@@ -227,7 +227,7 @@ mod tests {
                 "{name}"
             );
             assert!(
-                of(OpKind::Write).all(|one| (one.key >= 100_000) == "de".contains(name)),
+                of(OpKind::Write).all(|request| (request.key >= 100_000) == "de".contains(name)),
                 "{name}"
             );
         }
@@ -260,7 +260,7 @@ mod tests {
             let drawn = drawn(&format!(
                 r#"{{"value": "1kB", "value_sizes": {{"{name}": {{"from": "100B"}}}}}}"#
             ));
-            let mut sizes: Vec<_> = drawn.iter().map(|one| one.size).collect();
+            let mut sizes: Vec<_> = drawn.iter().map(|request| request.size).collect();
             sizes.sort_unstable();
             assert_eq!((sizes[0], sizes[99_999]), (100, 1000));
             assert!(median.contains(&sizes[50_000]), "{name}: {}", sizes[50_000]);
@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn texts_have_their_length_and_can_be_read_back() {
+    fn keys_and_values_have_the_right_length_and_round_trip() {
         for size in [1, 8, 16, 100] {
             let workload = Workload {
                 value: Bytes(size),
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn the_mix_is_the_one_asked_for() {
+    fn requests_follow_the_configured_mix() {
         let workload = Workload {
             write: Share::from_fraction(0.25).unwrap(),
             ..Workload::default()
@@ -297,9 +297,12 @@ mod tests {
             (0..10_000).map(|_| requests.next()).collect::<Vec<_>>()
         };
         let drawn = draw(1);
-        let writes = drawn.iter().filter(|one| one.kind == OpKind::Write).count();
+        let writes = drawn
+            .iter()
+            .filter(|request| request.kind == OpKind::Write)
+            .count();
         assert!((2300..2700).contains(&writes), "{writes}");
-        assert!(drawn.iter().all(|one| one.key < 100_000));
+        assert!(drawn.iter().all(|request| request.key < 100_000));
         assert_eq!(drawn, draw(1));
         assert_ne!(drawn, draw(2));
     }

@@ -8,7 +8,7 @@ use super::protocol::{ServerAnswer, ServerMessage, WireProtocol};
 use crate::event_loop::buffers::Buffers;
 use crate::load::{InFlight, LoadRequest, Requests};
 
-/// The requests and replies of one connection; does no input or output itself.
+/// The requests and replies of one connection. It performs no I/O itself.
 #[derive(Debug)]
 pub(super) struct Pipeline<P> {
     idle: Vec<u32>,
@@ -37,7 +37,7 @@ impl<P: WireProtocol> Pipeline<P> {
         self.protocol.is_open()
     }
 
-    /// Encodes the greeting of a new connection, once, if the protocol has one, and what the server has asked for since.
+    /// Encodes the handshake of a new connection, if the protocol has one, and any responses that the server has requested.
     pub(super) fn greet(&mut self, now: Monotonic) {
         if P::HANDSHAKE && self.greeted.is_none() {
             self.greeted = Some(now);
@@ -46,22 +46,22 @@ impl<P: WireProtocol> Pipeline<P> {
         self.protocol.respond(self.buffers.out());
     }
 
-    /// Encodes what keeps an open connection alive, when it is time to.
+    /// Encodes a keep-alive message when one is due.
     pub(super) fn keep_alive(&mut self, now: Monotonic) {
         if self.is_open() {
             self.protocol.keep_alive(now, self.buffers.out());
         }
     }
 
-    /// Since when something that was sent waits for its answer.
-    pub(super) fn waits_since(&self) -> Option<Monotonic> {
+    /// Returns the send time of the oldest unanswered request or handshake.
+    pub(super) fn oldest_send_time(&self) -> Option<Monotonic> {
         match self.in_flight.front() {
             Some(oldest) => Some(oldest.sent),
             None => self.greeted.filter(|_| !self.is_open()),
         }
     }
 
-    /// How many clients it has.
+    /// Returns the number of clients, whether idle or busy.
     pub(super) fn clients(&self) -> usize {
         self.idle.len() + self.in_flight.len()
     }
@@ -71,10 +71,10 @@ impl<P: WireProtocol> Pipeline<P> {
         self.in_flight.iter()
     }
 
-    /// Encodes `request` in the name of a client that has none in flight.
+    /// Assigns `request` to an idle client and encodes it.
     ///
     /// # Panics
-    /// When there is no such client.
+    /// Panics if no client is idle.
     pub(super) fn send(
         &mut self,
         request: LoadRequest,
@@ -98,10 +98,10 @@ impl<P: WireProtocol> Pipeline<P> {
         });
     }
 
-    /// Reads `bytes` and gives each complete reply to `answered`.
+    /// Parses `bytes` and passes each complete reply to `answered`.
     ///
     /// # Errors
-    /// Bytes that are no reply, or a reply without a request: the connection is useless.
+    /// Fails on a malformed or unsolicited reply, after which the connection is unusable.
     pub(super) fn receive(
         &mut self,
         bytes: &[u8],
@@ -140,7 +140,7 @@ impl<P: WireProtocol> Pipeline<P> {
         }
     }
 
-    /// Forgets the connection; gives the requests that will not be answered.
+    /// Resets the connection's state, and returns the requests that will not be answered.
     pub(super) fn abandon(&mut self) -> Vec<InFlight> {
         self.buffers.clear();
         self.protocol = P::with_timeout(self.timeout);
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_go_to_their_clients_however_they_are_cut() {
+    fn fragmented_replies_reach_the_right_clients() {
         let wire = b"+OK\r\n-MOVED 5 127.0.0.1:7002\r\n-CLUSTERDOWN no leader\r\n";
         let answer = |client, answer: ServerAnswer<'_>| (client, format!("{answer:?}"));
         let expected = vec![
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_asked_for_is_refused() {
+    fn rejects_unsolicited_and_malformed_replies() {
         assert!(answers(&[b"+OK\r\n+OK\r\n+OK\r\n+OK\r\n"]).1.is_err());
         assert!(answers(&[b"HTTP/1.1 400\r\n"]).1.is_err());
         let refused = answers(&[

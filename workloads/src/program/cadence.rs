@@ -1,32 +1,37 @@
-//! How often a program prints its status, and so whether lines are missing.
+//! Estimates how often a program prints its status, in order to detect missing lines.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 /// The number of recent periods from which the usual period is estimated.
-const REMEMBERED: usize = 16;
+const MAX_PERIODS: usize = 16;
 
 /// On a busy machine a line may be this late although none is missing.
-const LATE: Duration = Duration::from_millis(750);
+const LATE_TOLERANCE: Duration = Duration::from_millis(750);
 
-/// The latest times from one status to the next.
+/// A line may also be late by this share of the usual period, if that is longer.
+const LATE_TOLERANCE_SHARE: f64 = 0.75;
+
+/// The most recent periods between statuses.
 #[derive(Debug, Default)]
 pub(super) struct Cadence(VecDeque<Duration>);
 
 impl Cadence {
-    /// Takes the time in which so many statuses have come. Returns the usual period if that time is too long for them.
+    /// Records that `statuses` statuses arrived within `elapsed`. Returns the usual period if they took too long.
     pub(super) fn take(&mut self, elapsed: Duration, statuses: u32) -> Option<Duration> {
         let statuses = statuses.max(1);
         let usual = self.usual();
-        if self.0.len() == REMEMBERED {
+        if self.0.len() == MAX_PERIODS {
             self.0.pop_front();
         }
         self.0.push_back(elapsed / statuses);
-        usual.filter(|usual| elapsed > *usual * statuses + usual.mul_f64(0.75).max(LATE))
+        usual.filter(|usual| {
+            elapsed > *usual * statuses + usual.mul_f64(LATE_TOLERANCE_SHARE).max(LATE_TOLERANCE)
+        })
     }
 
-    /// The period that the program was started with, as soon as it shows: the one that it has `announced`, and then the
-    /// shorter of its first two. Later there is none, because a fault may slow its lines down for a while.
+    /// Estimates the program's configured period: at first the `announced` one, and then the shorter of the first two observed.
+    /// Returns `None` afterwards, because a fault may slow the lines down for a while.
     pub(super) fn first_period(&self, announced: Option<Duration>) -> Option<Duration> {
         match self.0.len() {
             0 => announced,
@@ -35,7 +40,7 @@ impl Cadence {
         }
     }
 
-    /// The median period. One alone says nothing, because a first line may be out of step.
+    /// Returns the median period. It needs two samples, because the first line may be out of step.
     fn usual(&self) -> Option<Duration> {
         let mut periods: Vec<Duration> = self.0.iter().copied().collect();
         periods.sort_unstable();
@@ -47,7 +52,7 @@ impl Cadence {
 mod tests {
     use super::*;
 
-    /// The places of those that are gaps, among times in milliseconds and the number of statuses in each.
+    /// Returns the indices of the gaps among pairs of elapsed milliseconds and numbers of statuses.
     fn gaps(times: &[(u64, u32)]) -> Vec<usize> {
         let mut cadence = Cadence::default();
         let is_gap = |place: &usize| {
@@ -66,7 +71,7 @@ mod tests {
             [2, 4]
         );
         assert_eq!(gaps(&[(1000, 1), (1000, 1), (1600, 1), (400, 1)]), [0; 0]);
-        // The first is out of step; three are kept in a buffer.
+        // The first line is out of step, and the last three were buffered.
         assert_eq!(gaps(&[(100, 1), (5000, 1), (5000, 1), (15_000, 3)]), [0; 0]);
     }
 }

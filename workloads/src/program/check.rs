@@ -1,4 +1,4 @@
-//! What can be wrong with a load program, and is told before anything is started.
+//! Validates the settings of a load program before anything is started.
 
 use std::collections::BTreeSet;
 
@@ -11,9 +11,9 @@ use super::spec::{CommandLoad, StatusLines};
 use crate::spec::{Mode, Workload};
 
 /// Longer preparations belong before the run.
-const LONGEST_START: Span = Span::seconds(3600);
+const MAX_START_TIMEOUT: Span = Span::seconds(3600);
 
-/// Adds what is wrong with `command`, the program that makes the load of `workload`. `at` is the place of the workload.
+/// Validates `command`, the load program of `workload`. `at` is the field path of the workload.
 pub(crate) fn check(
     command: &CommandLoad,
     workload: &Workload,
@@ -44,9 +44,9 @@ pub(crate) fn check(
             "leave out `decimal_mark`",
         );
     }
-    if command.start_within == Span::ZERO || command.start_within > LONGEST_START {
+    if command.start_within == Span::ZERO || command.start_within > MAX_START_TIMEOUT {
         let message = format!(
-            "a `start_within` of {} is out of range, expected above 0s and at most {LONGEST_START}",
+            "a `start_within` of {} is out of range, expected above 0s and at most {MAX_START_TIMEOUT}",
             command.start_within
         );
         problems.add(own.key("start_within"), message);
@@ -61,7 +61,7 @@ pub(crate) fn check(
     reject_unused(&used, command, workload, at, problems);
 }
 
-/// Every text with placeholders, and its place.
+/// Returns every string that may contain placeholders, with its field path.
 fn texts<'a>(command: &'a CommandLoad, at: &FieldPath) -> Vec<(FieldPath, &'a str)> {
     let mut texts = Vec::new();
     for (field, argv) in [("prepare", &command.prepare), ("run", &command.run)] {
@@ -74,7 +74,7 @@ fn texts<'a>(command: &'a CommandLoad, at: &FieldPath) -> Vec<(FieldPath, &'a st
     texts
 }
 
-/// Objects to a placeholder that nothing can be filled in for.
+/// Reports a placeholder that has no value.
 fn unknown(name: &str, workload: &Workload, at: &FieldPath, problems: &mut Problems) {
     if !placeholders::all().any(|known| known == name) {
         let known = placeholders::all().map(|name| format!("`{{{name}}}`"));
@@ -96,7 +96,7 @@ fn unknown(name: &str, workload: &Workload, at: &FieldPath, problems: &mut Probl
     }
 }
 
-/// Objects to settings that have no effect, because the program does not get them.
+/// Rejects settings that have no effect because they are not passed to the program.
 fn reject_unused(
     used: &BTreeSet<String>,
     command: &CommandLoad,
@@ -111,7 +111,7 @@ fn reject_unused(
         (
             "connections",
             "connections",
-            // A cell has never more than clients.
+            // A cell never has more connections than clients.
             [usual.connections, usual.connections.min(workload.clients)]
                 .contains(&workload.connections),
         ),
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn a_load_program_is_right() {
+    fn accepts_a_valid_load_program() {
         let right = r#"{"clients": 8, "mode": {"open": {"rate": "5/s"}}, "command": {
             "run": ["bench", "{members}", "{clients}", "{{json}}"], "env": {"RATE": "{rate}"}, "prints": "ycsb"
         }}"#;
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_effect_is_refused() {
+    fn rejects_settings_without_effect() {
         let with = |fields: &str, run: &str| {
             problems(&format!(
                 r#"{{{fields} "command": {{"run": [{run}], "prints": "redis-benchmark"}}}}"#
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn options_without_readable_lines_are_refused() {
+    fn rejects_options_that_give_no_usable_status_lines() {
         for (run, prints, expected) in [
             (
                 "/usr/bin/pgbench -T 9 --progress-timestamp",
@@ -273,7 +273,7 @@ mod tests {
 
     fn only(found: &[String]) -> String {
         match found {
-            [one] => one.clone(),
+            [problem] => problem.clone(),
             others => panic!("one problem is expected: {others:?}"),
         }
     }

@@ -1,4 +1,4 @@
-//! What stands for the placeholders in the arguments of a load program.
+//! Substitutes the placeholders in the arguments of a load program.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
@@ -11,37 +11,38 @@ use vocab::units::Span;
 
 use crate::spec::{Mode, Workload};
 
-/// The placeholders of the member that leads, or else of the first.
-const OF_MEMBER: [&str; 4] = ["name", "address", "port", "index"];
+/// The placeholders that describe the leader, or the first member if there is no leader.
+const MEMBER_PLACEHOLDERS: [&str; 4] = ["name", "address", "port", "index"];
 
 /// The placeholders of all members, and of the program itself.
-const OF_ALL: [&str; 5] = ["members", "addresses", "count", "data", "seconds"];
+const GLOBAL_PLACEHOLDERS: [&str; 5] = ["members", "addresses", "count", "data", "seconds"];
 
-/// Fields of the workload, by the same names.
-const OF_WORKLOAD: [&str; 6] = ["clients", "connections", "write", "value", "keys", "rate"];
+/// The placeholders for the workload's fields of the same names.
+const WORKLOAD_PLACEHOLDERS: [&str; 6] =
+    ["clients", "connections", "write", "value", "keys", "rate"];
 
-/// Every placeholder that there is.
+/// Returns the names of all placeholders.
 pub(super) fn all() -> impl Iterator<Item = &'static str> {
-    let names = OF_MEMBER.into_iter().chain(OF_ALL);
-    names.chain(OF_WORKLOAD)
+    let names = MEMBER_PLACEHOLDERS.into_iter().chain(GLOBAL_PLACEHOLDERS);
+    names.chain(WORKLOAD_PLACEHOLDERS)
 }
 
 /// The placeholders in a text.
 pub(super) fn of(text: &str) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
-    let Ok(_) = fill(text, |one| {
-        found.insert(one.name.to_owned());
+    let Ok(_) = fill(text, |placeholder| {
+        found.insert(placeholder.name.to_owned());
         Ok::<_, Infallible>(String::new())
     });
     found
 }
 
-/// What a load program must know of the trial.
+/// The details of a trial that a load program needs.
 #[derive(Debug, Clone)]
 pub struct LoadPlace {
-    /// The members of the target: the node of each, and where it takes requests.
+    /// The node and the client address of each member of the target.
     pub members: Vec<(NodeName, SocketAddr)>,
-    /// Which of them leads, if one does.
+    /// The leader's node, if there is a leader.
     pub leader: Option<NodeName>,
     /// The working directory of the program.
     pub data: PathBuf,
@@ -50,7 +51,7 @@ pub struct LoadPlace {
 }
 
 impl LoadPlace {
-    /// A text with its placeholders filled in. What is unknown stays as it is; it was refused when the file was read.
+    /// Fills in the placeholders of `text`. Unknown ones are left unchanged, since validation has already rejected them.
     pub(super) fn fill(&self, workload: &Workload, text: &str) -> String {
         let Ok(filled) = fill(text, |found| {
             let value = self.value(found).or_else(|| setting(workload, found.name));
@@ -64,7 +65,11 @@ impl LoadPlace {
         let index = self.members.iter().position(leads).unwrap_or(0);
         let (node, address) = self.members.get(index)?;
         let listed = |text: fn(&SocketAddr) -> String| {
-            let all: Vec<_> = self.members.iter().map(|(_, one)| text(one)).collect();
+            let all: Vec<_> = self
+                .members
+                .iter()
+                .map(|(_, address)| text(address))
+                .collect();
             all.join(",")
         };
         Some(match found.name {
@@ -76,7 +81,7 @@ impl LoadPlace {
             "port" => address.port().to_string(),
             "index" => (index + 1).to_string(),
             "members" => listed(SocketAddr::to_string),
-            "addresses" => listed(|one| one.ip().to_string()),
+            "addresses" => listed(|address| address.ip().to_string()),
             "count" => self.members.len().to_string(),
             "data" => self.data.to_string_lossy().into_owned(),
             "seconds" => self.length.as_secs_f64().ceil().to_string(),
@@ -130,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_program_learns_whom_to_speak_with_and_how() {
+    fn fills_in_members_and_workload_settings() {
         for (text, expected) in [
             (
                 "{name} {index}/{count} {address}:{port}",

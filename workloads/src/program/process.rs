@@ -17,46 +17,46 @@ use vocab::time::Monotonic;
 use crate::clock;
 use crate::error::LoadError;
 
-/// How often to look whether the program has ended: something that it left running may hold its output open.
-const LOOK_AGAIN: Duration = Duration::from_millis(100);
+/// The interval for checking whether the program has exited. A process that it left running may keep its output open.
+const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// How long it may take to end after SIGTERM. Then it is killed.
-const STOP_WITHIN: Duration = Duration::from_secs(5);
+/// The time between SIGTERM and SIGKILL.
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The rest of a longer line is left out.
-const LONGEST_LINE: usize = 64 << 10;
+/// Longer lines are truncated.
+const MAX_LINE_BYTES: usize = 64 << 10;
 
 /// The signal that ends a worker, and the program with it. A worker that starts a program blocks it in all its threads.
 pub(crate) fn stop_signal() -> SigSet {
     SigSet::from(Signal::SIGTERM)
 }
 
-/// A running program, whose output is read line by line and kept in a log. It ends with this value, and with the thread
-/// that started it.
+/// A running program, whose output is read line by line and kept in a log. It is killed on drop, or when the thread that started
+/// it exits.
 pub(crate) struct LoadProcess<'a> {
     child: Child,
     /// Standard output and standard error, until they are closed.
     outputs: Vec<OutputStream>,
     lines: VecDeque<PrintedLine>,
     log: &'a mut dyn Write,
-    told_to_stop: SignalFd,
+    stop_signals: SignalFd,
 }
 
-/// What comes next of a program.
+/// An event from a running program.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum ProcessEvent {
     /// The program printed a line.
     Line(PrintedLine),
-    /// Nothing in time.
+    /// The deadline passed.
     Nothing,
-    /// It has ended: how, in words.
+    /// The program exited. The text describes its exit status.
     End(String),
 }
 
-/// What a program has printed, without the end of the line, which may also be a carriage return.
+/// A line of output without its terminator, which is a newline or a carriage return.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct PrintedLine {
-    /// When it was read.
+    /// The time at which the line was read.
     pub(crate) at: Monotonic,
     pub(crate) text: String,
 }
@@ -65,7 +65,7 @@ impl<'a> LoadProcess<'a> {
     /// Starts a program with its arguments.
     ///
     /// # Errors
-    /// When it cannot be started.
+    /// Fails if it cannot be started.
     pub(crate) fn start(
         argv: &[String],
         env: &BTreeMap<String, String>,
@@ -75,7 +75,7 @@ impl<'a> LoadProcess<'a> {
         let (program, arguments) = argv.split_first().ok_or_else(nothing)?;
         let refused =
             |error: io::Error| LoadError::Program(format!("cannot start `{program}`: {error}"));
-        let told_to_stop = SignalFd::new(&stop_signal()).map_err(io::Error::from)?;
+        let stop_signals = SignalFd::new(&stop_signal()).map_err(io::Error::from)?;
         let mut command = Command::new(program);
         command
             .args(arguments)
@@ -83,7 +83,7 @@ impl<'a> LoadProcess<'a> {
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
-            // So that it can be stopped with all that it starts.
+            // A separate process group lets the program be stopped together with its descendants.
             .process_group(0);
         // SAFETY: between fork and exec only a system call is made.
         unsafe {
@@ -98,14 +98,14 @@ impl<'a> LoadProcess<'a> {
             outputs: outputs.map(OutputStream::new).collect(),
             lines: VecDeque::new(),
             log,
-            told_to_stop,
+            stop_signals,
         })
     }
 
     /// Waits for the next line, until `deadline` at most.
     ///
     /// # Errors
-    /// When this process is told to stop, or the system refuses something.
+    /// Fails if this process is told to stop, or a system call fails.
     pub(crate) fn next(&mut self, deadline: Monotonic) -> io::Result<ProcessEvent> {
         loop {
             if let Some(line) = self.lines.pop_front() {
@@ -115,11 +115,11 @@ impl<'a> LoadProcess<'a> {
             if now >= deadline {
                 return Ok(ProcessEvent::Nothing);
             }
-            // Before reading, so that nothing is missed that it wrote before it ended.
+            // Check before reading, so that no output from before the exit is missed.
             let end = self.end()?;
             let wait = match end {
                 Some(_) => Duration::ZERO,
-                None => deadline.since(now).min(LOOK_AGAIN),
+                None => deadline.since(now).min(EXIT_POLL_INTERVAL),
             };
             if !self.read(wait)?
                 && let Some(end) = end
@@ -134,18 +134,18 @@ impl<'a> LoadProcess<'a> {
         }
     }
 
-    /// Stops the program and all that it has started. Its last words go to the log.
+    /// Stops the program and its process group, and logs its remaining output.
     ///
     /// # Errors
-    /// When the system refuses something.
+    /// Fails if a system call fails.
     pub(crate) fn stop(mut self) -> io::Result<()> {
         self.signal(Signal::SIGTERM);
-        let deadline = clock::now() + STOP_WITHIN;
+        let deadline = clock::now() + STOP_TIMEOUT;
         while let ProcessEvent::Line(_) = self.next(deadline)? {}
         Ok(())
     }
 
-    /// How it ended, if it has. Its number stays its own until this value is dropped.
+    /// Describes the exit status if the program has exited. The process is not reaped until drop, so its PID cannot be reused.
     fn end(&self) -> io::Result<Option<String>> {
         let flags = WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT;
         Ok(match waitid(Id::Pid(self.pid()), flags)? {
@@ -155,10 +155,10 @@ impl<'a> LoadProcess<'a> {
         })
     }
 
-    /// Reads what there is, and waits for it if there is nothing; false if nothing came.
+    /// Reads the available output, waiting up to `wait` for some. Returns false if nothing arrived.
     fn read(&mut self, wait: Duration) -> io::Result<bool> {
         let pipes = self.outputs.iter().map(|output| output.pipe.as_fd());
-        let watched = [self.told_to_stop.as_fd()].into_iter().chain(pipes);
+        let watched = [self.stop_signals.as_fd()].into_iter().chain(pipes);
         let mut watched: Vec<PollFd<'_>> = watched
             .map(|fd| PollFd::new(fd, PollFlags::POLLIN))
             .collect();
@@ -182,7 +182,7 @@ impl<'a> LoadProcess<'a> {
     }
 
     fn signal(&self, signal: Signal) {
-        // Its group has its number. All of it may have ended.
+        // The process group's ID equals the PID. The whole group may already have exited.
         let _ended = killpg(self.pid(), signal);
     }
 
@@ -201,7 +201,7 @@ impl Drop for LoadProcess<'_> {
 struct OutputStream {
     pipe: File,
     closed: bool,
-    /// The beginning of a line.
+    /// The incomplete last line.
     partial: Vec<u8>,
 }
 
@@ -214,7 +214,7 @@ impl OutputStream {
         }
     }
 
-    /// Reads once, when there is something to read; false if it was closed instead.
+    /// Reads once from a readable pipe. Returns false if the pipe is closed.
     fn read(
         &mut self,
         at: Monotonic,
@@ -226,7 +226,7 @@ impl OutputStream {
         for byte in &buffer[..length] {
             if matches!(byte, b'\n' | b'\r') {
                 self.end_line(at, lines, log);
-            } else if self.partial.len() < LONGEST_LINE {
+            } else if self.partial.len() < MAX_LINE_BYTES {
                 self.partial.push(*byte);
             }
         }
@@ -241,7 +241,7 @@ impl OutputStream {
         let text = String::from_utf8_lossy(&self.partial).trim().to_owned();
         self.partial.clear();
         if !text.is_empty() {
-            // The load is worth more than its log.
+            // A failure to log must not stop the load.
             let _unwritten = writeln!(log, "{text}");
             lines.push_back(PrintedLine { at, text });
         }
@@ -257,7 +257,7 @@ mod tests {
         LoadProcess::start(&argv, &BTreeMap::new(), log).unwrap()
     }
 
-    /// All lines, and how it ended.
+    /// Runs `script` and returns its lines and its exit status.
     fn run(script: &str) -> (Vec<String>, String) {
         let mut log = Vec::new();
         let mut process = start(script, &mut log);
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_end_with_whatever_a_program_writes_there() {
+    fn splits_lines_at_any_terminator() {
         let (lines, end) = run(r"printf 'one\r   \rtwo\n\nthree'; exit 3");
         assert_eq!(lines, ["one", "two", "three"]);
         assert_eq!(end, "exit code 3");
@@ -299,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_that_it_started_is_left() {
+    fn child_processes_end_with_the_program() {
         let mut log = Vec::new();
         let mut process = start("sleep 600 & echo $!; trap '' TERM; wait", &mut log);
         let deadline = clock::now() + Duration::from_secs(20);

@@ -6,14 +6,14 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::time::timeout;
 
 use super::{Call, Failure, TaskClient};
-use crate::driver::ReadOne;
+use crate::driver::KeyReader;
 use crate::error::LoadError;
 use crate::load::{Access, Found};
 
-/// One silent member must not use up the time for all.
-const LONGEST: Duration = Duration::from_secs(2);
+/// Limits each attempt, so that one unresponsive member cannot use up the whole timeout.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Reads values one by one, from another member after a failure.
+/// Reads one value at a time, and switches to another member after a failure.
 pub(crate) struct TaskReader<C> {
     client: C,
     runtime: Runtime,
@@ -29,7 +29,7 @@ impl<C> TaskReader<C> {
     }
 }
 
-impl<C: TaskClient> ReadOne for TaskReader<C> {
+impl<C: TaskClient> KeyReader for TaskReader<C> {
     fn server(&mut self) -> SocketAddr {
         self.client.choose(None)
     }
@@ -43,7 +43,7 @@ impl<C: TaskClient> ReadOne for TaskReader<C> {
             scan: None,
         };
         self.runtime.block_on(async {
-            let failure = match timeout(limit.min(LONGEST), self.client.call(call)).await {
+            let failure = match timeout(limit.min(ATTEMPT_TIMEOUT), self.client.call(call)).await {
                 Ok(Ok(found)) => return Ok(found),
                 Ok(Err(failure)) => failure,
                 Err(_) => Failure::new(ErrorKind::Timeout, "no answer in time"),

@@ -6,26 +6,26 @@ use super::Failure;
 use crate::event_loop::members::MemberAddresses;
 use crate::job::LoadJob;
 
-/// Which member a client with a connection of its own talks to. It never leaves the servers of its job.
+/// Selects the member for a client with its own connection. It selects only among the job's servers.
 #[derive(Debug)]
 pub(crate) struct Route {
     servers: Vec<SocketAddr>,
     current: SocketAddr,
-    /// Whether a member has sent it here. That is newer than what the watch of the leader knows.
-    was_sent: bool,
+    /// Whether a redirect chose the current server. A redirect is more recent than the leader watch's information.
+    was_redirected: bool,
 }
 
 impl Route {
-    /// Starts at the server with this number, counted in a circle.
+    /// Starts at the server with index `first`, modulo the number of servers.
     pub(crate) fn new(servers: &[SocketAddr], first: usize) -> Route {
         Route {
             servers: servers.to_vec(),
             current: servers[first % servers.len()],
-            was_sent: false,
+            was_redirected: false,
         }
     }
 
-    /// One for each client of a job.
+    /// Returns a route for each client of `job`.
     pub(crate) fn of_clients(job: &LoadJob) -> impl Iterator<Item = Route> {
         let clients = 0..job.workload.clients.get() as usize;
         clients.map(|client| Route::new(&job.servers, if job.to_leader { 0 } else { client }))
@@ -36,17 +36,19 @@ impl Route {
     }
 
     pub(crate) fn choose(&mut self, leader: Option<SocketAddr>) -> SocketAddr {
-        self.current = leader.filter(|_| !self.was_sent).unwrap_or(self.current);
+        self.current = leader
+            .filter(|_| !self.was_redirected)
+            .unwrap_or(self.current);
         self.current
     }
 
-    /// Leaves a member that does not lead, for the one that it named as `host:port` or else for the next.
+    /// Follows a redirect to the member `named` as `host:port`, or else moves to the next member.
     pub(crate) fn redirect(&mut self, named: Option<&str>) -> Failure {
         let members = MemberAddresses::new(&self.servers);
         let leader = named
             .and_then(|name| members.resolve(name))
-            .filter(|one| self.servers.contains(one));
-        self.was_sent = leader.is_some();
+            .filter(|address| self.servers.contains(address));
+        self.was_redirected = leader.is_some();
         self.current = leader.unwrap_or_else(|| members.after(self.current));
         let to = match (leader, named) {
             (Some(leader), _) => leader.to_string(),
@@ -58,14 +60,14 @@ impl Route {
         Failure::new(ErrorKind::Redirect, to)
     }
 
-    /// Goes on to the next member if this one cannot serve anybody.
+    /// Moves to the next member if the error means that the current one is unavailable.
     pub(crate) fn failed(&mut self, kind: ErrorKind) {
         if matches!(
             kind,
             ErrorKind::Connection | ErrorKind::Timeout | ErrorKind::ClusterDown
         ) {
             self.current = MemberAddresses::new(&self.servers).after(self.current);
-            self.was_sent = false;
+            self.was_redirected = false;
         }
     }
 }
@@ -75,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_client_follows_members_but_only_to_other_members() {
+    fn follows_redirects_only_to_known_members() {
         let servers = [1, 2, 3].map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
         let mut route = Route::new(&servers, 0);
         route.redirect(Some("127.0.0.1:3"));

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use crate::support::lab::{Lab, TRIES, report_repeat};
+use crate::support::lab::{Lab, MAX_ATTEMPTS, report_repeat};
 use crate::support::needs_program;
 use crate::support::program::Ended;
 
@@ -39,7 +39,7 @@ fn diagnose(lab: &Lab, flaw: &str, more: &str) -> (Vec<String>, Ended) {
         .flat_map(|kind| verdict["diagnoses"][0][kind].as_array().unwrap());
     (
         found
-            .map(|one| one["name"].as_str().unwrap().to_owned())
+            .map(|entry| entry["name"].as_str().unwrap().to_owned())
             .collect(),
         ended,
     )
@@ -47,7 +47,7 @@ fn diagnose(lab: &Lab, flaw: &str, more: &str) -> (Vec<String>, Ended) {
 
 /// Other work on the machine may leave the cause of one run unknown, but it must never lead to a wrong one.
 fn assert_named(lab: &Lab, flaw: &str, more: &str) -> Ended {
-    for _ in 0..TRIES {
+    for _ in 0..MAX_ATTEMPTS {
         let (named, ended) = diagnose(lab, flaw, more);
         // A symptom is also reported when the cause is unknown.
         if let Some(first) = named.first().filter(|name| *name != "memory-growth") {
@@ -75,7 +75,7 @@ fn the_three_causes_of_the_paper_are_named() {
 }
 
 #[test]
-fn a_sound_store_is_not_accused() {
+fn no_cause_is_named_for_a_sound_store() {
     let Some(lab) = lab("nocause") else { return };
     let (named, ended) = diagnose(
         &lab,

@@ -4,7 +4,7 @@ use std::fs;
 
 use crate::support::lab::Lab;
 
-/// The command, for one type of fault, with its table in a file.
+/// Returns the arguments that benchmark one type of fault and write the table to `csv`.
 fn bench<'a>(hold: &'a str, csv: &'a str) -> [&'a str; 8] {
     let kind = "process.pause";
     [
@@ -13,7 +13,7 @@ fn bench<'a>(hold: &'a str, csv: &'a str) -> [&'a str; 8] {
 }
 
 #[test]
-fn what_was_asked_is_held_against_what_the_node_got() {
+fn compares_requested_and_measured_severities() {
     let Some(lab) = Lab::as_root("fidelity").map(Lab::alone) else {
         return;
     };
@@ -25,7 +25,7 @@ fn what_was_asked_is_held_against_what_the_node_got() {
     let lines = fs::read_to_string(&csv).unwrap();
     let lines: Vec<&str> = lines.lines().collect();
     assert!(lines[0].starts_with("fault,beside,quantity,unit,asked,got,"));
-    // A cut is whole however busy the machine is.
+    // A partition drops all packets, however busy the machine is.
     let cut = lines.iter().find(|line| line.starts_with("net.partition"));
     assert!(cut.unwrap().contains(",100.000,"), "{lines:?}");
     assert_eq!(lines.len(), 5, "{lines:?}");
@@ -35,7 +35,7 @@ fn what_was_asked_is_held_against_what_the_node_got() {
 }
 
 #[test]
-fn what_was_measured_until_it_was_interrupted_is_told() {
+fn reports_partial_results_when_interrupted() {
     let Some(lab) = Lab::as_root("fidelity-cut").map(Lab::alone) else {
         return;
     };

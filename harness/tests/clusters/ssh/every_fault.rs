@@ -7,7 +7,7 @@ use super::hosts::Hosts;
 use crate::every_fault::{experiment, inject_all, possible};
 
 #[test]
-fn every_fault_is_in_and_out_again() {
+fn every_fault_is_injected_and_cleared() {
     let _swap = MachineLock::swap();
     let Some(hosts) = Hosts::up(4) else { return };
     let kinds = possible(Topology::Direct);
@@ -18,7 +18,7 @@ fn every_fault_is_in_and_out_again() {
     let nodes = ["h1", "h2", "h3"].map(str::to_owned);
     inject_all(&kinds, &nodes, |arguments| hosts.start(arguments));
     let ended = run.interrupt();
-    // Whether its only trial was valid is no question here.
+    // The validity of the trial does not matter here.
     assert!(matches!(ended.status.code(), Some(0 | 2)), "{ended}");
     for host in 1..=4 {
         hosts.assert_gone("every-fault", host);

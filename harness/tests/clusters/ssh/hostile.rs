@@ -1,4 +1,4 @@
-//! Machines that say what nobody expects: it is neither interpreted nor obeyed.
+//! Tests that unexpected output from a machine is neither interpreted nor executed.
 
 use std::fs;
 
@@ -12,13 +12,13 @@ printf 'DEPBENCH-SURVEY\nsystem=Plan9\narch=`touch /tmp/witness`\nuid=99\nhome=/
 printf '\n\002DEPBENCH\000\377\376' ; printf 'complaint \033[2J\n' >&2
 "#;
 
-/// What a machine says it is.
+/// A replacement for `uname` that reports a hostile architecture name.
 const ARCHITECTURE: &str = r#"[ "$1" = -s ] && exec /usr/bin/uname -s
 printf 'vax\033[31m"$(touch /tmp/witness)`touch /tmp/witness`\047; touch /tmp/witness; \047'
 "#;
 
-/// Neither here nor there.
-fn assert_not_obeyed(hosts: &Hosts, said: &str) {
+/// Asserts that no injected command ran on the host or locally, and that no escape sequence was printed.
+fn assert_not_executed(hosts: &Hosts, said: &str) {
     for witness in [hosts.dir().join("h1/tmp/witness"), "/tmp/witness".into()] {
         assert!(!witness.exists(), "{}: {said}", witness.display());
     }
@@ -26,7 +26,7 @@ fn assert_not_obeyed(hosts: &Hosts, said: &str) {
 }
 
 #[test]
-fn a_talkative_shell_is_no_trouble() {
+fn tolerates_output_from_the_login_shell() {
     let Some(hosts) = Hosts::bare(2) else { return };
     let file = hosts.experiment("talkative", QUIET);
     fs::write(hosts.dir().join("h1/root/.bashrc"), GARBAGE).unwrap();
@@ -36,34 +36,34 @@ fn a_talkative_shell_is_no_trouble() {
             Missing::Setup("root's shell reads no .bashrc"),
         );
     }
-    // Uploaded, started, and asked; then healed.
+    // `check` uploads, starts and queries the agent. `heal` runs afterwards.
     let checked = hosts.check(&file);
     checked.expect(0);
     for said in [checked.said(), hosts.heal("talkative")] {
-        assert_not_obeyed(&hosts, &said);
+        assert_not_executed(&hosts, &said);
     }
 }
 
 #[test]
-fn what_a_machine_says_of_itself_is_shown_and_not_obeyed() {
+fn remote_output_is_shown_but_not_executed() {
     let Some(hosts) = Hosts::up(2) else { return };
     let file = hosts.experiment("odd", QUIET);
-    hosts.instead(1, "uname", ARCHITECTURE);
+    hosts.shadow_program(1, "uname", ARCHITECTURE);
     let refused = hosts.check(&file);
     refused.expect(4).says(&[
         "h1",
         "vax\\u{1b}[31m",
         "build depbench for that architecture",
     ]);
-    assert_not_obeyed(&hosts, &refused.said());
+    assert_not_executed(&hosts, &refused.said());
 
-    // Also what the agent's end says.
+    // The agent's last output must be sanitised too.
     hosts.on(1, "rm /usr/local/bin/uname");
-    hosts.instead(1, "odd", "cat /tmp/last-words >&2; exit 1");
+    hosts.shadow_program(1, "odd", "cat /tmp/last-words >&2; exit 1");
     let last_words = "\u{1b}[31m$(touch /tmp/witness)\u{7}\n";
     fs::write(hosts.dir().join("h1/tmp/last-words"), last_words).unwrap();
     let odd = "login: {program: /usr/local/bin/odd}";
     let refused = hosts.check(&hosts.experiment_with("odd", odd, QUIET));
     refused.expect(4).says(&["h1", "\\u{1b}[31m$(touch"]);
-    assert_not_obeyed(&hosts, &refused.said());
+    assert_not_executed(&hosts, &refused.said());
 }

@@ -1,4 +1,4 @@
-//! Machines on which sshd answers and something else does not, or answers less than it should.
+//! Tests machines on which sshd responds, but a later step hangs or gives incomplete information.
 
 use super::QUIET;
 use super::hosts::{Hosts, change};
@@ -6,11 +6,11 @@ use super::named::SpareDisk;
 use crate::support::wait_until;
 
 #[test]
-fn a_shell_that_hangs_is_told() {
+fn reports_a_hung_shell() {
     let Some(hosts) = Hosts::up(2) else { return };
     let file = hosts.experiment("hung", QUIET);
-    hosts.instead(1, "uname", "exec sleep 100000");
-    // At the same time, because each waits as long.
+    hosts.shadow_program(1, "uname", "exec sleep 100000");
+    // Both commands wait for the same timeout, so they run concurrently.
     let verbs = ["heal", "check"].map(|verb| hosts.start(&[verb, file.to_str().unwrap()]));
     for verb in verbs {
         verb.end().expect(4).says(&[
@@ -21,32 +21,32 @@ fn a_shell_that_hangs_is_told() {
     }
 }
 
-/// Nobody needs the connection to the other one until then, for longer than idle ones last.
+/// Meanwhile, the connection to the other machine is unused for longer than its idle timeout.
 #[test]
-fn a_machine_that_takes_the_program_late_is_waited_for() {
+fn waits_for_a_slow_upload() {
     let Some(hosts) = Hosts::up(2) else { return };
     let file = hosts.experiment("late", QUIET);
     hosts.on(1, "rm /root/.cache/depbench/*");
-    // What reads standard input is the upload.
+    // Only the upload runs `cat` on standard input.
     let late = "[ $# -gt 0 ] || sleep 25\nexec /bin/cat \"$@\"";
-    hosts.instead(1, "cat", late);
+    hosts.shadow_program(1, "cat", late);
     hosts.check(&file).expect(0);
 }
 
 #[test]
-fn an_sshd_that_tells_no_connection_means_no_network_faults() {
+fn network_faults_need_connection_details_from_sshd() {
     let Some(hosts) = Hosts::up(2) else { return };
     let fault = "faults: [{name: cut, type: {net.partition: {}}, on: {node: h1}}]\n";
     let rest = QUIET.replace("baseline: 1s", "baseline: 1s, fault: 1s") + fault;
     let file = hosts.experiment_with("untold", "data_address: 10.78.0.11", &rest);
     hosts.check(&file).never_says(&["SSH_CONNECTION"]);
-    hosts.instead(1, "sh", "unset SSH_CONNECTION; exec /bin/sh \"$@\"");
+    hosts.shadow_program(1, "sh", "unset SSH_CONNECTION; exec /bin/sh \"$@\"");
     let told = "on h1: sshd on the node does not identify the controller's connection";
     hosts.check(&file).expect(4).says(&[told]);
 }
 
 #[test]
-fn formatting_is_told_and_interrupted() {
+fn formatting_is_announced_and_can_be_interrupted() {
     let Some(hosts) = Hosts::up(2) else { return };
     let Some(disk) = SpareDisk::make(&hosts) else {
         return;
@@ -55,7 +55,7 @@ fn formatting_is_told_and_interrupted() {
     let file = hosts.experiment("large", QUIET);
     let prepared = format!("roles: [server], prepare: {{mkfs: {{device: {device}}}}}}}");
     change(&file, "roles: [server]}", &prepared);
-    hosts.instead(1, "mkfs.ext4", "exec sleep 77777");
+    hosts.shadow_program(1, "mkfs.ext4", "exec sleep 77777");
     let is_formatting = || hosts.runs(1, "sleep 77777");
     let run = ["run", file.to_str().unwrap(), "--out", "out"];
     let consent = ["--yes-format", &format!("h1:{device}")];

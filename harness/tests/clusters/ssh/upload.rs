@@ -1,4 +1,4 @@
-//! The program on its way to a machine: shown, interrupted, continued, and found damaged.
+//! Tests the upload of depbench: its progress display, interruption, resumption and integrity check.
 
 use std::env::consts::ARCH;
 use std::fs;
@@ -8,8 +8,8 @@ use super::QUIET;
 use super::hosts::{Hosts, change};
 use crate::support::{PROGRAM, wait_until};
 
-/// What the other end takes before it takes no more.
-const TAKEN: usize = 5_000_000;
+/// The number of bytes that the host reads before it stalls.
+const BYTES_BEFORE_STALL: usize = 5_000_000;
 
 /// Where the first host keeps programs.
 pub(super) fn cache(hosts: &Hosts) -> PathBuf {
@@ -20,7 +20,7 @@ fn mebibytes(bytes: usize) -> String {
     format!("{:.1} MiB", bytes as f64 / f64::from(1 << 20))
 }
 
-/// Whether a share of an upload is on the screen.
+/// Returns whether the screen shows an upload's percentage.
 fn shows_share(screen: &str) -> bool {
     let mut after = screen.split("uploading depbench to h").skip(1);
     after.any(|text| {
@@ -31,14 +31,15 @@ fn shows_share(screen: &str) -> bool {
     })
 }
 
-/// What stalls also holds the file open until the host goes.
+/// The stalled process also keeps the file open until the host is removed.
 #[test]
-fn a_first_upload_is_interrupted_at_once_and_goes_on_where_it_stopped() {
+fn an_interrupted_upload_stops_promptly_and_resumes() {
     let Some(hosts) = Hosts::bare(2) else { return };
     let file = hosts.experiment("uploaded", QUIET);
-    let stalling =
-        format!("[ $# -gt 0 ] && exec /bin/cat \"$@\"\nhead -c {TAKEN}\nexec sleep 100000");
-    hosts.instead(1, "cat", &stalling);
+    let stalling = format!(
+        "[ $# -gt 0 ] && exec /bin/cat \"$@\"\nhead -c {BYTES_BEFORE_STALL}\nexec sleep 100000"
+    );
+    hosts.shadow_program(1, "cat", &stalling);
     let mut controller = hosts.at_terminal(&["run", file.to_str().unwrap(), "--out", "out"]);
     let partial = || {
         let mut entries = fs::read_dir(cache(&hosts)).into_iter().flatten().flatten();
@@ -46,7 +47,7 @@ fn a_first_upload_is_interrupted_at_once_and_goes_on_where_it_stopped() {
     };
     wait_until("the upload stalls, and is shown", || {
         let taken = partial().map_or(0, |entry| entry.metadata().unwrap().len());
-        taken == TAKEN as u64 && shows_share(&controller.said())
+        taken == BYTES_BEFORE_STALL as u64 && shows_share(&controller.said())
     });
     controller.press_ctrl_c();
     let ended = controller.end();
@@ -57,13 +58,16 @@ fn a_first_upload_is_interrupted_at_once_and_goes_on_where_it_stopped() {
     hosts.assert_no_masters();
 
     hosts.on(1, "rm /usr/local/bin/cat");
-    let told = format!("of which {} are already there\n", mebibytes(TAKEN));
+    let told = format!(
+        "of which {} are already there\n",
+        mebibytes(BYTES_BEFORE_STALL)
+    );
     hosts.check(&file).expect(0).says(&[&told]);
     assert!(partial().is_none());
 }
 
 #[test]
-fn an_upload_that_broke_off_goes_on_where_it_stopped() {
+fn resumes_a_partial_upload() {
     let Some(hosts) = Hosts::bare(2) else { return };
     let file = hosts.experiment("resumed", QUIET);
     let program = fs::read(PROGRAM).unwrap();
@@ -92,7 +96,7 @@ fn an_upload_that_broke_off_goes_on_where_it_stopped() {
         .says(&[&told, "depbench has been uploaded to h1\n"]);
     assert!(fs::read(&whole).unwrap() == program && !part.exists());
 
-    // What was there is used, or damage in it would not be found; and it is not in the way the next time.
+    // Detecting the damage proves that the partial upload is reused. It must not block the next attempt.
     fs::remove_file(&whole).unwrap();
     let mut damaged = half.to_vec();
     *damaged.last_mut().unwrap() ^= 1;

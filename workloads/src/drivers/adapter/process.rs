@@ -21,17 +21,17 @@ use super::lines::{self, Answer, PING};
 use crate::task_loop::Failure;
 
 /// A worker has 30 s to get ready.
-const START_WITHIN: Duration = Duration::from_secs(20);
+const START_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The longest value of a workload has 1 MiB.
-const LONGEST_LINE_MIB: u64 = 2;
+/// A workload's values are at most 1 MiB long.
+const MAX_LINE_MIB: u64 = 2;
 
-/// The most pings that are timed, and the time after which no further one is sent.
+/// The maximum number of pings that are timed, and the time after which no further one is sent.
 const PINGS: (usize, Duration) = (100, Duration::from_millis(200));
 
-/// A running adapter. It is killed with this value, together with all that it has started.
+/// A running adapter. Its whole process group is killed on drop.
 pub(super) struct AdapterProcess {
-    /// Nobody waits for it before it is dropped, so `pid` stays its own.
+    /// The child is not reaped before it is dropped, so `pid` cannot be reused.
     _child: Child,
     pid: Pid,
     input: ChildStdin,
@@ -41,7 +41,7 @@ pub(super) struct AdapterProcess {
 }
 
 impl AdapterProcess {
-    /// Starts one, and waits until it answers.
+    /// Starts an adapter and waits until it responds.
     pub(super) async fn start(
         spec: &AdapterSpec,
         cost: Rc<RefCell<Cost>>,
@@ -77,7 +77,7 @@ impl AdapterProcess {
         Ok(process)
     }
 
-    /// Measures how long a line takes there and back.
+    /// Measures the round-trip time of a line.
     pub(super) async fn time_pings(&mut self) -> Result<(), String> {
         let began = Instant::now();
         for _ in (0..PINGS.0).take_while(|_| began.elapsed() < PINGS.1) {
@@ -90,21 +90,21 @@ impl AdapterProcess {
     }
 
     async fn ping(&mut self) -> Result<(), String> {
-        match timeout(START_WITHIN, self.ask(PING)).await {
+        match timeout(START_TIMEOUT, self.ask(PING)).await {
             Ok(Ok(Answer::Done(_))) => Ok(()),
             Ok(Ok(_)) => Err("the adapter must answer the line `ping` with `ok`".to_owned()),
             Ok(Err(failure)) => Err(failure.detail),
             Err(_) => Err(format!(
-                "the adapter did not answer the line `ping` within {START_WITHIN:?}: does it flush its output after each line?"
+                "the adapter did not answer the line `ping` within {START_TIMEOUT:?}: does it flush its output after each line?"
             )),
         }
     }
 
-    /// Sends a line and reads the answer. After an error the process is useless.
+    /// Sends a line and reads the answer. After an error the process must not be used again.
     pub(super) async fn ask(&mut self, request: &[u8]) -> Result<Answer, Failure> {
         self.check_silent()?;
         let mut line = Vec::new();
-        let mut output = (&mut self.output).take(LONGEST_LINE_MIB << 20);
+        let mut output = (&mut self.output).take(MAX_LINE_MIB << 20);
         let read: io::Result<usize> = async {
             self.input.write_all(request).await?;
             output.read_until(b'\n', &mut line).await
@@ -112,7 +112,7 @@ impl AdapterProcess {
         .await;
         let detail = match read {
             Ok(_) if line.ends_with(b"\n") => return lines::answer(request, &String::from_utf8_lossy(&line)),
-            _ if output.limit() == 0 => format!("the adapter printed a line of more than {LONGEST_LINE_MIB} MiB"),
+            _ if output.limit() == 0 => format!("the adapter printed a line of more than {MAX_LINE_MIB} MiB"),
             _ => "the adapter ended without an answer; its standard error is in the log of the load worker".to_owned(),
         };
         Err(Failure::new(ErrorKind::Connection, detail))
@@ -143,7 +143,7 @@ impl AdapterProcess {
     /// Discards the reply to a request that timed out. Returns the adapter if it can be used again.
     pub(super) async fn skip_late_reply(mut self) -> Option<AdapterProcess> {
         let mut line = Vec::new();
-        let mut output = (&mut self.output).take(LONGEST_LINE_MIB << 20);
+        let mut output = (&mut self.output).take(MAX_LINE_MIB << 20);
         output.read_until(b'\n', &mut line).await.ok()?;
         (line.ends_with(b"\n") && lines::is_answer(&String::from_utf8_lossy(&line))).then_some(self)
     }

@@ -2,20 +2,20 @@ use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 
-use super::connection::REGISTERED_WITHIN;
+use super::connection::REGISTRATION_DELAY;
 use super::enrolment::Enrolment;
 use super::messages::{self, ProposeReply};
-use crate::driver::ReadOne;
+use crate::driver::KeyReader;
 use crate::load::{Found, LoadRequest};
 
-/// One silent replica must not use up the time for all.
-const LONGEST: Duration = Duration::from_secs(1);
+/// Limits each attempt, so that one unresponsive replica cannot use up the whole timeout.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Reads values one by one, from the next replica after a failure.
+/// Reads one value at a time, and switches to the next replica after a failure.
 #[derive(Debug)]
 pub(crate) struct SmrReader<'s> {
     supervisors: &'s [SocketAddr],
-    /// Connected when the first value is read: most loads read none.
+    /// The connections are opened on the first read, because most loads read nothing back.
     replicas: Option<Replicas>,
 }
 
@@ -46,7 +46,7 @@ impl<'s> SmrReader<'s> {
     }
 }
 
-impl ReadOne for SmrReader<'_> {
+impl KeyReader for SmrReader<'_> {
     fn server(&mut self) -> SocketAddr {
         self.replicas
             .as_ref()
@@ -61,7 +61,9 @@ impl ReadOne for SmrReader<'_> {
             Some(replicas) => replicas,
             none => none.insert(Replicas::connect(self.supervisors[0])?),
         };
-        Ok(replicas.read(key, limit.min(LONGEST))?.map(Found::Write))
+        Ok(replicas
+            .read(key, limit.min(ATTEMPT_TIMEOUT))?
+            .map(Found::Write))
     }
 }
 
@@ -73,7 +75,7 @@ impl Replicas {
         let connect = |server: SocketAddr| {
             let mut registration = Vec::new();
             messages::register(&mut registration, client);
-            let mut stream = TcpStream::connect_timeout(&server, LONGEST)?;
+            let mut stream = TcpStream::connect_timeout(&server, ATTEMPT_TIMEOUT)?;
             stream.write_all(&registration)?;
             Ok(ReaderConnection {
                 server,
@@ -86,7 +88,7 @@ impl Replicas {
             .into_iter()
             .map(|server| connect(server).map_err(|error: io::Error| format!("{server}: {error}")));
         let replicas = replicas.collect::<Result<Vec<_>, _>>()?;
-        std::thread::sleep(REGISTERED_WITHIN);
+        std::thread::sleep(REGISTRATION_DELAY);
         Ok(Replicas {
             client,
             replicas,
@@ -95,7 +97,7 @@ impl Replicas {
         })
     }
 
-    /// Asks one replica, and the next one the next time if it fails.
+    /// Reads from the current replica, and switches to the next one after a failure.
     fn read(&mut self, key: u64, limit: Duration) -> Result<Option<u64>, String> {
         self.op += 1;
         let request = LoadRequest::of(results::OpKind::Read, key, 0);
@@ -112,7 +114,7 @@ impl Replicas {
 }
 
 impl ReaderConnection {
-    /// Sends a read and waits for its answer; earlier ones may come before it.
+    /// Sends a read and waits for its reply, skipping the replies to earlier reads.
     fn ask(&mut self, request: &[u8], op: i32, limit: Duration) -> io::Result<Option<u64>> {
         let give_up = Instant::now() + limit;
         self.stream.write_all(request)?;

@@ -12,7 +12,7 @@ impl Driver for MysqlDriver {
             url_schemes: &[("mysql", Some(3306))],
             paces_requests: true,
             any_member_serves: true,
-            // The server would serve them one after the other.
+            // The server would process pipelined requests sequentially.
             shares_connections: false,
             scans: true,
             inserts: true,
@@ -31,7 +31,7 @@ impl Driver for MysqlDriver {
         &self,
         servers: &'s [SocketAddr],
         _: &DriverSettings,
-    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
         Ok(Box::new(PipelinedReader::<Mysql>::new(servers)?))
     }
 }

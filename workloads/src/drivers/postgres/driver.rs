@@ -14,7 +14,7 @@ impl Driver for PostgresDriver {
             by_hand: true,
             url_schemes: &[("postgres", Some(5432)), ("postgresql", Some(5432))],
             paces_requests: true,
-            // A standby takes only reads, but other systems with this protocol take everything everywhere.
+            // A standby accepts only reads, but other systems with this protocol accept all requests at every member.
             any_member_serves: true,
             shares_connections: false,
             scans: true,
@@ -33,7 +33,7 @@ impl Driver for PostgresDriver {
         &self,
         servers: &'s [SocketAddr],
         _: &DriverSettings,
-    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
         // A standby that lags would make acknowledged writes seem lost.
         let (blocking, mut is_primary) = (Blocking::new()?, primary_check());
         let primary = servers.iter().position(|server| {

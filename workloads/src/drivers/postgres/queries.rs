@@ -1,4 +1,4 @@
-//! Single queries outside the load. Callers bound the asynchronous ones in time.
+//! Single queries outside the load. Callers must apply a timeout to the asynchronous ones.
 
 use std::io;
 use std::net::SocketAddr;
@@ -11,13 +11,13 @@ use super::session::PostgresSession;
 use crate::error::LoadError;
 use crate::exchange::{Blocking, Exchange};
 
-const CREATE_WITHIN: Duration = Duration::from_secs(20);
+const CREATE_TIMEOUT: Duration = Duration::from_secs(20);
 const IS_STANDBY: &str = "SELECT pg_is_in_recovery()";
 
 /// Asks a member whether it is the primary or a standby.
 ///
 /// # Errors
-/// When it cannot be asked.
+/// Fails if the member cannot be queried.
 pub async fn member_role(server: SocketAddr) -> io::Result<Option<Role>> {
     let is_standby = ask(&mut log_in(server).await?, IS_STANDBY).await? == "t";
     Ok(Some(if is_standby {
@@ -30,7 +30,7 @@ pub async fn member_role(server: SocketAddr) -> io::Result<Option<Role>> {
 /// Asks a member for the number that a primary shares with all its standbys.
 ///
 /// # Errors
-/// When it cannot be asked.
+/// Fails if the member cannot be queried.
 pub async fn system_identifier(server: SocketAddr) -> io::Result<String> {
     ask(
         &mut log_in(server).await?,
@@ -53,12 +53,12 @@ pub(super) fn primary_check() -> impl AsyncFnMut(SocketAddr) -> io::Result<bool>
     }
 }
 
-/// Makes sure of the table at the first server that has it or can create it.
+/// Creates the table if it does not exist, trying each server in turn.
 pub(super) fn create_table(servers: &[SocketAddr]) -> Result<(), LoadError> {
     let blocking = Blocking::new()?;
     let mut failures = Vec::new();
     for server in servers {
-        match blocking.within(CREATE_WITHIN, create_table_at(*server)) {
+        match blocking.within(CREATE_TIMEOUT, create_table_at(*server)) {
             Ok(_) => return Ok(()),
             Err(error) => failures.push(format!("{server}: {error}")),
         }

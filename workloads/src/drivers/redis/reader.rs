@@ -5,7 +5,7 @@ use std::time::Duration;
 use resp::{ErrorReply, Reply, encode, parse_reply};
 
 use super::reply_text;
-use crate::driver::ReadOne;
+use crate::driver::KeyReader;
 use crate::event_loop::members::MemberAddresses;
 use crate::load::{Found, read_value};
 
@@ -26,7 +26,7 @@ impl<'s> RedisReader<'s> {
         }
     }
 
-    /// The complete reply to a GET.
+    /// Sends a GET and returns the complete reply.
     fn ask(&mut self, key: &[u8], limit: Duration) -> io::Result<Vec<u8>> {
         let mut stream = match self.stream.take() {
             Some(stream) => stream,
@@ -54,14 +54,14 @@ impl<'s> RedisReader<'s> {
     }
 }
 
-impl ReadOne for RedisReader<'_> {
+impl KeyReader for RedisReader<'_> {
     fn server(&mut self) -> SocketAddr {
         self.server
     }
 
     fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<Found>, String> {
         let server = self.server;
-        // One silent member must not use up the time for all.
+        // One unresponsive member must not use up the whole timeout.
         let limit = limit.min(Duration::from_secs(1));
         let answer = self.ask(key, limit);
         let failure = match &answer {

@@ -1,4 +1,4 @@
-//! Which server is the primary, in Redis's replication without a cluster. Its replicas refuse writes, but send nobody on.
+//! Finds the primary in Redis replication without cluster mode, where replicas reject writes but do not redirect clients.
 
 use std::io;
 use std::net::SocketAddr;
@@ -12,8 +12,8 @@ use crate::exchange::{Blocking, Exchange, invalid};
 use crate::job::LoadJob;
 use crate::leader_watch::LeaderWatch;
 
-/// How long a server may take to tell whether it is part of such a replication.
-const ANSWER_WITHIN: Duration = Duration::from_secs(5);
+/// The timeout for querying a server's replication role.
+const ROLE_QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Keeps track of the primary, if the load is to go there and the first server that answers has a role.
 pub(super) fn watch_primary(job: &LoadJob) -> Result<Option<LeaderWatch>, LoadError> {
@@ -23,7 +23,7 @@ pub(super) fn watch_primary(job: &LoadJob) -> Result<Option<LeaderWatch>, LoadEr
     let blocking = Blocking::new()?;
     let ask = |server: &SocketAddr| {
         blocking
-            .within(ANSWER_WITHIN, replication_role(*server))
+            .within(ROLE_QUERY_TIMEOUT, replication_role(*server))
             .ok()
     };
     let leads = async |server| match replication_role(server).await? {
@@ -36,16 +36,15 @@ pub(super) fn watch_primary(job: &LoadJob) -> Result<Option<LeaderWatch>, LoadEr
     role.map(|_| LeaderWatch::start(job, leads)).transpose()
 }
 
-/// What a server is in such a replication.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum ReplicationRole {
     Primary,
-    /// With the `host:port` of its primary.
+    /// A replica of the primary at this `host:port`.
     Replica(String),
 }
 
-/// Asks a server for its role. It has none if it is part of a cluster, or another system that speaks the protocol: those
-/// name their leader by `-MOVED`. Bounded in time by the caller.
+/// Asks a server for its role. It has none if it is part of a cluster, or another system that speaks the protocol: those name
+/// their leader by `-MOVED`. The caller must apply a timeout.
 async fn replication_role(server: SocketAddr) -> io::Result<Option<ReplicationRole>> {
     let mut request = Vec::new();
     encode::command(&mut request, [b"INFO"]);
@@ -79,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn servers_that_redirect_have_no_role_here() {
+    fn servers_that_redirect_have_no_replication_role() {
         let primary = "# Replication\r\nrole:master\r\nconnected_slaves:1\r\n\r\n# Cluster\r\ncluster_enabled:0\r\n";
         assert_eq!(role(primary), Some(ReplicationRole::Primary));
         assert_eq!(role(&primary.replace("enabled:0", "enabled:1")), None);

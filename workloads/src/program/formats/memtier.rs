@@ -1,10 +1,10 @@
-//! The line that memtier_benchmark renews every second.
+//! The line that memtier_benchmark updates every second.
 
 use super::number::{after, before};
 use super::{CommandLine, StatusFormat, Unreadable};
-use crate::program::status::{Amount, OperationStatus, Told};
+use crate::program::status::{Amount, OperationStatus, ParsedLines};
 
-/// Its count of operations includes those that the server refused, but it also prints a line for each of them.
+/// memtier_benchmark's count of operations includes those that the server refused, but it also prints a line for each of them.
 #[derive(Debug, Default)]
 pub(super) struct Memtier {
     operations: f64,
@@ -13,14 +13,14 @@ pub(super) struct Memtier {
     refusals: f64,
 }
 
-/// How much a counter has grown. It starts again with each run.
+/// Returns the increase of a counter that resets with each run.
 fn growth(last: &mut f64, now: f64) -> f64 {
     let before = std::mem::replace(last, now);
     if before <= now { now - before } else { now }
 }
 
 impl StatusFormat for Memtier {
-    fn read(&mut self, line: &str, told: &mut Told) -> bool {
+    fn read(&mut self, line: &str, parsed: &mut ParsedLines) -> bool {
         if line.contains("handle error response:") {
             self.refusals += 1.0;
             return false;
@@ -33,14 +33,14 @@ impl StatusFormat for Memtier {
         self.refusals -= refused;
         let lost = before(line, " conn errors:").unwrap_or(0.0);
         let errors = refused + growth(&mut self.connection_errors, lost);
-        // The mean is of the refusals too.
+        // The printed mean includes refused requests.
         let mean = after(line, "/sec), ").filter(|_| refused == 0.0);
         let status = OperationStatus::new(
             "",
             Amount::New(answers - refused),
             Some(Amount::New(errors)),
         );
-        told.statuses.push(status.with_mean(mean));
+        parsed.statuses.push(status.with_mean(mean));
         true
     }
 
@@ -49,7 +49,9 @@ impl StatusFormat for Memtier {
     }
 
     fn check(&self, command: &CommandLine<'_>) -> Result<(), Unreadable> {
-        if command.starts("memtier_benchmark") && command.has(|one| one == "--cluster-mode") {
+        if command.starts("memtier_benchmark")
+            && command.has(|argument| argument == "--cluster-mode")
+        {
             return Err(Unreadable::new(
                 "with `--cluster-mode` memtier_benchmark counts redirected requests as done, and does not report how many there are",
                 "leave out `--cluster-mode`, so that a redirection counts as an error",
@@ -61,7 +63,7 @@ impl StatusFormat for Memtier {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::told;
+    use super::super::tests::parse_batch;
     use super::*;
 
     #[test]
@@ -84,12 +86,12 @@ mod tests {
                 "all: 0 ok, 2 failed, ? ? ? ?",
             ),
         ] {
-            assert_eq!(told(&mut format, line), [expected]);
+            assert_eq!(parse_batch(&mut format, line), [expected]);
         }
     }
 
     #[test]
-    fn refusals_are_no_throughput() {
+    fn refusals_do_not_count_as_throughput() {
         let mut format = Memtier::default();
         let mut second = |refusals, total| {
             let refusal =
@@ -98,9 +100,9 @@ mod tests {
                 "[RUN #1 50%,   0 secs]  1 threads  2 conns: {total:11} ops,       4 (avg:       4) ops/sec, 0.43KB/sec \
                  (avg: 0.43KB/sec),  0.25 (avg:  0.25) msec latency"
             );
-            told(&mut format, &(refusal.repeat(refusals) + &status))
+            parse_batch(&mut format, &(refusal.repeat(refusals) + &status))
         };
-        // The fifth is printed before it is counted.
+        // The fifth refusal is printed before it is counted.
         assert_eq!(second(5, 4), ["all: 0 ok, 4 failed, ? ? ? ?"]);
         assert_eq!(second(0, 8), ["all: 3 ok, 1 failed, ? ? ? ?"]);
     }

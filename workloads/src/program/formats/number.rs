@@ -1,9 +1,9 @@
-//! Numbers as programs print them, which depends on the locale.
+//! Parses numbers whose format depends on the locale.
 
 use crate::program::spec::DecimalMark;
 
-/// A number of a program that is known not to group digits, so that a comma can only be the decimal mark. `None` for `nan`
-/// and for any other text.
+/// Parses a number without digit grouping, in which a comma can only be the decimal mark. Returns `None` for `nan` and for
+/// anything else that is not a finite, non-negative number.
 pub(super) fn ungrouped(text: &str) -> Option<f64> {
     let number: f64 = text.trim().replace(',', ".").parse().ok()?;
     (number.is_finite() && number >= 0.0).then_some(number)
@@ -20,17 +20,17 @@ pub(super) fn before(line: &str, label: &str) -> Option<f64> {
     ungrouped(line.split_once(label)?.0.split_whitespace().next_back()?)
 }
 
-/// A number of any program, in which commas and points may also group the thousands.
+/// A number from an arbitrary program, in which commas and points may also be thousands separators.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Written<'a>(&'a str);
+pub(super) struct PrintedNumber<'a>(&'a str);
 
-impl<'a> Written<'a> {
-    pub(super) fn new(text: &'a str) -> Written<'a> {
+impl<'a> PrintedNumber<'a> {
+    pub(super) fn new(text: &'a str) -> PrintedNumber<'a> {
         // A class such as `[0-9.,]+` also takes the punctuation after a number.
-        Written(text.trim().trim_end_matches([',', '.']))
+        PrintedNumber(text.trim().trim_end_matches([',', '.']))
     }
 
-    /// The decimal mark of the program, if this number can be read in one way only and has a mark at all.
+    /// Returns the program's decimal mark, if this number determines it unambiguously.
     pub(super) fn decimal_mark(self) -> Option<DecimalMark> {
         let last = self.0.rfind([',', '.'])?;
         let (whole, fraction) = (&self.0[..last], &self.0[last + 1..]);
@@ -47,12 +47,12 @@ impl<'a> Written<'a> {
         (!(may_be_thousands && may_be_group)).then_some(mark)
     }
 
-    /// Whether it has a comma of which nothing in it tells the meaning, as `1,234` has.
-    pub(super) fn has_doubtful_comma(self) -> bool {
+    /// Returns whether the number has an ambiguous comma, as in `1,234`.
+    pub(super) fn has_ambiguous_comma(self) -> bool {
         self.0.contains(',') && self.decimal_mark().is_none()
     }
 
-    /// Its value. `usual` is the decimal mark in case the number itself does not tell.
+    /// Parses the number, with `usual` as the decimal mark if it is ambiguous.
     pub(super) fn value(self, usual: DecimalMark) -> Option<f64> {
         let grouping = match self.decimal_mark().unwrap_or(usual) {
             DecimalMark::Point => ',',
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn most_numbers_tell_their_own_decimal_mark() {
+    fn infers_an_unambiguous_decimal_mark() {
         for (text, expected) in [
             ("197,00", 197.0),
             ("0,250", 0.25),
@@ -80,19 +80,27 @@ mod tests {
             ("12,", 12.0),
         ] {
             for usual in [DecimalMark::Point, DecimalMark::Comma] {
-                assert_eq!(Written::new(text).value(usual), Some(expected), "{text}");
+                assert_eq!(
+                    PrintedNumber::new(text).value(usual),
+                    Some(expected),
+                    "{text}"
+                );
             }
-            assert!(!Written::new(text).has_doubtful_comma(), "{text}");
+            assert!(!PrintedNumber::new(text).has_ambiguous_comma(), "{text}");
         }
         for text in ["-nan", "inf", "-1", "1.2k", ""] {
-            assert_eq!(Written::new(text).value(DecimalMark::Point), None, "{text}");
+            assert_eq!(
+                PrintedNumber::new(text).value(DecimalMark::Point),
+                None,
+                "{text}"
+            );
         }
     }
 
     #[test]
     fn three_digits_after_a_mark_can_be_read_in_two_ways() {
-        let written = Written::new("1,234");
-        assert!(written.has_doubtful_comma());
+        let written = PrintedNumber::new("1,234");
+        assert!(written.has_ambiguous_comma());
         assert_eq!(written.value(DecimalMark::Point), Some(1234.0));
         assert_eq!(written.value(DecimalMark::Comma), Some(1.234));
     }

@@ -1,4 +1,4 @@
-//! Status lines of any program, by a pattern in the experiment file.
+//! Parses the status lines of any program with a pattern from the experiment file.
 
 use std::collections::BTreeSet;
 
@@ -6,13 +6,13 @@ use regex_lite::{Captures, Regex};
 use results::LatencyFigures;
 use vocab::problem::nearest;
 
-use super::number::Written;
+use super::number::PrintedNumber;
 use super::{StatusFormat, Unreadable};
 use crate::program::names::{is_counted_already, is_failure, is_sum};
 use crate::program::spec::DecimalMark;
-use crate::program::status::{Amount, OperationStatus, Told};
+use crate::program::status::{Amount, OperationStatus, ParsedLines};
 
-/// The groups that numbers of operations can have; one of the first three is needed.
+/// The capture groups for operation counts. One of the first three is required.
 const COUNTS: [&str; 6] = [
     "count",
     "total",
@@ -22,16 +22,16 @@ const COUNTS: [&str; 6] = [
     "error_rate",
 ];
 
-/// The groups of latencies, before their unit.
+/// The capture groups for latencies, without their unit suffix.
 const LATENCIES: [&str; 4] = ["mean", "p50", "p99", "max"];
 
 /// The units of latencies, and how many milliseconds each is.
 const UNITS: [(&str, f64); 3] = [("us", 0.001), ("ms", 1.0), ("s", 1000.0)];
 
-/// The group of the operation's name.
+/// The capture group for the operation's name.
 const OPERATION: &str = "operation";
 
-/// What programs print for a mean of nothing.
+/// Matches the text that programs print for the mean of zero samples.
 const NO_NUMBER: &str = r"(?i)[-+]?\b(nan|inf|infinity|n/a)\b";
 
 /// A regular expression whose groups say what the numbers in a line are.
@@ -43,17 +43,17 @@ pub(super) struct Pattern {
     declared_mark: Option<DecimalMark>,
     /// The decimal marks that the program's numbers have shown.
     shown_marks: BTreeSet<DecimalMark>,
-    /// Whether there were successes under names that are no sum, and whether there were such failures.
+    /// Whether successes and failures, respectively, have appeared under names other than a total.
     has_parts: [bool; 2],
-    /// Whether the program has names for failures, so that a line without them tells that there were none.
+    /// Whether the program lists failures by name, so that their absence means zero.
     names_failures: bool,
 }
 
 impl Pattern {
-    /// Reads a pattern.
+    /// Compiles a pattern.
     ///
     /// # Errors
-    /// When it is no regular expression, has groups without a meaning, or none for how many operations there were.
+    /// Fails if the regular expression is invalid, has an unknown group, or has no group for the number of operations.
     pub(super) fn new(
         text: &str,
         declared_mark: Option<DecimalMark>,
@@ -75,7 +75,7 @@ impl Pattern {
         let names: Vec<&str> = regex.capture_names().flatten().collect();
         if let Some(wrong) = names
             .iter()
-            .find(|name| !known.iter().any(|one| one == *name))
+            .find(|name| !known.iter().any(|group| group == *name))
         {
             return Err(Unreadable {
                 message: format!("the group `{wrong}` has no meaning"),
@@ -102,8 +102,8 @@ impl Pattern {
         })
     }
 
-    /// What a line tells, once for each place that matches.
-    fn statuses(&mut self, line: &str, told: &mut Told) -> Vec<OperationStatus> {
+    /// Returns one status for each match in `line`.
+    fn statuses(&mut self, line: &str, parsed: &mut ParsedLines) -> Vec<OperationStatus> {
         let mut found = Vec::new();
         for groups in self.regex.captures_iter(line) {
             let names = self.regex.capture_names().flatten();
@@ -111,9 +111,11 @@ impl Pattern {
             let numbers: Vec<_> = numbers
                 .filter_map(|name| Some((name, groups.name(name)?)))
                 .collect();
-            let marks = numbers.iter().map(|(_, text)| Written::new(text.as_str()));
+            let marks = numbers
+                .iter()
+                .map(|(_, text)| PrintedNumber::new(text.as_str()));
             self.shown_marks
-                .extend(marks.filter_map(Written::decimal_mark));
+                .extend(marks.filter_map(PrintedNumber::decimal_mark));
             let only_shown = self
                 .shown_marks
                 .first()
@@ -126,13 +128,13 @@ impl Pattern {
                 // A number of operations has no fraction.
                 let is_whole = COUNTS.contains(&name) && !name.ends_with("rate");
                 let number = text.as_str();
-                if mark.is_none() && !is_whole && Written::new(number).has_doubtful_comma() {
-                    told.objection = Some(format!(
+                if mark.is_none() && !is_whole && PrintedNumber::new(number).has_ambiguous_comma() {
+                    parsed.objection = Some(format!(
                         "printed `{number}`, in which the comma may separate the thousands or the decimals: set \
                          `decimal_mark` to `point` or `comma` in `workload.command`"
                     ));
                 } else if is_cut(line, &groups, text.range()) {
-                    told.objection = Some(format!(
+                    parsed.objection = Some(format!(
                         "printed `{line}`, of which the group `{name}` takes only `{number}`, a part of a number: let \
                          it take commas and points, as `(?<{name}>[0-9.,]+)` does"
                     ));
@@ -143,7 +145,7 @@ impl Pattern {
         found
     }
 
-    /// What a line tells that does not match only because it has `nan` for a latency. Such are the lines of an outage.
+    /// Parses a line that fails to match only because a latency is `nan`, as happens during an outage.
     fn without_latencies(&self, line: &str) -> Vec<OperationStatus> {
         let with = |number: &str| {
             let line = self.no_number.replace_all(line, number);
@@ -158,37 +160,39 @@ impl Pattern {
         if !self.no_number.is_match(line) {
             return Vec::new();
         }
-        // A pattern may want whole numbers or decimals. What changes with the number put in was not printed.
+        // The pattern may expect integers or decimals, so try both. A result that depends on the substitute was not really
+        // printed.
         let tried = [("0", "1"), ("0.0", "1.0")].into_iter();
         let mut tried = tried.map(|(zero, one)| (with(zero), with(one)));
-        let found = tried.find(|(one, other)| !one.is_empty() && one == other);
+        let found = tried.find(|(found, other)| !found.is_empty() && found == other);
         found.map(|(statuses, _)| statuses).unwrap_or_default()
     }
 }
 
 impl StatusFormat for Pattern {
-    fn read(&mut self, line: &str, told: &mut Told) -> bool {
-        let mut found = self.statuses(line, told);
+    fn read(&mut self, line: &str, parsed: &mut ParsedLines) -> bool {
+        let mut found = self.statuses(line, parsed);
         if found.is_empty() {
             found = self.without_latencies(line);
         }
         let is_status = !found.is_empty();
-        told.statuses.extend(found);
+        parsed.statuses.extend(found);
         is_status
     }
 
-    fn finish(&mut self, told: &mut Told) {
-        told.statuses
+    fn finish(&mut self, parsed: &mut ParsedLines) {
+        parsed
+            .statuses
             .retain(|status| !is_counted_already(&status.name));
-        for status in &told.statuses {
+        for status in &parsed.statuses {
             let failed = is_failure(&status.name);
             self.names_failures |= failed;
             self.has_parts[usize::from(failed)] |= !is_sum(&status.name);
         }
-        told.statuses.retain(|status| {
+        parsed.statuses.retain(|status| {
             !(is_sum(&status.name) && self.has_parts[usize::from(is_failure(&status.name))])
         });
-        for status in &mut told.statuses {
+        for status in &mut parsed.statuses {
             if is_failure(&status.name) {
                 status.errors = Some(std::mem::replace(&mut status.ok, Amount::New(0.0)));
             } else if self.names_failures {
@@ -220,7 +224,7 @@ fn is_cut(line: &str, groups: &Captures<'_>, number: std::ops::Range<usize>) -> 
 }
 
 fn status(groups: &Captures<'_>, mark: DecimalMark) -> Option<OperationStatus> {
-    let number = |name: &str| Written::new(groups.name(name)?.as_str()).value(mark);
+    let number = |name: &str| PrintedNumber::new(groups.name(name)?.as_str()).value(mark);
     let latency = |name: &str| {
         let mut units = UNITS.iter();
         units.find_map(|(unit, millis)| Some(number(&format!("{name}_{unit}"))? * millis))
@@ -247,7 +251,7 @@ fn status(groups: &Captures<'_>, mark: DecimalMark) -> Option<OperationStatus> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::told;
+    use super::super::tests::parse_batch;
     use super::*;
 
     const RATE_AND_MEAN: &str = r"(?<rate>[0-9.,]+) ops/s, mean (?<mean_ms>[0-9.,]+) ms";
@@ -257,19 +261,19 @@ mod tests {
     }
 
     #[test]
-    fn groups_say_what_the_numbers_are() {
+    fn capture_group_names_identify_the_numbers() {
         let mut pattern =
             pattern(r"(?<rate>[0-9.,]+) ops/s, (?<errors>\d+) errors, p99 (?<p99_us>\d+) us");
-        let found = told(&mut pattern, "12 s: 5,021.5 ops/s, 3 errors, p99 1320 us");
+        let found = parse_batch(&mut pattern, "12 s: 5,021.5 ops/s, 3 errors, p99 1320 us");
         assert_eq!(found, ["all: 5021.5/s ok, 3 failed, ? ? 1.320 ?"]);
-        assert!(!pattern.read("connected to 3 servers", &mut Told::default()));
+        assert!(!pattern.read("connected to 3 servers", &mut ParsedLines::default()));
     }
 
     #[test]
     fn a_sum_is_not_added_to_its_parts_and_failures_are_errors() {
         let text = r"(?<operation>\w+): (?<total>\d+)";
         let mut parts = pattern(text);
-        let found = told(
+        let found = parse_batch(
             &mut parts,
             "ALL: 9511\nREAD: 4700; UPDATE: 4811; READ_MODIFY_WRITE: 12",
         );
@@ -278,7 +282,7 @@ mod tests {
             "write: 4811 so far ok, ? failed, ? ? ? ?",
         ];
         assert_eq!(found, expected);
-        let found = told(
+        let found = parse_batch(
             &mut parts,
             "READ: 4700\nREAD_ERROR: 5\nTOTAL: 9511\nTOTAL_ERROR: 5",
         );
@@ -287,13 +291,13 @@ mod tests {
             "read: 0 ok, 5 so far failed, ? ? ? ?",
         ];
         assert_eq!(found, expected);
-        // Without its parts the sum is all there is.
-        let found = told(&mut pattern(text), "TOTAL: 9511\nREAD_ERROR: 5");
+        // The total is used if its parts are not listed.
+        let found = parse_batch(&mut pattern(text), "TOTAL: 9511\nREAD_ERROR: 5");
         assert_eq!(found[0], "all: 9511 so far ok, 0 failed, ? ? ? ?");
     }
 
     #[test]
-    fn a_comma_is_read_as_the_other_numbers_show() {
+    fn infers_the_decimal_mark_from_other_numbers() {
         for (line, expected) in [
             (
                 "1 s: 197,00 ops/s, mean 0,25 ms",
@@ -317,31 +321,31 @@ mod tests {
             ),
         ] {
             assert_eq!(
-                told(&mut pattern(RATE_AND_MEAN), line),
+                parse_batch(&mut pattern(RATE_AND_MEAN), line),
                 [expected],
                 "{line}"
             );
         }
-        let found = told(&mut pattern("(?<count>[0-9,]+) done"), "5,021 done");
+        let found = parse_batch(&mut pattern("(?<count>[0-9,]+) done"), "5,021 done");
         assert_eq!(found, ["all: 5021 ok, ? failed, ? ? ? ?"]);
     }
 
     #[test]
-    fn a_comma_with_two_meanings_is_not_guessed() {
+    fn rejects_an_ambiguous_comma() {
         let line = "1 s: 5,021 ops/s, mean 2 ms";
-        let found = told(&mut pattern(RATE_AND_MEAN), line);
+        let found = parse_batch(&mut pattern(RATE_AND_MEAN), line);
         assert!(
             found[0].contains("`5,021`") && found[0].contains("`decimal_mark`"),
             "{found:?}"
         );
         for (mark, rate) in [(DecimalMark::Point, "5021"), (DecimalMark::Comma, "5.021")] {
-            let found = told(&mut Pattern::new(RATE_AND_MEAN, Some(mark)).unwrap(), line);
+            let found = parse_batch(&mut Pattern::new(RATE_AND_MEAN, Some(mark)).unwrap(), line);
             assert_eq!(found, [format!("all: {rate}/s ok, ? failed, 2.000 ? ? ?")]);
         }
     }
 
     #[test]
-    fn a_part_of_a_number_is_not_taken_for_it() {
+    fn rejects_a_partial_match_of_a_number() {
         for (text, line, is_cut) in [
             ("(?<rate>[0-9.]+) ops/s", "1 s: 197,00 ops/s", true),
             (r"(?<rate>\d+) ops/s", "1 s: 197.5 ops/s", true),
@@ -350,22 +354,25 @@ mod tests {
             (r"(?<count>\d+),(?<errors>\d+)$", "Dec 26,197,3", false),
             (r"rate (?<rate>\d+)", "rate 197, 3 errors", false),
         ] {
-            let found = told(&mut pattern(text), line);
+            let found = parse_batch(&mut pattern(text), line);
             assert_eq!(found[0].contains("a part of a number"), is_cut, "{found:?}");
         }
     }
 
     #[test]
-    fn a_line_without_a_latency_still_tells_of_the_outage() {
+    fn a_line_without_a_latency_still_reports_the_outage() {
         for text in [
             RATE_AND_MEAN,
             r"(?<rate>[0-9.]+) ops/s, mean (?<mean_ms>\d+\.\d+) ms",
         ] {
             for mean in ["-nan", "NaN", "inf", "N/A"] {
-                let found = told(&mut pattern(text), &format!("0.0 ops/s, mean {mean} ms"));
+                let found = parse_batch(&mut pattern(text), &format!("0.0 ops/s, mean {mean} ms"));
                 assert_eq!(found, ["all: 0/s ok, ? failed, ? ? ? ?"]);
             }
-            assert_eq!(told(&mut pattern(text), "nan ops/s, mean nan ms"), [""; 0]);
+            assert_eq!(
+                parse_batch(&mut pattern(text), "nan ops/s, mean nan ms"),
+                [""; 0]
+            );
         }
     }
 

@@ -2,16 +2,16 @@
 
 use super::number::{after, before};
 use super::{CommandLine, StatusFormat, Unreadable};
-use crate::program::status::{Amount, OperationStatus, Told};
+use crate::program::status::{Amount, OperationStatus, ParsedLines};
 
 #[derive(Debug, Default)]
 pub(super) struct Pgbench {
-    /// Clients that have given up since the last line. It does not count their transactions as failed.
+    /// The number of clients that have aborted since the last line. pgbench does not count their transactions as failed.
     aborted: f64,
 }
 
 impl StatusFormat for Pgbench {
-    fn read(&mut self, line: &str, told: &mut Told) -> bool {
+    fn read(&mut self, line: &str, parsed: &mut ParsedLines) -> bool {
         if line.contains("client ") && line.contains(" aborted") {
             self.aborted += 1.0;
             return false;
@@ -19,12 +19,13 @@ impl StatusFormat for Pgbench {
         let Some(rate) = before(line, " tps, lat ").filter(|_| line.contains("progress: ")) else {
             return false;
         };
-        // With `--latency-limit` it skips transactions that are too late already.
+        // With `--latency-limit`, pgbench skips transactions that are too late already.
         let unserved = std::mem::take(&mut self.aborted) + before(line, " skipped").unwrap_or(0.0);
         // Versions before 15 do not count failures.
         let errors = before(line, " failed").map(|failed| Amount::New(failed + unserved));
         let mean = after(line, " lat ").filter(|_| rate > 0.0);
-        told.statuses
+        parsed
+            .statuses
             .push(OperationStatus::new("", Amount::Rate(rate), errors).with_mean(mean));
         true
     }
@@ -34,10 +35,10 @@ impl StatusFormat for Pgbench {
     }
 
     fn check(&self, command: &CommandLine<'_>) -> Result<(), Unreadable> {
-        let is_progress = |one: &str| match one.strip_prefix("--") {
+        let is_progress = |argument: &str| match argument.strip_prefix("--") {
             Some(long) => long.split('=').next() == Some("progress"),
             // Short options can be joined, as in `-nP1`.
-            None => one.starts_with('-') && one.contains('P'),
+            None => argument.starts_with('-') && argument.contains('P'),
         };
         if command.starts("pgbench") && !command.has(is_progress) {
             return Err(Unreadable::new(
@@ -51,7 +52,7 @@ impl StatusFormat for Pgbench {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::told;
+    use super::super::tests::parse_batch;
     use super::*;
 
     #[test]
@@ -75,15 +76,15 @@ mod tests {
                  progress: 5.0 s, 12.0 tps, lat 2.000 ms stddev 0.500, 2 failed",
                 "all: 12/s ok, 3 failed, 2.000 ? ? ?",
             ),
-            // Of old versions.
+            // Old versions print this form.
             (
                 "progress: 4.0 s, 0.0 tps, lat -nan ms stddev -nan",
                 "all: 0/s ok, ? failed, ? ? ? ?",
             ),
         ] {
-            assert_eq!(told(&mut Pgbench::default(), lines), [expected]);
+            assert_eq!(parse_batch(&mut Pgbench::default(), lines), [expected]);
         }
         let summary = "tps = 560.312 (without initial connection time)";
-        assert_eq!(told(&mut Pgbench::default(), summary), [""; 0]);
+        assert_eq!(parse_batch(&mut Pgbench::default(), summary), [""; 0]);
     }
 }
