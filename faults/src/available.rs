@@ -89,7 +89,7 @@ pub fn available(kind: &FaultType, facts: &Facts, topology: Topology) -> Availab
 /// The most similar fault that this machine can inject.
 fn nearest(kind: &FaultType, facts: &Facts, topology: Topology) -> Option<String> {
     let pause = "process.pause {for: …, period: …}, which delays the server instead of its packets";
-    let instead = kind.is_of_the_network().then(|| pause.to_owned());
+    let instead = kind.is_network_related().then(|| pause.to_owned());
     let is_possible = |other: &FaultType| {
         candidates(other, facts, topology)
             .iter()

@@ -26,7 +26,7 @@ pub struct FidelityCase {
     /// A note on the inherent inaccuracy of the mechanism.
     pub note: &'static str,
     /// The minimum duration of the fault, because low rates take longer to measure.
-    pub least_hold: Span,
+    pub min_hold: Span,
 }
 
 /// The server's workload during a measurement. It continuously uses the resource that the fault restricts.
@@ -111,7 +111,7 @@ impl FidelityCase {
             asked,
             proof: DemandProof::None,
             note: "",
-            least_hold: Span::ZERO,
+            min_hold: Span::ZERO,
         }
     }
 

@@ -70,7 +70,7 @@ impl Fault {
             }
         };
         let servers = Servers::of(context);
-        if !kind.is_of_the_network() {
+        if !kind.is_network_related() {
             servers.check(kind.name())?;
         }
         Ok(Fault {
@@ -120,7 +120,7 @@ impl Fault {
     pub fn probe_within(&mut self, patience: Duration) -> Result<Vec<Reading>, FaultError> {
         self.servers.check_group()?;
         let measured = self.injector.probe(patience)?;
-        let slows_servers = !self.kind.is_of_the_network();
+        let slows_servers = !self.kind.is_network_related();
         let alive = slows_servers.then(|| self.servers.alive());
         Ok(alive.into_iter().chain(measured).collect())
     }
@@ -144,7 +144,7 @@ impl Fault {
             return Err(FaultError::AlreadyActive { fault });
         }
         self.servers.check_group()?;
-        if !self.kind.is_of_the_network() {
+        if !self.kind.is_network_related() {
             self.servers.check(fault)?;
         }
         self.is_suspended = false;

@@ -213,7 +213,7 @@ const BASE_REPLY_TIMEOUT: Duration = Duration::from_millis(250);
 
 impl FaultType {
     /// Returns whether this is a network fault, which can be restricted to some of the packets.
-    pub fn is_of_the_network(&self) -> bool {
+    pub fn is_network_related(&self) -> bool {
         self.name().starts_with("net.")
     }
 

@@ -143,7 +143,7 @@ impl Validate for FaultSpec {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         self.kind.validate(&at.key("type"), problems);
         self.on.validate(&at.key("on"), problems);
-        if self.on.is_of_the_network() && !self.kind.is_of_the_network() {
+        if self.on.is_network_related() && !self.kind.is_network_related() {
             problems.add(
                 at.key("on"),
                 format!(

@@ -106,7 +106,7 @@ impl ExplainRequest {
             return Vec::new();
         };
         let kinds = || cell.faults.iter().map(|fault| &fault.kind);
-        let components = if kinds().all(faults::FaultType::is_of_the_network) {
+        let components = if kinds().all(faults::FaultType::is_network_related) {
             vec![Component::Answer, Component::Link]
         } else if kinds().all(|kind| kind.name().starts_with("disk.")) {
             vec![Component::Flush]

@@ -143,7 +143,7 @@ impl Preflight {
         let behind = cluster.controlled_through(server);
         for fault in &cell.faults {
             let may_be_hit = fault.on.sender().is_none_or(|node| node == server.name());
-            let on_the_way = fault.kind.is_of_the_network() && may_be_hit;
+            let on_the_way = fault.kind.is_network_related() && may_be_hit;
             let (node, mut reasons) = (server.name(), Vec::new());
             if on_the_way && !behind.is_empty() {
                 reasons.push(format!(

@@ -161,7 +161,7 @@ pub fn load_of_trials(workload: &Workload, found: Option<f64>) -> Option<Workloa
 }
 
 fn loaded(workload: &Workload, goal: LoadGoal, at: f64) -> Workload {
-    match goal.most_clients() {
+    match goal.max_clients() {
         None if at != load::CLOSED_LOOP => workload.at_rate(Rate::whole(at)),
         _ => workload.with_clients(NonZeroU32::new(at as u32).unwrap_or(workload.clients)),
     }

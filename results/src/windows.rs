@@ -11,5 +11,5 @@ mod schedule;
 mod simulation;
 
 pub use meter::WindowMeter;
-pub use plan::{DECIDING, PlannedWindow, Step, WindowLengths, WindowPlan};
+pub use plan::{MAX_DECISION_TIME, PlannedWindow, Step, WindowLengths, WindowPlan};
 pub use schedule::Schedule;

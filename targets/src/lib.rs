@@ -29,7 +29,7 @@ pub use notes::{unequal_sizes, unproven_groups};
 pub use page::{Page, PageRequest};
 pub use question::Question;
 pub use reads::{ReadGuarantee, unequal_reads};
-pub use status::{MAKE_ROOM, Status, StatusError, Waits, waits};
+pub use status::{FULL_DISK_REMEDY, Status, StatusError, Waits, waits};
 pub use supervisor::{MemberTask, SupervisorError};
 pub use systems::*;
 
@@ -89,7 +89,7 @@ pub trait Target: Validate {
     fn reads(&self) -> Option<ReadGuarantee>;
 
     /// Whether its members can be asked if they are one group.
-    fn tells_its_group(&self) -> bool {
+    fn reports_membership(&self) -> bool {
         true
     }
 

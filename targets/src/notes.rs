@@ -39,7 +39,7 @@ pub fn unequal_sizes<'t>(cells: impl Iterator<Item = (&'t TargetSpec, usize)>) -
 pub fn unproven_groups<'t>(cells: impl Iterator<Item = (&'t TargetSpec, usize)>) -> Option<String> {
     let unproven = cells.filter_map(|(spec, servers)| {
         let target = spec.target();
-        (target.members(servers) > 1 && !target.tells_its_group()).then(|| target.name())
+        (target.members(servers) > 1 && !target.reports_membership()).then(|| target.name())
     });
     let names = Vec::from_iter(unproven.collect::<BTreeSet<_>>());
     (!names.is_empty()).then(|| {

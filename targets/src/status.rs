@@ -25,7 +25,7 @@ pub struct Status {
 }
 
 /// The remedy for a full disk.
-pub const MAKE_ROOM: &str = "give the nodes larger disks, or write fewer or smaller values";
+pub const FULL_DISK_REMEDY: &str = "give the nodes larger disks, or write fewer or smaller values";
 
 /// A status query failed.
 #[derive(Debug, Clone, thiserror::Error, Serialize, Deserialize)]
@@ -193,7 +193,8 @@ fn parse_info(info: &str) -> Result<Status, StatusError> {
         role,
         term,
         ready: role.is_some(),
-        impairment: (field("disk_full") == Some("1")).then(|| format!("disk full; {MAKE_ROOM}")),
+        impairment: (field("disk_full") == Some("1"))
+            .then(|| format!("disk full; {FULL_DISK_REMEDY}")),
     })
 }
 
@@ -222,7 +223,10 @@ mod tests {
         }
         let full = "role:follower\r\nterm:7\r\n# Persistence\r\ndisk_full:1\r\n";
         let full = parse_info(full).unwrap();
-        assert_eq!(full.impairment, Some(format!("disk full; {MAKE_ROOM}")));
+        assert_eq!(
+            full.impairment,
+            Some(format!("disk full; {FULL_DISK_REMEDY}"))
+        );
         assert!(parse_info("nothing").is_err());
     }
 }

@@ -46,7 +46,7 @@ pub use error::LoadError;
 pub use job::{LoadJob, PhaseSegment, TICK, WorkerIndex, patience};
 pub use json_pointer::check_json_pointer;
 pub use load::original_write;
-pub use program::{CommandLoad, DecimalMark, LoadPlace, StatusLines};
+pub use program::{CommandLoad, DecimalMark, LoadProgramContext, StatusLines};
 pub use read_back::{FINAL_READER, ReadBack, ReadBackError, read_back};
 pub use report::{LoadNotice, LoadReport, LoadTotals, NoticeKind};
 pub use spec::{Arrivals, Keys, LoadGoal, LoadLevel, Mode, Workload, YcsbDistribution};

@@ -25,6 +25,6 @@ mod ycsb_names;
 
 pub(crate) use check::check;
 pub(crate) use drive::run;
-pub use placeholders::LoadPlace;
+pub use placeholders::LoadProgramContext;
 pub(crate) use process::{LoadProcess, ProcessEvent, stop_signal};
 pub use spec::{CommandLoad, DecimalMark, StatusLines};

@@ -175,14 +175,14 @@ impl Validate for Workload {
 impl Workload {
     /// Returns whether the workload includes any operation that reads.
     pub fn has_reads(&self) -> bool {
-        self.spelt_out()
+        self.with_ycsb_expanded()
             .kinds()
             .iter()
             .any(|kind| *kind != results::OpKind::Write)
     }
 
     /// Returns the fields whose values only depbench's built-in clients support.
-    pub fn own_clients_fields(&self) -> impl Iterator<Item = &'static str> {
+    pub fn built_in_client_fields(&self) -> impl Iterator<Item = &'static str> {
         let fields = [
             ("insert", self.insert.is_some()),
             ("modify", self.modify.is_some()),

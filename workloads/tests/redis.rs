@@ -440,7 +440,7 @@ fn ycsb_d_reads_only_keys_that_exist() {
     };
     let workload: Workload =
         serde_json::from_str(r#"{"ycsb": "d", "keys": {"ycsb": {"count": 100}}}"#).unwrap();
-    run(redis_job(&[server.address], workload.spelt_out()));
+    run(redis_job(&[server.address], workload.with_ycsb_expanded()));
     assert!(counter(server.address, "cmdstat_set:calls=") > 100);
     assert_eq!(counter(server.address, "keyspace_misses:"), 0);
 }

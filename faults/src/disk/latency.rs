@@ -81,7 +81,7 @@ impl LatencyNeeds {
     }
 
     /// Returns whether a node with this timer tick should use the `dm-delay` device, if that is available.
-    pub fn is_for_a_device(self, tick: Span) -> bool {
+    pub fn prefers_device(self, tick: Span) -> bool {
         match self.by {
             DelayedBy::DmDelay => true,
             DelayedBy::Fuse => false,
@@ -232,11 +232,11 @@ mod tests {
     #[test]
     fn a_coarse_tick_suits_only_long_delays() {
         let tick = Span::millis(4);
-        assert!(!wish(&["disk.latency=50ms"]).unwrap().is_for_a_device(tick));
-        assert!(wish(&["disk.latency=80ms"]).unwrap().is_for_a_device(tick));
+        assert!(!wish(&["disk.latency=50ms"]).unwrap().prefers_device(tick));
+        assert!(wish(&["disk.latency=80ms"]).unwrap().prefers_device(tick));
         let with_a_long_one = wish(&["disk.latency=80ms", "disk.latency=1s"]).unwrap();
-        assert!(!with_a_long_one.is_for_a_device(tick));
+        assert!(!with_a_long_one.prefers_device(tick));
         let named = wish(&["disk.latency=delay=5ms,by=dm-delay"]).unwrap();
-        assert!(named.is_for_a_device(tick));
+        assert!(named.prefers_device(tick));
     }
 }

@@ -16,7 +16,7 @@ pub struct DiskIops {
 const CASES: &[FidelityCase] = &[
     // A few throttled operations are counted too, so the total must be large enough to make them negligible.
     FidelityCase {
-        least_hold: Span::seconds(30),
+        min_hold: Span::seconds(30),
         ..case("disk.iops=20/s", 20.0)
     },
     case("disk.iops=50/s", 50.0),

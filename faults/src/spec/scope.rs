@@ -236,7 +236,7 @@ impl FaultScope {
     }
 
     /// Returns whether the scope is valid only for network faults.
-    pub fn is_of_the_network(&self) -> bool {
+    pub fn is_network_related(&self) -> bool {
         self.link.is_some() || self.to.is_some() || self.clients != ClientTraffic::Included
     }
 }

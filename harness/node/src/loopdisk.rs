@@ -35,7 +35,7 @@ impl LoopDiskSpec {
     /// The default size, which holds a minute of the fastest target's log and is quick to initialise.
     pub const DEFAULT_SIZE: Bytes = Bytes(512 << 20);
     /// The minimum size, below which ext4 has no useful journal.
-    pub const LEAST_SIZE: Bytes = Bytes(64 << 20);
+    pub const MIN_SIZE: Bytes = Bytes(64 << 20);
 }
 
 /// A mounted disk. Dropping it leaves it mounted until the mount namespace ends. To unmount it earlier, call
@@ -71,7 +71,7 @@ impl LoopDisk {
     }
 
     fn make(spec: &LoopDiskSpec, journal: Option<&Journal>) -> Result<LoopDisk, LoopDiskError> {
-        if spec.size < LoopDiskSpec::LEAST_SIZE {
+        if spec.size < LoopDiskSpec::MIN_SIZE {
             return Err(LoopDiskError::TooSmall { size: spec.size });
         }
         // Check this first, because the remaining steps take seconds.
@@ -140,7 +140,7 @@ fn make_file_system(device: &Path) -> Result<(), LoopDiskError> {
 #[derive(Debug, thiserror::Error)]
 pub enum LoopDiskError {
     /// The size is too small for a file system.
-    #[error("a disk of {size} is too small: at least {}", LoopDiskSpec::LEAST_SIZE)]
+    #[error("a disk of {size} is too small: at least {}", LoopDiskSpec::MIN_SIZE)]
     TooSmall {
         /// The size asked for.
         size: Bytes,

@@ -38,7 +38,7 @@ fn spec(dir: &tempfile::TempDir) -> LoopDiskSpec {
     let mount_point = dir.path().join("disk");
     fs::create_dir(&mount_point).unwrap();
     LoopDiskSpec {
-        size: LoopDiskSpec::LEAST_SIZE,
+        size: LoopDiskSpec::MIN_SIZE,
         image_dir: dir.path().to_owned(),
         mount_point,
     }

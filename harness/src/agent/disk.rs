@@ -72,7 +72,7 @@ pub(super) fn begin(disk: &DataLocation, layer: Layer, setup: &AgentSetup) -> Op
 
 /// Returns whether dm-delay is wanted for the disk and available.
 fn can_delay(wish: LatencyNeeds) -> bool {
-    wish.is_for_a_device(node::facts::tick()) && devmapper::available().is_yes()
+    wish.prefers_device(node::facts::tick()) && devmapper::available().is_yes()
 }
 
 impl OwnDisk {

@@ -198,7 +198,7 @@ impl Agent {
     fn flow(&self, order: &FaultOrder) -> Result<Flow, String> {
         let mut flow = order.flow.clone();
         if let Isolation::Machine { control, .. } = &self.setup.options.isolation {
-            if control.is_none() && order.kind.is_of_the_network() {
+            if control.is_none() && order.kind.is_network_related() {
                 return Err(CONTROL_UNKNOWN.to_owned());
             }
             flow.control.extend(control);

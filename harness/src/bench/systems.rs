@@ -97,7 +97,7 @@ impl SystemsArgs {
         let load = match self.clients.is_empty() {
             true => format!(
                 "find: {{max_throughput: {{up_to: {}}}}}",
-                self.most_clients()
+                self.max_clients()
             ),
             false => "mode: {closed: {}}".to_owned(),
         };
@@ -178,7 +178,7 @@ impl SystemsArgs {
     }
 
     /// Returns the largest number in `--clients`, or else the largest that all systems support.
-    fn most_clients(&self) -> NonZeroU32 {
+    fn max_clients(&self) -> NonZeroU32 {
         let is_taken = |clients: &NonZeroU32| {
             let workload = Workload::default().with_clients(*clients);
             self.targets
@@ -211,7 +211,7 @@ impl SystemsArgs {
             .iter()
             .any(|spec| spec.target().needs_own_link());
         let mode = if needs_links { "auto" } else { "plain" };
-        let largest = self.most_clients();
+        let largest = self.max_clients();
         format!(
             "name: {name}\n\
              cluster: {{local: {{servers: {}, clients: 1, mode: {mode}, budget: none, pin: {}, disk: shared}}}}\n\

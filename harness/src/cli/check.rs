@@ -125,7 +125,7 @@ async fn describe(
         table.retain(|row| all_faults || used(row.fault).is_some());
         for row in &mut table {
             // The backend of a network fault depends on its direction.
-            if let Some(kind) = used(row.fault).filter(|kind| kind.is_of_the_network()) {
+            if let Some(kind) = used(row.fault).filter(|kind| kind.is_network_related()) {
                 *row = CheckRow::of(kind, &facts, cluster.topology());
             }
         }

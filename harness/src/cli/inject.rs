@@ -127,7 +127,7 @@ impl InjectArgs {
         if self.spare_clients {
             place.clients = ClientTraffic::Exempt;
         }
-        if place.is_of_the_network() && !kind.is_of_the_network() {
+        if place.is_network_related() && !kind.is_network_related() {
             let message = format!("{} applies to a node, not a link", kind.name());
             return Err(wrong(option, message));
         }

@@ -92,9 +92,9 @@ impl Cell {
         names: &mut CellNames,
     ) -> Cell {
         let target = spec.targets[target].clone();
-        let mut workload = spec.workload.spelt_out();
+        let mut workload = spec.workload.with_ycsb_expanded();
         // Any further connections would have no client.
-        workload.connections = workload.connections.min(workload.most_clients());
+        workload.connections = workload.connections.min(workload.max_clients());
         let measure = spec.measure.filter(|_| spec.phases.paired.is_some());
         let is_of_windows = |expectation: &Expectation| {
             let is_of_target = expectation

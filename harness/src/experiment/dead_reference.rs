@@ -147,7 +147,7 @@ expect: [{never: worse-than-dead}]";
                 (kill.kind.name(), kill.on.role),
                 ("process.kill", cell.faults[0].on.role)
             );
-            assert!(!kill.on.is_of_the_network());
+            assert!(!kill.on.is_network_related());
         }
     }
 }

@@ -39,7 +39,7 @@ pub(super) fn check(spec: &Spec, problems: &mut Problems) {
 /// Checks an expectation's `op`. Only the operations of a mixed load have separate statistics, so any other would stay
 /// undecided.
 fn operation(spec: &Spec, expectation: &Expectation, at: &FieldPath, problems: &mut Problems) {
-    let kinds = spec.workload.spelt_out().kinds();
+    let kinds = spec.workload.with_ycsb_expanded().kinds();
     if let (Some(Ops::Only(kind)), None) = (expectation.op, &spec.workload.command)
         && (kinds.len() < 2 || !kinds.contains(&kind))
     {
@@ -52,7 +52,7 @@ fn operation(spec: &Spec, expectation: &Expectation, at: &FieldPath, problems: &
 }
 
 fn time_to_show(spec: &Spec, symptom: Symptom, at: &FieldPath, problems: &mut Problems) {
-    let (phase, least) = (symptom.phase(), Symptom::SHORTEST_PHASE);
+    let (phase, least) = (symptom.phase(), Symptom::MIN_PHASE_LENGTH);
     if spec
         .phases
         .length(phase)

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use results::WindowSeries;
 use results::stats::HELD_PAIRS;
-use results::windows::{DECIDING, WindowLengths, WindowPlan};
+use results::windows::{MAX_DECISION_TIME, WindowLengths, WindowPlan};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::ids::Phase;
@@ -106,9 +106,9 @@ impl Paired {
 
     /// The pairs and the hold together. That is how long the phase takes unless the hold raises a doubt, or `measure` adds pairs.
     pub fn total(&self) -> Span {
-        let hold = self
-            .held()
-            .map_or(Duration::ZERO, |hold| hold.saturating_add(DECIDING));
+        let hold = self.held().map_or(Duration::ZERO, |hold| {
+            hold.saturating_add(MAX_DECISION_TIME)
+        });
         self.pairs().duration().saturating_add(hold).into()
     }
 }
@@ -148,7 +148,7 @@ impl Cell {
         if let (Some((_, length)), Some(paired), true) = (fault, &self.phases.paired, may_vary) {
             let held = paired.plan().lengths(WindowSeries::Held);
             let doubt = held.map_or(Duration::ZERO, |held| {
-                (held.pair() + DECIDING) * HELD_PAIRS as u32
+                (held.pair() + MAX_DECISION_TIME) * HELD_PAIRS as u32
             });
             let others = self
                 .phases

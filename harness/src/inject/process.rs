@@ -26,7 +26,7 @@ pub async fn inject(
     let facts = node::facts::Facts::gather()
         .map_err(|error| InjectError::Fault(format!("cannot inspect this machine: {error}")))?;
     if let Availability::No { reason, nearest } = available(kind, &facts, Topology::Shared) {
-        let reason = match kind.is_of_the_network() {
+        let reason = match kind.is_network_related() {
             true => {
                 "a single process shares its network interfaces with other processes".to_owned()
             }

@@ -38,7 +38,7 @@ const NO_QUEUE: f64 = 1.25;
 
 pub(super) fn next(goal: LoadGoal, points: &[SearchPoint]) -> Option<f64> {
     let tried = |at: f64| points.iter().filter(|point| point.at == at).count();
-    let (first, apart): (Vec<f64>, _) = match (goal.most_clients(), points.first()) {
+    let (first, apart): (Vec<f64>, _) = match (goal.max_clients(), points.first()) {
         (Some(most), _) => {
             let quarters = (0..16)
                 .rev()
@@ -68,7 +68,7 @@ pub(super) fn next(goal: LoadGoal, points: &[SearchPoint]) -> Option<f64> {
                 .then_some(middle)
                 .or((tried(beyond) == 1).then_some(beyond))
         }
-        _ if goal.most_clients().is_some() => None,
+        _ if goal.max_clients().is_some() => None,
         (Some(found), None) => Some((found * 1.25).ceil()),
         (None, _) => {
             let lowest = points[1..].iter().map(|point| point.at).reduce(f64::min)?;
@@ -84,7 +84,7 @@ pub(super) fn answer(goal: LoadGoal, points: &[SearchPoint]) -> SearchAnswer {
         .filter(|place| points[*place].at != CLOSED_LOOP)
         .collect();
     best_first.sort_by(|a, b| points[*a].at.total_cmp(&points[*b].at));
-    if goal.most_clients().is_none() {
+    if goal.max_clients().is_none() {
         best_first.reverse();
     }
     let found = best_first
@@ -105,9 +105,9 @@ pub(super) fn answer(goal: LoadGoal, points: &[SearchPoint]) -> SearchAnswer {
         best_first
             .iter()
             .copied()
-            .rfind(|place| goal.most_clients().is_none() && is_missed(&points[*place]))
+            .rfind(|place| goal.max_clients().is_none() && is_missed(&points[*place]))
     };
-    let question = match goal.most_clients() {
+    let question = match goal.max_clients() {
         Some(most) => format!("{goal} (up to {most})"),
         None => goal.to_string(),
     };
@@ -129,7 +129,7 @@ pub(super) fn own_limit(
     answer: &SearchAnswer,
 ) -> Option<String> {
     let found = &points[answer.found?];
-    if let Some(most) = goal.most_clients() {
+    if let Some(most) = goal.max_clients() {
         return (found.at * CLIENT_RESOLUTION > f64::from(most.get())).then(|| {
             format!("`up_to` may be the limit: no more than {most} clients were tried, so raise it to see whether the target does more")
         });
@@ -205,7 +205,7 @@ mod tests {
         let goal: LoadGoal = serde_json::from_str(goal).unwrap();
         let mut points = Vec::new();
         while let Some(at) = next(goal, &points).filter(|_| points.len() < MAX_POINTS) {
-            let rps = match goal.most_clients() {
+            let rps = match goal.max_clients() {
                 None if at == CLOSED_LOOP => 8000.0,
                 None => at.min(9999.0),
                 Some(_) => at.min(100.0) * 99.0,
@@ -255,8 +255,8 @@ mod tests {
         let goal: LoadGoal = serde_json::from_str(goal).unwrap();
         let mut points = Vec::new();
         while let Some(at) = next(goal, &points).filter(|_| points.len() < MAX_POINTS) {
-            let is_closed = goal.most_clients().is_some() || at == CLOSED_LOOP;
-            let in_flight = goal.most_clients().map_or(f64::from(clients), |_| at);
+            let is_closed = goal.max_clients().is_some() || at == CLOSED_LOOP;
+            let in_flight = goal.max_clients().map_or(f64::from(clients), |_| at);
             let most = in_flight.min(at_once) * 20.0;
             let (rps, ms) = match is_closed {
                 true => (most, 1e3 * in_flight / most),

@@ -184,7 +184,7 @@ async fn attempt(
     let driven = match ready.await {
         Ok(shown) => {
             // If the target cannot report its group at all, the run notes that once instead.
-            if shown.is_none() && trial.cell.target.target().tells_its_group() {
+            if shown.is_none() && trial.cell.target.target().reports_membership() {
                 let unknown = "it is not known whether the members are one group, because they did not say so when asked; \
                                add a `group` question to the description to have it checked";
                 recorder.event_now(event(EventKind::Warning).with_detail(unknown))?;

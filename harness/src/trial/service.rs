@@ -168,7 +168,7 @@ impl ServiceWatch {
             objections.extend(self.out_of_space.map(|refusal| {
                 format!(
                     "writes were refused because a disk or store was full ({refusal}); {}",
-                    targets::MAKE_ROOM
+                    targets::FULL_DISK_REMEDY
                 )
             }));
         }

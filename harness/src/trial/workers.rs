@@ -12,7 +12,9 @@ use tokio::time::timeout;
 use vocab::ids::NodeName;
 use vocab::time::{Monotonic, Wall};
 use workloads::report::{LoadNotice, LoadReport, LoadTotals, Unserved};
-use workloads::{Credentials, LoadJob, LoadPlace, Mode, PhaseSegment, WorkerIndex, Workload};
+use workloads::{
+    Credentials, LoadJob, LoadProgramContext, Mode, PhaseSegment, WorkerIndex, Workload,
+};
 
 use super::announce::leader_file;
 use super::attempt::Trial;
@@ -114,7 +116,7 @@ impl LoadWorkers {
             if let Some(command) = &order.workload.command {
                 // The program's working directory may still hold files from an earlier trial.
                 client.wipe().await?;
-                let place = LoadPlace {
+                let place = LoadProgramContext {
                     members: deployment.addresses(),
                     leader: leader.cloned(),
                     data: client.data(),

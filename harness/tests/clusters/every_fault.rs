@@ -12,7 +12,10 @@ use crate::support::{skip_fault, wait_until_none};
 
 /// Returns the examples from the documentation page of the fault type `name`.
 fn examples(name: &str) -> Vec<FaultType> {
-    let page = format!("{}/../docs/faults/{name}.md", env!("CARGO_MANIFEST_DIR"));
+    let page = format!(
+        "{}/../docs/reference/faults/{name}.md",
+        env!("CARGO_MANIFEST_DIR")
+    );
     let text = std::fs::read_to_string(&page).unwrap();
     let blocks = text.split("```yaml\n").skip(1);
     let blocks = blocks.map(|rest| rest.split_once("```").unwrap().0);

@@ -1,4 +1,4 @@
-//! Runs the commands of `docs/tutorial.md` as the page shows them.
+//! Runs the commands of `docs/start/tutorial.md` as the page shows them.
 
 use std::fs;
 use std::path::Path;
@@ -9,7 +9,7 @@ use crate::support::lab::{Lab, MAX_ATTEMPTS, report_repeat};
 use crate::support::program::Program;
 use crate::support::{PROGRAM, needs_program};
 
-const PAGE: &str = include_str!("../../../docs/tutorial.md");
+const PAGE: &str = include_str!("../../../docs/start/tutorial.md");
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../experiments/tutorial");
 
 /// For each command of the page, in order: its part of the tutorial, its exit code, and phrases that both the page and the program must show.

@@ -1,4 +1,4 @@
-//! How often the verdict of a run is wrong or missing. `docs/statistics.md` has the results.
+//! How often the verdict of a run is wrong or missing. `docs/evidence/error-rates.md` has the results.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -32,7 +32,7 @@ fn every_experiment_is_valid_and_described() {
 
 #[test]
 fn every_known_bug_is_valid_and_on_its_page() {
-    let page = std::fs::read_to_string(crate::repository("docs/known-bugs.md")).unwrap();
+    let page = std::fs::read_to_string(crate::repository("docs/evidence/known-bugs.md")).unwrap();
     let files = files("experiments/known-bugs", "yaml");
     assert!(files.len() >= 9, "{files:?}");
     for path in files {

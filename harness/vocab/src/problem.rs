@@ -129,16 +129,16 @@ pub trait Validate {
 
 /// Longer texts are neither corrected nor suggested, because the edit distance takes time and memory proportional to
 /// the product of the two lengths.
-pub const LONGEST_SUGGESTION: usize = 128;
+pub const MAX_SUGGESTION_BYTES: usize = 128;
 
 /// Returns the candidate that is most similar to `text`, if it is close enough to be a plausible correction.
 pub fn nearest<'a>(text: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    if text.len() > LONGEST_SUGGESTION {
+    if text.len() > MAX_SUGGESTION_BYTES {
         return None;
     }
     candidates
         .into_iter()
-        .filter(|candidate| candidate.len() <= LONGEST_SUGGESTION)
+        .filter(|candidate| candidate.len() <= MAX_SUGGESTION_BYTES)
         .map(|candidate| {
             (
                 strsim::damerau_levenshtein(&text.to_lowercase(), candidate),
@@ -152,7 +152,8 @@ pub fn nearest<'a>(text: &str, candidates: impl IntoIterator<Item = &'a str>) ->
 
 /// Whether `text` differs from `name` by one substitution, insertion, deletion or transposition.
 pub fn is_typo(text: &str, name: &str) -> bool {
-    text.len().max(name.len()) <= LONGEST_SUGGESTION && strsim::damerau_levenshtein(text, name) == 1
+    text.len().max(name.len()) <= MAX_SUGGESTION_BYTES
+        && strsim::damerau_levenshtein(text, name) == 1
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ pub(crate) use {
 
 /// A measured ratio, such as that of a phase to its baseline, and its uncertainty.
 ///
-/// `docs/statistics.md` explains the methods.
+/// `docs/method/statistics.md` explains the methods.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Ratio {
     /// The median ratio of trials, or the ratio of the pooled requests of windows. A latency ratio is infinite if too

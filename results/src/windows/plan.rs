@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::record::WindowSeries;
 
 /// The maximum time needed to receive the results of a window and to choose the next step.
-pub const DECIDING: Duration = Duration::from_secs(3);
+pub const MAX_DECISION_TIME: Duration = Duration::from_secs(3);
 
 /// How many times longer the windows get when a fault outlasts them.
 const LONGER_FACTOR: u32 = 8;

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use super::plan::{DECIDING, Step, WindowPlan};
+use super::plan::{MAX_DECISION_TIME, Step, WindowPlan};
 use crate::expect::Expectation;
 use crate::metric::Metric;
 use crate::record::{Ops, WindowSeries};
@@ -59,7 +59,8 @@ impl Schedule<'_> {
                 Need::Trials if self.rule.is_some() => Step::Proof(left.min(PROOF_HOLD)),
                 _ => Step::Hold((left.min(held.on.0), held.on.1)),
             };
-            let pairs = self.before_hold(log, need, left.saturating_sub(reserve + DECIDING));
+            let pairs =
+                self.before_hold(log, need, left.saturating_sub(reserve + MAX_DECISION_TIME));
             return pairs.or((!left.is_zero()).then_some(hold));
         };
         match need {

@@ -246,7 +246,7 @@ impl Target for CommandTarget {
         self.durability
     }
 
-    fn tells_its_group(&self) -> bool {
+    fn reports_membership(&self) -> bool {
         let asks = ProtocolQueries::of(self.driver);
         match &self.group {
             Some(question) => question.text.is_none(),

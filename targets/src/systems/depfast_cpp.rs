@@ -118,7 +118,7 @@ impl Target for DepfastCpp {
                 "command",
                 "is the only one that speaks its protocol".to_owned(),
             )
-        } else if let Some(field) = workload.own_clients_fields().next() {
+        } else if let Some(field) = workload.built_in_client_fields().next() {
             (field, "cannot do this".to_owned())
         } else if workload.is_open() {
             ("mode", "supports only a closed loop".to_owned())
@@ -127,7 +127,7 @@ impl Target for DepfastCpp {
                 "sample_keys",
                 "does not report the values that it reads".to_owned(),
             )
-        } else if workload.most_clients().get() > most {
+        } else if workload.max_clients().get() > most {
             ("clients", format!("supports at most {most} clients"))
         } else if workload.keys.count() > self.rows.into() {
             (

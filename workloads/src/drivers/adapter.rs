@@ -1,7 +1,7 @@
 //! The driver for arbitrary protocols. A user-supplied program receives the operations as lines of text and executes them.
 //!
 //! Each client has its own process, so that the program can be a plain loop around a blocking library. The lines are
-//! described in `docs/adapter.md`.
+//! described in `docs/reference/adapter.md`.
 
 mod client;
 mod cost;

@@ -40,7 +40,7 @@ fn check_field(
         (None, true) => problems.add_with_help(
             at.key("driver"),
             format!("this driver needs the field `{name}` beside it"),
-            format!("docs/{name}.md has an example"),
+            format!("docs/reference/{name}.md has an example"),
         ),
         (None, false) => {}
     }

@@ -206,7 +206,12 @@ mod tests {
     fn generator(workload: &str) -> (Generator, impl Fn(u64) -> Monotonic) {
         let workload: Workload = serde_json::from_str(workload).unwrap();
         let phases = [(Phase::Baseline, Span::seconds(1))];
-        let job = LoadJob::new(DriverKind::Resp, Vec::new(), workload.spelt_out(), &phases);
+        let job = LoadJob::new(
+            DriverKind::Resp,
+            Vec::new(),
+            workload.with_ycsb_expanded(),
+            &phases,
+        );
         let generator = Generator::start(&job, &Rc::new(Reporter::default()));
         let start = generator.recorder.start;
         (generator, move |millis| {

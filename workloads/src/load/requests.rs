@@ -204,7 +204,7 @@ mod tests {
 
     fn drawn(workload: &str) -> Vec<LoadRequest> {
         let workload: Workload = serde_json::from_str(workload).unwrap();
-        let mut requests = Requests::new(&workload.spelt_out(), 1);
+        let mut requests = Requests::new(&workload.with_ycsb_expanded(), 1);
         (0..100_000).map(|_| requests.next()).collect()
     }
 
@@ -236,7 +236,7 @@ mod tests {
     #[test]
     fn inserts_of_ycsb_land_among_the_other_keys() {
         let workload: Workload = serde_json::from_str(r#"{"ycsb": "e"}"#).unwrap();
-        let mut requests = Requests::new(&workload.spelt_out(), 1);
+        let mut requests = Requests::new(&workload.with_ycsb_expanded(), 1);
         let (mut names, mut tenths) = (std::collections::BTreeSet::new(), [0; 10]);
         while names.len() < 1000 {
             let request = requests.next();

@@ -135,8 +135,11 @@ fn reject_unused(
         ("find", workload.find.is_none()),
     ]
     .into_iter()
-    .chain(workload.own_clients_fields().map(|field| (field, false)))
-    {
+    .chain(
+        workload
+            .built_in_client_fields()
+            .map(|field| (field, false)),
+    ) {
         if !is_usual {
             problems.add_with_help(
                 at.key(field),

@@ -39,7 +39,7 @@ pub(super) fn of(text: &str) -> BTreeSet<String> {
 
 /// The details of a trial that a load program needs.
 #[derive(Debug, Clone)]
-pub struct LoadPlace {
+pub struct LoadProgramContext {
     /// The node and the client address of each member of the target.
     pub members: Vec<(NodeName, SocketAddr)>,
     /// The leader's node, if there is a leader.
@@ -50,7 +50,7 @@ pub struct LoadPlace {
     pub length: Span,
 }
 
-impl LoadPlace {
+impl LoadProgramContext {
     /// Fills in the placeholders of `text`. Unknown ones are left unchanged, since validation has already rejected them.
     pub(super) fn fill(&self, workload: &Workload, text: &str) -> String {
         let Ok(filled) = fill(text, |found| {
@@ -114,7 +114,7 @@ mod tests {
 
     fn filled(text: &str, leader: Option<&str>) -> String {
         let member = |name: &str, address: &str| (name.parse().unwrap(), address.parse().unwrap());
-        let place = LoadPlace {
+        let place = LoadProgramContext {
             members: vec![
                 member("s1", "10.0.0.1:6379"),
                 member("s2", "[fd00::2]:6379"),

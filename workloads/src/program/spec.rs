@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::units::Span;
 
-use super::placeholders::LoadPlace;
+use super::placeholders::LoadProgramContext;
 use crate::spec::Workload;
 
 /// A program that makes the load on the client node in place of depbench's own clients. It runs in an empty directory, and is
@@ -96,7 +96,7 @@ impl CommandLoad {
 
     /// Returns a copy with all placeholders filled in, for the load that `workload` describes.
     #[must_use]
-    pub fn filled(&self, workload: &Workload, place: &LoadPlace) -> CommandLoad {
+    pub fn filled(&self, workload: &Workload, place: &LoadProgramContext) -> CommandLoad {
         let fill = |text: &String| place.fill(workload, text);
         let env = self.env.iter();
         CommandLoad {

@@ -40,7 +40,7 @@ fn default_up_to() -> NonZeroU32 {
 
 impl LoadGoal {
     /// Returns the maximum number of clients to try, or `None` if the search is for a rate.
-    pub fn most_clients(self) -> Option<NonZeroU32> {
+    pub fn max_clients(self) -> Option<NonZeroU32> {
         match self {
             LoadGoal::MaxCpu { up_to } | LoadGoal::MaxThroughput { up_to } => Some(up_to),
             LoadGoal::P99(_) | LoadGoal::NoQueue {} | LoadGoal::LeaderCpu(_) => None,
@@ -109,7 +109,7 @@ impl Workload {
     pub fn is_open(&self) -> bool {
         match self.find {
             Some(goal) => {
-                goal.most_clients().is_none() || matches!(self.load, Some(LoadLevel::Rate(_)))
+                goal.max_clients().is_none() || matches!(self.load, Some(LoadLevel::Rate(_)))
             }
             None => self.mode != Mode::Closed {},
         }
@@ -143,15 +143,15 @@ impl Workload {
     }
 
     /// Returns the maximum number of clients at any time, including during a search.
-    pub fn most_clients(&self) -> NonZeroU32 {
+    pub fn max_clients(&self) -> NonZeroU32 {
         self.find
-            .and_then(LoadGoal::most_clients)
+            .and_then(LoadGoal::max_clients)
             .unwrap_or(self.clients)
     }
 }
 
 pub(super) fn check(workload: &Workload, at: &FieldPath, problems: &mut Problems) {
-    match workload.find.map(LoadGoal::most_clients) {
+    match workload.find.map(LoadGoal::max_clients) {
         None if workload.load.is_some() => problems.add_with_help(
             at.key("load"),
             "`load` can only be used with `find`",

@@ -74,7 +74,7 @@ pub enum ValueSizes {
 impl Workload {
     /// Returns a copy in which `ycsb` is expanded into the equivalent fields.
     #[must_use]
-    pub fn spelt_out(&self) -> Workload {
+    pub fn with_ycsb_expanded(&self) -> Workload {
         let Some(ycsb) = self.ycsb else {
             return self.clone();
         };
@@ -165,7 +165,7 @@ pub(super) fn check(workload: &Workload, at: &FieldPath, problems: &mut Problems
             "leave out those, or `ycsb`; `keys: {ycsb: {count: N, distribution: uniform}}` sets the number of records and how they are drawn",
         );
     }
-    let workload = workload.spelt_out();
+    let workload = workload.with_ycsb_expanded();
     let sum: f64 = workload.shares().iter().sum();
     if sum > 1.0 + ROUNDING {
         problems.add_with_help(

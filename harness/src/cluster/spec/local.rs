@@ -13,7 +13,7 @@ use super::MachineSpec;
 const MAX_NODES: u8 = 99;
 
 /// The smallest disk that holds a file system and its journal.
-const MIN_DISK_SIZE: Bytes = node::loopdisk::LoopDiskSpec::LEAST_SIZE;
+const MIN_DISK_SIZE: Bytes = node::loopdisk::LoopDiskSpec::MIN_SIZE;
 
 /// Nodes that all run on this machine. Servers are named `s1`, `s2`, … and clients `c1`, `c2`, …
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]

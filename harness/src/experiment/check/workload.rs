@@ -26,7 +26,7 @@ fn unsupported(spec: &Spec, target: &dyn Target) -> Option<LoadProblem> {
         reconnect_every,
         find,
         ..
-    } = spec.workload.spelt_out();
+    } = spec.workload.with_ycsb_expanded();
     let or_ycsb = |field| spec.workload.ycsb.map_or(field, |_| "ycsb");
     let needs_leader = matches!(find, Some(LoadGoal::LeaderCpu(_) | LoadGoal::MaxCpu { .. }));
     let (field, problem) = match target.driver().capabilities() {

@@ -1,6 +1,6 @@
 use std::cmp::Reverse;
 
-use vocab::problem::{LONGEST_SUGGESTION, nearest};
+use vocab::problem::{MAX_SUGGESTION_BYTES, nearest};
 
 use crate::experiment::document::{MapEntry, YamlNode, YamlValue};
 
@@ -167,7 +167,7 @@ pub(crate) fn paths(root: &YamlNode) -> Vec<String> {
 }
 
 fn collect(node: &YamlNode, so_far: &str, found: &mut Vec<String>) {
-    if so_far.len() > LONGEST_SUGGESTION {
+    if so_far.len() > MAX_SUGGESTION_BYTES {
         return;
     }
     if !so_far.is_empty() {

@@ -39,7 +39,7 @@ pub(super) async fn measure(
         .injection_sites()
         .order(&name, &kind, &place, server.name())
         .await?;
-    let hold = hold.max(case.least_hold);
+    let hold = hold.max(case.min_hold);
     let _load = (case.beside == BackgroundWork::FullLoad).then(|| full_load(facts.cpus));
     let before = site.probe(order.clone(), ProbeMoment::Before).await;
     let before = before.map_err(said)?;

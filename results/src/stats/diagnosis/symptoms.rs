@@ -40,7 +40,7 @@ const MAX_UNREAD_SECONDS: f64 = 0.5;
 
 impl Symptom {
     /// The minimum length of the phase in which a symptom is checked. Injecting and clearing may take up to a second of it.
-    pub const SHORTEST_PHASE: Duration = Duration::from_secs(5);
+    pub const MIN_PHASE_LENGTH: Duration = Duration::from_secs(5);
 
     /// Returns the phase in which the symptom appears.
     pub fn phase(self) -> Phase {
@@ -55,7 +55,7 @@ impl Symptom {
 }
 
 pub(super) fn is_long_enough(stretch: &Stretch) -> bool {
-    length(stretch) >= Symptom::SHORTEST_PHASE.as_secs_f64() - 1.0
+    length(stretch) >= Symptom::MIN_PHASE_LENGTH.as_secs_f64() - 1.0
 }
 
 pub(super) fn undecided(reason: &str) -> Sighting {

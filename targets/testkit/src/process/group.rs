@@ -22,7 +22,7 @@ const SPEC: &str = "DEPFAST_TEST_REPLICA";
 pub const DEFAULTS: &str = "defaults";
 /// These attempts add up to half a minute, which is far longer than any step takes.
 const ATTEMPTS: usize = 1200;
-/// The share of a core that an idle group may use, as `docs/verification.md` states it.
+/// The share of a core that an idle group may use, as `docs/evidence/verification.md` states it.
 const MAX_IDLE_CPU: f64 = if cfg!(debug_assertions) { 0.04 } else { 0.02 };
 
 /// Replicas on this machine, numbered from 0. They are killed when this is dropped.
