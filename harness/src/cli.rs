@@ -9,6 +9,7 @@ mod completions;
 mod error;
 mod exec;
 mod explain;
+mod groups;
 mod heal;
 mod history;
 mod init;
@@ -20,6 +21,8 @@ mod logs;
 mod man;
 mod output;
 mod plan;
+#[cfg(test)]
+mod reference;
 mod report;
 mod reproduce;
 mod run;
@@ -29,7 +32,7 @@ mod soak;
 
 use std::process::ExitCode;
 
-use clap::{CommandFactory as _, Parser, Subcommand};
+use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 pub use error::{CliError, Exit};
 
@@ -41,7 +44,7 @@ pub use error::{CliError, Exit};
 #[command(
     name = "depbench",
     version,
-    max_term_width = 100,
+    max_term_width = groups::MAX_WIDTH,
     after_help = "Start here:
   depbench init my.yaml           write a commented experiment
   depbench run my.yaml            run it
@@ -60,36 +63,55 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Verb {
-    Run(run::RunArgs),
-    Plan(plan::PlanArgs),
+    Init(init::InitArgs),
     Check(check::CheckArgs),
+    Plan(plan::PlanArgs),
+    Run(run::RunArgs),
     Audit(audit::AuditArgs),
     Explain(explain::ExplainArgs),
-    Init(init::InitArgs),
-    Report(report::ReportArgs),
     Reproduce(reproduce::ReproduceArgs),
+    Bench(bench::BenchArgs),
+    Report(report::ReportArgs),
     Compare(compare::CompareArgs),
-    History(history::HistoryArgs),
     Calibrate(calibrate::CalibrateArgs),
-    List(list::ListArgs),
+    History(history::HistoryArgs),
+    Inject(inject::InjectArgs),
+    Load(load::LoadArgs),
     Exec(exec::ExecArgs),
     Logs(logs::LogsArgs),
-    Inject(inject::InjectArgs),
-    Heal(heal::HealArgs),
-    Load(load::LoadArgs),
-    Bench(bench::BenchArgs),
-    Soak(soak::SoakArgs),
     Serve(serve::ServeArgs),
+    Heal(heal::HealArgs),
+    List(list::ListArgs),
     Schema(schema::SchemaArgs),
     Completions(completions::CompletionsArgs),
     Man(man::ManArgs),
+    Soak(soak::SoakArgs),
     #[command(flatten)]
     Internal(internal::Internal),
 }
 
-/// Does what the command line asks for.
+/// The first verb of each group in `--help`, and the group's heading.
+const GROUPS: [(&str, &str); 6] = [
+    ("init", "Run your own experiment"),
+    ("audit", "Examine a system with ready-made experiments"),
+    ("report", "Work with results"),
+    ("inject", "Work on a cluster by hand"),
+    ("list", "Look things up"),
+    ("soak", "Test depbench itself"),
+];
+
+fn command() -> clap::Command {
+    let command = Cli::command().mut_subcommands(|verb| match verb.get_name() {
+        "bench" => groups::with_headings(verb, &bench::GROUPS),
+        _ => verb,
+    });
+    groups::with_headings(command, &GROUPS)
+}
+
+/// Parses the command line and runs the command.
 pub fn main() -> ExitCode {
-    let outcome = match Cli::try_parse() {
+    let matches = command().try_get_matches();
+    let outcome = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => execute(cli.verb),
         Err(error) => Err(CliError::Usage(error)),
     };
@@ -123,7 +145,7 @@ fn execute(verb: Verb) -> Result<ExitCode, CliError> {
         Verb::Schema(schema) => schema.execute(),
         Verb::Completions(completions) => completions.execute(Cli::command()),
         Verb::Man(man) => man.execute(Cli::command()),
-        // These end as the program they stand for does.
+        // These return the exit code of the program that they run.
         Verb::Exec(exec) => return exec.execute(),
         Verb::Internal(internal) => return internal.execute(),
     };
@@ -137,6 +159,30 @@ mod tests {
     #[test]
     fn the_command_line_is_sound() {
         Cli::command().debug_assert();
+    }
+
+    #[test]
+    fn help_lists_the_commands_in_groups() {
+        let bench = command().find_subcommand("bench").unwrap().clone();
+        for (mut command, groups) in [(command(), &GROUPS[..]), (bench, &bench::GROUPS[..])] {
+            let help = command.render_long_help().to_string();
+            for (first, heading) in groups {
+                assert!(help.contains(&format!("\n\n{heading}:\n  {first} ")), "{help}");
+            }
+        }
+    }
+
+    #[test]
+    fn examples_are_too_short_to_be_wrapped() {
+        let root = command();
+        let verbs = root.get_subcommands();
+        for verb in verbs.flat_map(|verb| verb.get_subcommands().chain([verb])) {
+            let help = verb.get_after_help().map(ToString::to_string);
+            for line in help.unwrap_or_default().lines() {
+                let fits = line.chars().count() <= groups::MAX_WIDTH;
+                assert!(fits || !line.starts_with("  "), "{line}");
+            }
+        }
     }
 
     #[test]

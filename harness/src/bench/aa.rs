@@ -41,10 +41,10 @@ pub struct AaArgs {
     #[arg(long, default_value = "1")]
     rounds: NonZeroU32,
     /// How long one trial measures, after a second of warm-up.
-    #[arg(long = "for", default_value = "2s")]
+    #[arg(long = "for", default_value = "2s", value_name = "TIME")]
     length: Span,
     /// The time limit for the trials of one round.
-    #[arg(long, default_value = "170s")]
+    #[arg(long = "within", alias = "longest", default_value = "170s", value_name = "TIME")]
     longest: Span,
     /// Reduce the CPU budget of the candidate's servers by this share, to check that the loss is detected. Requires root.
     #[arg(long, value_name = "SHARE")]

@@ -36,7 +36,7 @@ pub struct GeneratorArgs {
     )]
     pub only: Vec<GeneratorCheck>,
     /// How long each load takes, from 3s to 24h.
-    #[arg(long = "for", default_value = "60s", value_parser = length)]
+    #[arg(long = "for", default_value = "60s", value_parser = length, value_name = "TIME")]
     length: Span,
 }
 

@@ -32,7 +32,7 @@ pub struct LimitArgs {
     #[arg(long)]
     pub(super) dir: Option<PathBuf>,
     /// How long each of the six measurements takes.
-    #[arg(long = "for", default_value = "2s")]
+    #[arg(long = "for", default_value = "2s", value_name = "TIME")]
     pub(super) length: Span,
 }
 

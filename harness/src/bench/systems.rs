@@ -29,10 +29,10 @@ const OFFERED: f64 = 0.6;
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  depbench bench targets --target depfast-raft --target etcd --rounds 3
-  depbench bench targets --target depfast-raft --target etcd --servers 5 --clients 512 --connections 16
+  depbench bench targets --target depfast-raft --target etcd --trials 3
+  depbench bench targets --target etcd --servers 5 --clients 512 --connections 16
   depbench bench targets --target depfast-copilot --target depfast-raft --durability memory
-  depbench bench targets --target 'reference-copilot: {path: ~/copilot/bin}' --target depfast-copilot")]
+  depbench bench targets --target 'reference-copilot: {path: ~/copilot/bin}'")]
 pub struct SystemsArgs {
     /// A system, given by name or with settings as in an experiment file. Can be repeated; the first is compared with each of
     /// the others.
@@ -62,10 +62,10 @@ pub struct SystemsArgs {
     #[arg(long, default_value = "100000")]
     keys: NonZeroU32,
     /// The number of trials for each measurement.
-    #[arg(long, default_value = "3")]
-    rounds: NonZeroU32,
+    #[arg(long, alias = "rounds", default_value = "3")]
+    trials: NonZeroU32,
     /// How long each trial measures.
-    #[arg(long = "for", default_value = "8s")]
+    #[arg(long = "for", default_value = "8s", value_name = "TIME")]
     length: Span,
     /// The directory for the results. The default is a new directory under `runs`.
     #[arg(long, value_name = "DIR")]
@@ -142,7 +142,7 @@ impl SystemsArgs {
             self.value.0,
             self.keys,
             self.connections,
-            self.rounds,
+            self.trials,
             self.length
         );
         let mut runs = vec![closed_dir];
@@ -226,7 +226,7 @@ impl SystemsArgs {
             self.value,
             self.keys,
             self.length,
-            self.rounds
+            self.trials
         )
     }
 }

@@ -59,7 +59,7 @@ pub struct ToleranceArgs {
     #[arg(long, default_value = "10", value_parser = clap::value_parser!(u32).range(3..=1000))]
     windows: u32,
     /// The length of each window, at least 500ms.
-    #[arg(long, default_value = "5s")]
+    #[arg(long, default_value = "5s", value_name = "TIME")]
     window: Span,
     /// The directory for the results. The default is a new directory under `runs`.
     #[arg(long, value_name = "DIR")]

@@ -17,12 +17,17 @@ use crate::terminal::not_one_of;
 #[command(after_help = "\
 Examples:
   depbench bench targets --target depfast-raft --target etcd
-  depbench bench tolerance
-  depbench bench load --connections 64 --pipeline 16")]
+  depbench bench tolerance")]
 pub(super) struct BenchArgs {
     #[command(subcommand)]
     what: Benchmark,
 }
+
+/// The first benchmark of each group in `--help`, and the group's heading.
+pub(super) const GROUPS: [(&str, &str); 2] = [
+    ("targets", "Measure systems and this machine"),
+    ("faults", "Test depbench itself"),
+];
 
 #[derive(Debug, Subcommand)]
 enum Benchmark {
@@ -46,7 +51,7 @@ enum Benchmark {
 )]
 struct FaultsArgs {
     /// The minimum time for which each severity stays active. Operations that are still waiting at the end count too.
-    #[arg(long, default_value = "8s")]
+    #[arg(long, default_value = "8s", value_name = "TIME")]
     hold: Span,
     /// Measure only faults of this type. Can be repeated.
     #[arg(long = "type", value_name = "TYPE", value_parser = fault_type)]
@@ -67,10 +72,10 @@ struct AgainstRedisBenchmark {
     #[arg(long, default_value = "1")]
     pipeline: NonZeroU32,
     /// How many times each program runs.
-    #[arg(long, default_value = "5")]
-    rounds: NonZeroU32,
-    /// How long each program runs in a round.
-    #[arg(long = "for", default_value = "3s")]
+    #[arg(long, alias = "rounds", default_value = "5")]
+    trials: NonZeroU32,
+    /// How long each program runs in a trial.
+    #[arg(long = "for", default_value = "3s", value_name = "TIME")]
     turn: Span,
 }
 
@@ -96,7 +101,7 @@ impl BenchArgs {
             Benchmark::Load(load) => compare_with_redis_benchmark(ComparisonPlan {
                 connections: load.connections,
                 pipeline: load.pipeline,
-                rounds: load.rounds,
+                rounds: load.trials,
                 turn: load.turn.duration(),
             })?
             .to_string(),

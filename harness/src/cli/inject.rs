@@ -24,7 +24,8 @@ use crate::terminal::not_one_of;
     group(ArgGroup::new("victim").required(true).args(["node", "pid"])),
     group(ArgGroup::new("what").required(true).args(["fault", "preset"])),
     after_help = "Write a fault as TYPE=VALUE, TYPE=PARAMETER=VALUE,…, TYPE alone, or as you would after `type:` in a file:
-  cpu.quota=5%   net.delay=40ms,jitter=5ms   process.pause=for=100ms,period=1s   '{cpu.quota: {share: 5%}}'
+  cpu.quota=5%   net.delay=40ms,jitter=5ms   process.pause=for=100ms,period=1s
+  '{cpu.quota: {share: 5%}}'
 `depbench list` shows all types, their parameters, and the presets.
 
 Examples:

@@ -1,21 +1,31 @@
-use clap::Args;
+use clap::{Args, ValueEnum};
 use targets::{Shipped, TargetSpec};
 
 use super::{CliError, Exit, output};
 
 /// Lists the available targets, fault types and fault presets.
 #[derive(Debug, Args)]
-#[command(after_help = "Example:\n  depbench list")]
-pub(super) struct ListArgs {}
+#[command(after_help = "Examples:\n  depbench list\n  depbench list faults")]
+pub(super) struct ListArgs {
+    /// List only this kind.
+    kind: Option<Kind>,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Kind {
+    Targets,
+    Faults,
+    Presets,
+}
 
 impl ListArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
-        output::print(&describe())?;
+        output::print(&describe(self.kind))?;
         Ok(Exit::Pass)
     }
 }
 
-fn describe() -> String {
+fn describe(kind: Option<Kind>) -> String {
     let targets = TargetSpec::all();
     let targets = targets.iter().map(|spec| {
         let target = spec.target();
@@ -64,15 +74,20 @@ fn describe() -> String {
             preset.source.to_owned(),
         ]
     });
-    [
+    let [targets, faults, presets] = [
         section("Targets (the name to use in `targets`, the driver that generates its load, and a description)", targets),
         section(
             "Faults (the name to use in `faults[].type`, followed by its parameters)",
             faults.into_iter(),
         ),
         section("Presets for the papers' faults (the name for `inject --preset`, what to write after `type:`, and the source)", presets),
-    ]
-    .join("\n")
+    ];
+    match kind {
+        Some(Kind::Targets) => targets,
+        Some(Kind::Faults) => faults,
+        Some(Kind::Presets) => presets,
+        None => [targets, faults, presets].join("\n"),
+    }
 }
 
 fn section(title: &str, rows: impl Iterator<Item = Vec<String>>) -> String {
@@ -87,8 +102,14 @@ mod tests {
     use super::*;
 
     #[test]
+    fn lists_one_kind() {
+        let text = describe(Some(Kind::Faults));
+        assert!(text.contains("cpu.quota") && !text.contains("galera"), "{text}");
+    }
+
+    #[test]
     fn lists_all_supported_names() {
-        let text = describe();
+        let text = describe(None);
         for name in [
             "depfast-raft",
             "etcd",

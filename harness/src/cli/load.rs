@@ -61,17 +61,17 @@ pub(super) struct LoadArgs {
     #[arg(long)]
     rate: Option<Rate>,
     /// How long a request may take.
-    #[arg(long, default_value_t = Workload::default().timeout)]
+    #[arg(long, default_value_t = Workload::default().timeout, value_name = "TIME")]
     timeout: Span,
     /// Retry each write in a session until it is acknowledged, so that it takes effect exactly once. Only the built-in systems
     /// support this.
     #[arg(long)]
     exactly_once: bool,
     /// How long the load runs before the measurement starts.
-    #[arg(long, default_value = "1s")]
+    #[arg(long, default_value = "1s", value_name = "TIME")]
     warmup: Span,
     /// How long to measure.
-    #[arg(long = "for", default_value = "10s")]
+    #[arg(long = "for", default_value = "10s", value_name = "TIME")]
     length: Span,
     /// The seed for the random choice of keys.
     #[arg(long, default_value_t = 42)]

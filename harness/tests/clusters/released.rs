@@ -82,10 +82,15 @@ fn every_command_keeps_its_released_options() {
         let arguments: Vec<&str> = verb.chain(["--help"]).collect();
         let before = options(&read(&released("help").join(&file)));
         let today = options(&lab.depbench(&arguments).end().expect(0).out);
-        assert!(
-            !before.is_empty() && before.is_subset(&today),
-            "{name} had {before:?}, and has {today:?}"
-        );
+        assert!(!before.is_empty(), "{name}");
+        // A renamed option is not in the help, but the parser still knows it and asks for its value.
+        for (option, takes_value) in before.difference(&today) {
+            let arguments = [&arguments[..arguments.len() - 1], &[option.as_str()]].concat();
+            assert!(takes_value, "{name} has lost {option}");
+            let ended = lab.depbench(&arguments).end();
+            let error = &ended.expect(3).err;
+            assert!(error.contains("a value is required"), "{name}: {error}");
+        }
     }
 }
 

@@ -8,7 +8,7 @@ use super::{ReplicaArgs, announce, limits, members};
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Example, the first of three, in memory; it is the pilot, the second is the copilot:
-  depbench serve copilot --id 1 --data /tmp/c1 --durability memory --member 1=127.0.0.1:7001,127.0.0.1:6381 \\
+  depbench serve copilot --id 1 --data /tmp/c1 --member 1=127.0.0.1:7001,127.0.0.1:6381 \\
     --member 2=127.0.0.1:7002,127.0.0.1:6382 --member 3=127.0.0.1:7003,127.0.0.1:6383")]
 pub(super) struct CopilotArgs {
     #[command(flatten)]

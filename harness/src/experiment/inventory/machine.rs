@@ -182,7 +182,7 @@ impl<'a> InventoryMachine<'a> {
                     // depbench manages connection sharing and compression itself.
                     "-C" => {}
                     "-o" if words.clone().next().is_some_and(is_multiplexing_option) => {
-                        drop(words.next())
+                        words.next();
                     }
                     word if word.strip_prefix("-o").is_some_and(is_multiplexing_option) => {}
                     _ => {
