@@ -19,9 +19,10 @@ pub fn in_words<'a>(
         .map(|fault| phrase(fault, servers))
         .collect();
     let last = all.pop()?;
-    Some(match all.is_empty() {
-        true => last,
-        false => format!("{} and {last}", all.join(", ")),
+    Some(if all.is_empty() {
+        last
+    } else {
+        format!("{} and {last}", all.join(", "))
     })
 }
 
@@ -61,9 +62,10 @@ fn phrase(fault: &FaultSpec, servers: usize) -> String {
     if fault.on.resolve == Resolve::Track {
         when.push("moving with the role".to_owned());
     }
-    match when.is_empty() {
-        true => what,
-        false => format!("{what} ({})", when.join(", ")),
+    if when.is_empty() {
+        what
+    } else {
+        format!("{what} ({})", when.join(", "))
     }
 }
 

@@ -238,9 +238,10 @@ fn a_spinner_takes_the_cpu_by_its_weight() {
         (2.5..=5.5).contains(&ratio)
     };
     // On a loaded machine, the server's share may have been just as low before the fault.
-    match value(&before, "cpu_share") > 60.0 {
-        true => until_confirmed(&mut fault, &before, has_ratio),
-        false => probe_until(&mut fault, "the ratio of the weights", has_ratio),
+    if value(&before, "cpu_share") > 60.0 {
+        until_confirmed(&mut fault, &before, has_ratio)
+    } else {
+        probe_until(&mut fault, "the ratio of the weights", has_ratio)
     };
 
     fault.clear().unwrap();

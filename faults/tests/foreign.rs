@@ -25,9 +25,10 @@ table inet somebody {
 fn nft(namespace: &NetNs, words: &[&str]) -> Result<String, String> {
     let run = || Command::new("nft").args(words).output();
     let output = within(namespace, run).map_err(|error| error.to_string())?;
-    match output.status.success() {
-        true => Ok(String::from_utf8(output.stdout).unwrap()),
-        false => Err(String::from_utf8_lossy(&output.stderr).into_owned()),
+    if output.status.success() {
+        Ok(String::from_utf8(output.stdout).unwrap())
+    } else {
+        Err(String::from_utf8_lossy(&output.stderr).into_owned())
     }
 }
 

@@ -35,9 +35,10 @@ fn for_each_backend(test: &str, kernels_own: &str, check: impl Fn(&Case<'_>)) {
         "delay line on the node",
     ] {
         let in_the_hub = backend == "delay line in the hub";
-        let (link, namespace) = match in_the_hub {
-            true => (network.link_at_hub(1), &network.hub),
-            false => (network.link_at_node(1), &network.nodes[1]),
+        let (link, namespace) = if in_the_hub {
+            (network.link_at_hub(1), &network.hub)
+        } else {
+            (network.link_at_node(1), &network.nodes[1])
         };
         let mut context = rig.context_of_link(link);
         let facts = &context.facts;

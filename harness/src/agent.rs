@@ -40,7 +40,7 @@ use std::process::ExitCode;
 use nix::libc;
 
 pub(crate) use faults::CONTROL_UNKNOWN;
-pub use logs::{KEPT_OF_LOG, read_log};
+pub use logs::{KEPT_BYTES_PER_LOG_END, read_log};
 pub use options::{AgentOptions, DEFAULT_LEASE, DeviceOverrides, Isolation, Privilege, Uplink};
 pub use setup::{data_dir, logs_dir};
 

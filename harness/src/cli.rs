@@ -167,7 +167,10 @@ mod tests {
         for (mut command, groups) in [(command(), &GROUPS[..]), (bench, &bench::GROUPS[..])] {
             let help = command.render_long_help().to_string();
             for (first, heading) in groups {
-                assert!(help.contains(&format!("\n\n{heading}:\n  {first} ")), "{help}");
+                assert!(
+                    help.contains(&format!("\n\n{heading}:\n  {first} ")),
+                    "{help}"
+                );
             }
         }
     }

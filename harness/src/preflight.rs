@@ -133,9 +133,10 @@ impl Preflight {
             2 * cell.cluster.servers(),
             shortage.consequence
         );
-        match shortage.is_refused {
-            true => self.add(cell, problem),
-            false => self.warnings.extend([problem]),
+        if shortage.is_refused {
+            self.add(cell, problem)
+        } else {
+            self.warnings.extend([problem])
         }
     }
 

@@ -98,9 +98,10 @@ impl CiSummary<'_> {
                 let more = sheet.rows.split_off(MAX_ROWS).len();
                 sheet.push([format!("{more} more in the report")]);
             }
-            parts.push(match sheet.rows.len() > MAX_UNFOLDED_ROWS {
-                true => folded(title, &sheet.markdown()),
-                false => sheet.markdown(),
+            parts.push(if sheet.rows.len() > MAX_UNFOLDED_ROWS {
+                folded(title, &sheet.markdown())
+            } else {
+                sheet.markdown()
             });
         }
         parts.join("\n")

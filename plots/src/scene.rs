@@ -26,9 +26,10 @@ pub(crate) struct Scene {
 /// Replaces terminal control characters and bidirectional overrides with a visible placeholder.
 pub(crate) fn printable(c: char) -> char {
     let steers = c.is_control() && !c.is_whitespace();
-    match steers || matches!(c, '\u{202a}'..='\u{202e}') {
-        true => char::REPLACEMENT_CHARACTER,
-        false => c,
+    if steers || matches!(c, '\u{202a}'..='\u{202e}') {
+        char::REPLACEMENT_CHARACTER
+    } else {
+        c
     }
 }
 

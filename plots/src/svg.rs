@@ -55,9 +55,10 @@ impl Svg {
                 let (name, points) = (color.name(), places(points));
                 let class = edge.map(|edge| format!(" s-{}", edge.color.name()));
                 let class = class.unwrap_or_default();
-                let opacity = match *opacity < 1.0 {
-                    true => format!(" fill-opacity=\"{opacity}\""),
-                    false => String::new(),
+                let opacity = if *opacity < 1.0 {
+                    format!(" fill-opacity=\"{opacity}\"")
+                } else {
+                    String::new()
                 };
                 let edge = edge.map(|Stroke { color, width, .. }| {
                     format!(" stroke=\"{}\" stroke-width=\"{width}\"", hex(color))

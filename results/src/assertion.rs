@@ -83,13 +83,14 @@ impl Analysis {
                 .filter(|_| !self.is_claimed_to_crash(&cell.id))
             {
                 // A candidate that fixes a crash must not fail because its reference crashes.
-                let verdict = match self
+                let verdict = if self
                     .comparisons
                     .iter()
                     .any(|comparison| comparison.reference == cell.id)
                 {
-                    true => BoundVerdict::Undecided,
-                    false => BoundVerdict::Outside,
+                    BoundVerdict::Undecided
+                } else {
+                    BoundVerdict::Outside
                 };
                 add(id, Assertion::NO_CRASH, crashes.with_last_words(), verdict);
             }

@@ -124,9 +124,10 @@ impl CandidateComparison {
                 if pairs.is_empty() && !is_total {
                     continue;
                 }
-                let average = match metric.more_is_better() {
-                    true => Average::OfTotals,
-                    false => Average::Geometric,
+                let average = if metric.more_is_better() {
+                    Average::OfTotals
+                } else {
+                    Average::Geometric
                 };
                 // A pair that lacks only one kind of operation had no such request, so it hides nothing.
                 let not_compared = if is_total {

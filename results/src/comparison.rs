@@ -43,9 +43,10 @@ impl ComparisonOutcome {
     /// but a mere remark must not contradict the interval that is printed beside it.
     pub(crate) fn by_interval(no_worse: Bound, ratio: Option<Ratio>) -> ComparisonOutcome {
         let bounds = [no_worse, no_worse.mirrored()];
-        match ratio.is_some_and(|ratio| bounds.iter().any(|bound| bound.is_clear_case(ratio))) {
-            true => ComparisonOutcome::Undecided,
-            false => ComparisonOutcome::of(no_worse, ratio),
+        if ratio.is_some_and(|ratio| bounds.iter().any(|bound| bound.is_clear_case(ratio))) {
+            ComparisonOutcome::Undecided
+        } else {
+            ComparisonOutcome::of(no_worse, ratio)
         }
     }
 

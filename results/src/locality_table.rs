@@ -32,8 +32,9 @@ pub(crate) fn write(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsErro
             sheet.push(columns.fields(&(cell, nodes)));
         }
     }
-    match sheet.rows.is_empty() {
-        true => Ok(()),
-        false => write_atomically(&run.path().join("locality.csv"), &sheet.csv()),
+    if sheet.rows.is_empty() {
+        Ok(())
+    } else {
+        write_atomically(&run.path().join("locality.csv"), &sheet.csv())
     }
 }

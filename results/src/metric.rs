@@ -120,9 +120,10 @@ impl Metric {
     /// Returns the bound on a ratio that may be worse by at most the share `tolerance`. `None` selects the default tolerance.
     pub fn no_worse(&self, tolerance: Option<f64>) -> Bound {
         let tolerance = tolerance.unwrap_or_else(|| self.default_tolerance());
-        match self.more_is_better() {
-            true => Bound::AtLeast(1.0 - tolerance),
-            false => Bound::AtMost(1.0 + tolerance),
+        if self.more_is_better() {
+            Bound::AtLeast(1.0 - tolerance)
+        } else {
+            Bound::AtMost(1.0 + tolerance)
         }
     }
 

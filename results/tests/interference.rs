@@ -38,9 +38,10 @@ fn analysed_with_copying_in(
             let mut writer = run.trial(setup, wall()).unwrap();
             let mut moved = 0;
             for at in 0..=6_u64 {
-                let (phase, count) = match at < 4 {
-                    true => (Phase::Baseline, 1000),
-                    false => (Phase::Fault, left),
+                let (phase, count) = if at < 4 {
+                    (Phase::Baseline, 1000)
+                } else {
+                    (Phase::Fault, left)
                 };
                 let name = "s1".parse().unwrap();
                 let mut sample = NodeSample::new(seconds(at as f64), name, SampleScope::Node);

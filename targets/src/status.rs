@@ -139,9 +139,12 @@ pub(crate) async fn ask(
 pub(crate) async fn from_etcd(address: SocketAddr) -> Result<Status, StatusError> {
     let status = etcd::member_status(address).await;
     let status = status.map_err(StatusError::Unreachable)?;
-    let role = status.leader.map(|_| match status.is_leader() {
-        true => Role::Leader,
-        false => Role::Follower,
+    let role = status.leader.map(|_| {
+        if status.is_leader() {
+            Role::Leader
+        } else {
+            Role::Follower
+        }
     });
     Ok(Status {
         role,

@@ -79,9 +79,10 @@ pub struct LoadJob {
 impl LoadJob {
     /// How many connections the clients have.
     pub(crate) fn connections(&self) -> u32 {
-        match self.driver.capabilities().shares_connections {
-            true => self.workload.connections.get(),
-            false => self.workload.clients.get(),
+        if self.driver.capabilities().shares_connections {
+            self.workload.connections.get()
+        } else {
+            self.workload.clients.get()
         }
     }
 

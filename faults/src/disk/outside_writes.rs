@@ -25,9 +25,10 @@ pub(crate) fn bytes(servers: &Servers, layer: &LatencyLayer) -> Option<f64> {
     processes.iter().find(listens)?;
     let written = |process: &ProcessId| ProcessSample::of(process.pid).ok()??.disk_write_bytes;
     let charged: u64 = processes.iter().map(written).sum::<Option<_>>()?;
-    let within = match layer.charges_writers {
-        true => layer.state().ok()?.counts.written_bytes,
-        false => 0,
+    let within = if layer.charges_writers {
+        layer.state().ok()?.counts.written_bytes
+    } else {
+        0
     };
     Some(charged as f64 - within as f64)
 }

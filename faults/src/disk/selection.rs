@@ -199,9 +199,10 @@ impl Selector {
         let Selection { share, every, .. } = self.selection;
         let is_picked = share.is_none_or(|share| SeededRng::new(number).chance(share.fraction()))
             && every.is_none_or(|every| number.is_multiple_of(every.get().into()));
-        match is_picked {
-            true => self.counts.delayed += 1,
-            false => self.counts.skipped += 1,
+        if is_picked {
+            self.counts.delayed += 1;
+        } else {
+            self.counts.skipped += 1;
         }
         is_picked
     }

@@ -111,12 +111,13 @@ impl Injector for DelayLine {
         let (tap, device) = (detour_name(), self.link.device.clone());
         let state: LineState = helper.send_order(&LineJob {
             fault: self.fault.clone(),
-            medium: match self.uses_tap() {
-                false => Medium::Queue,
-                true => Medium::Tap {
+            medium: if self.uses_tap() {
+                Medium::Tap {
                     name: tap.clone(),
                     out: device.clone(),
-                },
+                }
+            } else {
+                Medium::Queue
             },
             seed: u64::from(process.pid.unsigned_abs()),
         })?;
@@ -224,9 +225,10 @@ impl Injector for DelayLine {
     fn clear(&mut self) -> Result<(), FaultError> {
         // With a tap device, remove the redirection first. Redirecting to a deleted device would drop the node's
         // packets.
-        let redirected = match self.uses_tap() {
-            true => self.detour.undo(),
-            false => Ok(()),
+        let redirected = if self.uses_tap() {
+            self.detour.undo()
+        } else {
+            Ok(())
         };
         // The line releases its queued packets as it exits. New packets bypass the kernel queue until the rules are
         // removed, so none is reordered.

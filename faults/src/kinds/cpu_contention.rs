@@ -209,9 +209,10 @@ fn weights(ratio: Weight) -> (Weight, Weight) {
     let weight = |ratio: f64| format!("{ratio}x").parse().ok();
     let scaled = |most: f64| Some((weight(most)?, weight(most / ratio.ratio())?));
     let plain = weight(1.0).map(|unit_weight| (ratio, unit_weight));
-    match ratio.ratio() > MAX_SPINNER_WEIGHT {
-        true => scaled(MAX_SPINNER_WEIGHT).or(plain),
-        false => plain,
+    if ratio.ratio() > MAX_SPINNER_WEIGHT {
+        scaled(MAX_SPINNER_WEIGHT).or(plain)
+    } else {
+        plain
     }
     .unwrap_or((ratio, ratio))
 }

@@ -44,9 +44,10 @@ impl DiskLatency {
 
     /// The backend that the parameters name or imply.
     fn required_backend(&self) -> DelayedBy {
-        match self.selection().is_partial() {
-            true => DelayedBy::Fuse,
-            false => self.by,
+        if self.selection().is_partial() {
+            DelayedBy::Fuse
+        } else {
+            self.by
         }
     }
 }
@@ -170,9 +171,10 @@ impl FaultKind for DiskLatency {
     }
 
     fn obstacle(&self, backend: Backend, facts: &Facts, topology: Topology) -> Option<String> {
-        let by = match backend == DEVICE {
-            true => DelayedBy::DmDelay,
-            false => DelayedBy::Fuse,
+        let by = if backend == DEVICE {
+            DelayedBy::DmDelay
+        } else {
+            DelayedBy::Fuse
         };
         if ![DelayedBy::Auto, by].contains(&self.required_backend()) {
             return Some(format!("the fault asks for {}", self.required_backend()));
@@ -193,12 +195,11 @@ impl FaultKind for DiskLatency {
 
     fn note(&self, backend: Backend, facts: &Facts, _: Topology) -> Option<String> {
         let tick = facts.tick;
-        Some(match backend == DEVICE {
-            true => format!("delays are kept to {tick}, the tick of the kernel's timers"),
-            false => {
-                "the FUSE layer stays mounted for the whole run, so all trials pay for it alike"
-                    .to_owned()
-            }
+        Some(if backend == DEVICE {
+            format!("delays are kept to {tick}, the tick of the kernel's timers")
+        } else {
+            "the FUSE layer stays mounted for the whole run, so all trials pay for it alike"
+                .to_owned()
         })
     }
 

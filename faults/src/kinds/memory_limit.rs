@@ -154,10 +154,13 @@ impl FaultKind for MemoryLimit {
     }
 
     fn obstacle(&self, backend: Backend, facts: &Facts, topology: Topology) -> Option<String> {
-        (backend.missing)(facts, topology).or_else(|| match brings_swap(backend) {
-            true => self.temporary_swap_obstacle(facts),
-            false => (self.share.is_some() && facts.swap.0 == 0)
-                .then(|| "a `share` needs swap space, and the machine has none".to_owned()),
+        (backend.missing)(facts, topology).or_else(|| {
+            if brings_swap(backend) {
+                self.temporary_swap_obstacle(facts)
+            } else {
+                (self.share.is_some() && facts.swap.0 == 0)
+                    .then(|| "a `share` needs swap space, and the machine has none".to_owned())
+            }
         })
     }
 

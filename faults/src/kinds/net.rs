@@ -187,9 +187,10 @@ impl PacketFault {
             .filter(|_| self.direction != Direction::Both);
         match readings.now(probes.hit) {
             Some(0.0) if echoes.is_none_or(|more| more <= 0.0) => {
-                match through * self.share.fraction() >= MIN_EXPECTED_HITS {
-                    true => Effect::none(format!("none of {through} {packet}s was {}", self.done)),
-                    false => Effect::Confirmed,
+                if through * self.share.fraction() >= MIN_EXPECTED_HITS {
+                    Effect::none(format!("none of {through} {packet}s was {}", self.done))
+                } else {
+                    Effect::Confirmed
                 }
             }
             // Only the queue's counter is checked against the tolerance, because the network also affects the echoes.
@@ -211,9 +212,10 @@ impl PacketFault {
             "{hit:.2}% of {through} {packet}s were {}, but {} was requested",
             self.done, self.share
         );
-        match tolerance.may_be_chance(asked, hit, fair) {
-            true => Effect::Unproven { reason },
-            false => Effect::Outside { reason },
+        if tolerance.may_be_chance(asked, hit, fair) {
+            Effect::Unproven { reason }
+        } else {
+            Effect::Outside { reason }
         }
     }
 }

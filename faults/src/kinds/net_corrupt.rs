@@ -77,9 +77,10 @@ impl Impairment for NetCorrupt {
     }
 
     fn decide(&self, past: &mut PacketHistory, now: Instant, _: u32) -> Decision {
-        match past.seeded_rng.chance(self.share.fraction()) {
-            true => Decision::hit(PacketFate::Damaged(past.seeded_rng.number()), now),
-            false => Decision::plain(now),
+        if past.seeded_rng.chance(self.share.fraction()) {
+            Decision::hit(PacketFate::Damaged(past.seeded_rng.number()), now)
+        } else {
+            Decision::plain(now)
         }
     }
 

@@ -84,9 +84,10 @@ impl Impairment for NetDuplicate {
     }
 
     fn decide(&self, past: &mut PacketHistory, now: Instant, _: u32) -> Decision {
-        match past.seeded_rng.chance(self.share.fraction()) {
-            true => Decision::hit(PacketFate::Twice, now),
-            false => Decision::plain(now),
+        if past.seeded_rng.chance(self.share.fraction()) {
+            Decision::hit(PacketFate::Twice, now)
+        } else {
+            Decision::plain(now)
         }
     }
 

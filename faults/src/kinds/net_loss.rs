@@ -63,9 +63,10 @@ impl FaultKind for NetLoss {
     }
 
     fn in_words(&self, place: &Place) -> String {
-        let how = match self.correlation == Share::NONE {
-            true => "",
-            false => " in bursts",
+        let how = if self.correlation == Share::NONE {
+            ""
+        } else {
+            " in bursts"
         };
         format!(
             "{} of {} lost{how}",
@@ -110,14 +111,16 @@ impl Impairment for NetLoss {
     /// Uses a Gilbert model, in which a loss makes the next loss more likely without changing the overall share.
     fn decide(&self, past: &mut PacketHistory, now: Instant, _: u32) -> Decision {
         let (share, alike) = (self.share.fraction(), self.correlation.fraction());
-        let chance = match past.is_losing {
-            true => share + alike * (1.0 - share),
-            false => share * (1.0 - alike),
+        let chance = if past.is_losing {
+            share + alike * (1.0 - share)
+        } else {
+            share * (1.0 - alike)
         };
         past.is_losing = past.seeded_rng.chance(chance);
-        match past.is_losing {
-            true => Decision::hit(PacketFate::Lost, now),
-            false => Decision::plain(now),
+        if past.is_losing {
+            Decision::hit(PacketFate::Lost, now)
+        } else {
+            Decision::plain(now)
         }
     }
 }

@@ -92,9 +92,10 @@ impl Impairment for NetReorder {
     }
 
     fn decide(&self, past: &mut PacketHistory, now: Instant, _: u32) -> Decision {
-        match past.seeded_rng.chance(self.share.fraction()) {
-            true => Decision::hit(PacketFate::Plain, now + self.delay.duration()),
-            false => Decision::plain(now),
+        if past.seeded_rng.chance(self.share.fraction()) {
+            Decision::hit(PacketFate::Plain, now + self.delay.duration())
+        } else {
+            Decision::plain(now)
         }
     }
 

@@ -221,9 +221,10 @@ fn ones_complement_sum(bytes: &[u8]) -> u16 {
 /// Returns the sequence number if the packet is an intact reply to one of our echoes. IPv4 packets arrive with their IP
 /// header, and before the kernel has verified their checksum.
 fn reply(packet: &[u8], identifier: u16, version_6: bool) -> Option<u16> {
-    let (start, kind) = match version_6 {
-        true => (0, 129),
-        false => (usize::from(packet.first()? & 0x0f) * 4, 0),
+    let (start, kind) = if version_6 {
+        (0, 129)
+    } else {
+        (usize::from(packet.first()? & 0x0f) * 4, 0)
     };
     let icmp = packet.get(start..)?.first_chunk::<HEADER>()?;
     let whole = version_6 || ones_complement_sum(&packet[start..]) == 0xffff;

@@ -30,9 +30,10 @@ pub(super) fn log_between(
         let rounded = format!("{exact:.2e}").parse().unwrap_or(exact);
         rounded.clamp(from.min(to), from.max(to))
     });
-    match has_zero.get() {
-        true => Err("a logarithmic scale has no zero, expected a small value instead".to_owned()),
-        false => found,
+    if has_zero.get() {
+        Err("a logarithmic scale has no zero, expected a small value instead".to_owned())
+    } else {
+        found
     }
 }
 

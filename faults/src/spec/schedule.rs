@@ -118,12 +118,11 @@ impl Ramp {
             } else {
                 start(step + 1)
             },
-            kind: match step + 1 == steps {
-                true => whole.kind.clone(),
-                false => {
-                    let part = f64::from(step) / f64::from(steps - 1);
-                    between(&self.from, &whole.kind, part).unwrap_or_else(|_| whole.kind.clone())
-                }
+            kind: if step + 1 == steps {
+                whole.kind.clone()
+            } else {
+                let part = f64::from(step) / f64::from(steps - 1);
+                between(&self.from, &whole.kind, part).unwrap_or_else(|_| whole.kind.clone())
             },
         };
         (0..steps)
@@ -168,9 +167,10 @@ impl fmt::Display for Schedule {
             }
             Schedule::Intermittent(intermittent) => {
                 write!(f, "{} on, {} off", intermittent.on, intermittent.off)?;
-                match intermittent.jitter == Share::NONE {
-                    true => Ok(()),
-                    false => write!(f, " (± {})", intermittent.jitter),
+                if intermittent.jitter == Share::NONE {
+                    Ok(())
+                } else {
+                    write!(f, " (± {})", intermittent.jitter)
                 }
             }
         }

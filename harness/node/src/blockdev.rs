@@ -131,9 +131,10 @@ impl WholeDisk {
             return None;
         }
         let device = fs::canonicalize(format!("/sys/dev/block/{number}")).ok()?;
-        let whole = match device.join("partition").exists() {
-            true => device.parent()?.to_owned(),
-            false => device,
+        let whole = if device.join("partition").exists() {
+            device.parent()?.to_owned()
+        } else {
+            device
         };
         let text = fs::read_to_string(whole.join("dev")).ok()?;
         Some(WholeDisk {

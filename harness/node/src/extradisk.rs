@@ -121,9 +121,10 @@ fn signatures_in(lines: &str) -> Vec<String> {
     let kinds = ["TYPE=", "PTTYPE=", "LABEL=", "USAGE="];
     let named = |line: &&str| kinds.iter().any(|kind| line.starts_with(kind));
     let found: Vec<String> = lines.lines().filter(named).map(str::to_owned).collect();
-    match found.is_empty() {
-        true => vec!["data that `blkid` recognizes".to_owned()],
-        false => found,
+    if found.is_empty() {
+        vec!["data that `blkid` recognizes".to_owned()]
+    } else {
+        found
     }
 }
 

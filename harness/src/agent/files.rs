@@ -63,9 +63,10 @@ pub(super) fn wipe(dir: &Path) -> Result<(), String> {
     let wipe = || -> io::Result<()> {
         for entry in fs::read_dir(dir)? {
             let entry = entry?;
-            match entry.file_type()?.is_dir() {
-                true => fs::remove_dir_all(entry.path())?,
-                false => fs::remove_file(entry.path())?,
+            if entry.file_type()?.is_dir() {
+                fs::remove_dir_all(entry.path())?
+            } else {
+                fs::remove_file(entry.path())?
             }
         }
         Ok(())

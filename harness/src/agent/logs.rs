@@ -19,7 +19,7 @@ use nix::unistd::{Whence, lseek};
 use super::wire::{LogPiece, MAX_PAYLOAD};
 
 /// The number of bytes that are kept at each end of a log.
-pub const KEPT_OF_LOG: u64 = 4 << 20;
+pub const KEPT_BYTES_PER_LOG_END: u64 = 4 << 20;
 
 /// Holes begin and end at multiples of this. File systems fill a part of a block with zeros instead of freeing it.
 const HOLE_ALIGNMENT: u64 = 1 << 20;
@@ -99,10 +99,10 @@ impl WatchedLog {
 /// Returns the two ranges to free: the output of earlier programs, and the middle of the latest program's output.
 fn ranges_to_free(begin: u64, length: u64) -> [Range<u64>; 2] {
     let round_down = |offset: u64| offset - offset % HOLE_ALIGNMENT;
-    let end = round_down(length.saturating_sub(KEPT_OF_LOG));
+    let end = round_down(length.saturating_sub(KEPT_BYTES_PER_LOG_END));
     [
         0..round_down(begin).min(end),
-        (begin + KEPT_OF_LOG).next_multiple_of(HOLE_ALIGNMENT)..end,
+        (begin + KEPT_BYTES_PER_LOG_END).next_multiple_of(HOLE_ALIGNMENT)..end,
     ]
 }
 

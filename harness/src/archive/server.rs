@@ -185,9 +185,10 @@ fn compare(folder: &Path, query: &str) -> HttpContent {
     };
     let (a, b) = (run("a=")?, run("b=")?);
     let obstacles = a.incompatibilities(&b);
-    let page = match obstacles.is_empty() || field("force").is_some() {
-        true => plots::comparison_page(&RunComparison::of(&a, &b, None, &[])),
-        false => plots::incomparable_page(&obstacles, &format!("/compare?{query}&force")),
+    let page = if obstacles.is_empty() || field("force").is_some() {
+        plots::comparison_page(&RunComparison::of(&a, &b, None, &[]))
+    } else {
+        plots::incomparable_page(&obstacles, &format!("/compare?{query}&force"))
     };
     Ok((HTML, page.map_err(failed)?.into_bytes()))
 }

@@ -44,7 +44,12 @@ pub struct AaArgs {
     #[arg(long = "for", default_value = "2s", value_name = "TIME")]
     length: Span,
     /// The time limit for the trials of one round.
-    #[arg(long = "within", alias = "longest", default_value = "170s", value_name = "TIME")]
+    #[arg(
+        long = "within",
+        alias = "longest",
+        default_value = "170s",
+        value_name = "TIME"
+    )]
     longest: Span,
     /// Reduce the CPU budget of the candidate's servers by this share, to check that the loss is detected. Requires root.
     #[arg(long, value_name = "SHARE")]

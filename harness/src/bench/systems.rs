@@ -94,12 +94,13 @@ impl SystemsArgs {
         ))?;
         let all = self.compared_targets();
         let closed_dir = out.join("closed");
-        let load = match self.clients.is_empty() {
-            true => format!(
+        let load = if self.clients.is_empty() {
+            format!(
                 "find: {{max_throughput: {{up_to: {}}}}}",
                 self.max_clients()
-            ),
-            false => "mode: {closed: {}}".to_owned(),
+            )
+        } else {
+            "mode: {closed: {}}".to_owned()
         };
         let closed = self.file("bench-closed", &all, &load, &self.clients);
         let closed = measure(&closed, &closed_dir, program)?;
@@ -235,14 +236,15 @@ impl SystemsArgs {
 fn measure(text: &str, dir: &Path, program: &Path) -> Result<Analysis, RunError> {
     let analysis = run_experiment(text, dir, program)?;
     let valid = |cell: &CellAnalysis| cell.invalid().is_empty() && cell.crashes().is_none();
-    match analysis.cells.iter().all(valid)
+    if analysis.cells.iter().all(valid)
         && analysis
             .searches
             .iter()
             .all(|search| search.found(0).is_some())
     {
-        true => Ok(analysis),
-        false => Err(incomparable(dir)),
+        Ok(analysis)
+    } else {
+        Err(incomparable(dir))
     }
 }
 

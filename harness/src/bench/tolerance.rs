@@ -137,9 +137,10 @@ impl ToleranceArgs {
 
     /// Returns the faults that a local cluster can inject, and the reason for each one that it cannot.
     fn possible(&self) -> Result<(Vec<FaultType>, Vec<String>), RunError> {
-        let asked = match self.faults.is_empty() {
-            true => of_the_papers(),
-            false => self.faults.clone(),
+        let asked = if self.faults.is_empty() {
+            of_the_papers()
+        } else {
+            self.faults.clone()
         };
         let planned = experiment::from_text("(tolerance)", self.file(&self.targets[0], &asked))?;
         let (facts, topology) = runtime::block_on(async {

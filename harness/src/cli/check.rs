@@ -155,9 +155,10 @@ async fn describe(
                 }
             };
             let tried = trial::try_out(cluster, cell, &mut tell).await?;
-            match tried.works {
-                true => lines.extend(tried.seen),
-                false => problems.extend(tried.seen),
+            if tried.works {
+                lines.extend(tried.seen)
+            } else {
+                problems.extend(tried.seen)
             }
         }
     }

@@ -237,9 +237,10 @@ fn label() -> &'static str {
 /// Enables colours only on a terminal, and only if the user has not opted out (<https://no-color.org>).
 fn stderr_color() -> ColorMode {
     let refused = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
-    match is_rich_terminal() && !refused {
-        true => ColorMode::Terminal,
-        false => ColorMode::Plain,
+    if is_rich_terminal() && !refused {
+        ColorMode::Terminal
+    } else {
+        ColorMode::Plain
     }
 }
 

@@ -27,8 +27,8 @@ impl ExecArgs {
     pub(super) fn execute(self) -> Result<ExitCode, CliError> {
         let up = runtime::block_on(running::everywhere(&StateDir::of_this_user()))??;
         match running::find(&up, &self.node)? {
-            LiveNode::Here(node) => Ok(running::exec(&node, &self.command)?),
-            LiveNode::There(node) => {
+            LiveNode::Local(node) => Ok(running::exec(&node, &self.command)?),
+            LiveNode::Remote(node) => {
                 let (mut out, mut err) = (stdout(), stderr());
                 let ran = client::exec(&node, &self.command, &mut out, &mut err);
                 let code = runtime::block_on(ran)?.map_err(RunningError::from)?;

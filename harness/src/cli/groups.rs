@@ -21,6 +21,9 @@ pub(super) fn with_headings(command: Command, groups: &[(&str, &str)]) -> Comman
         }
         let _ = writeln!(template, "{line}");
     }
-    let _ = write!(template, "\n{style}Options:{style:#}\n{{options}}{{after-help}}");
+    let _ = write!(
+        template,
+        "\n{style}Options:{style:#}\n{{options}}{{after-help}}"
+    );
     command.help_template(template)
 }

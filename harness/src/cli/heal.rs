@@ -124,8 +124,9 @@ fn clusters(file: &Path) -> Result<Exit, CliError> {
 }
 
 fn exit(complete: bool) -> Exit {
-    match complete {
-        true => Exit::Pass,
-        false => Exit::InfrastructureFailed,
+    if complete {
+        Exit::Pass
+    } else {
+        Exit::InfrastructureFailed
     }
 }

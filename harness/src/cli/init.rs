@@ -74,9 +74,10 @@ fn write(file: &Path, text: &str, replace: bool) -> Result<(), CliError> {
     let path = file.display().to_string();
     let _handover = Handover::of_new(file);
     let mut options = OpenOptions::new();
-    match replace {
-        true => options.write(true).create(true).truncate(true),
-        false => options.write(true).create_new(true),
+    if replace {
+        options.write(true).create(true).truncate(true)
+    } else {
+        options.write(true).create_new(true)
     };
     match options
         .open(file)

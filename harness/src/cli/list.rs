@@ -75,12 +75,18 @@ fn describe(kind: Option<Kind>) -> String {
         ]
     });
     let [targets, faults, presets] = [
-        section("Targets (the name to use in `targets`, the driver that generates its load, and a description)", targets),
+        section(
+            "Targets (the name to use in `targets`, the driver that generates its load, and a description)",
+            targets,
+        ),
         section(
             "Faults (the name to use in `faults[].type`, followed by its parameters)",
             faults.into_iter(),
         ),
-        section("Presets for the papers' faults (the name for `inject --preset`, what to write after `type:`, and the source)", presets),
+        section(
+            "Presets for the papers' faults (the name for `inject --preset`, what to write after `type:`, and the source)",
+            presets,
+        ),
     ];
     match kind {
         Some(Kind::Targets) => targets,
@@ -104,7 +110,10 @@ mod tests {
     #[test]
     fn lists_one_kind() {
         let text = describe(Some(Kind::Faults));
-        assert!(text.contains("cpu.quota") && !text.contains("galera"), "{text}");
+        assert!(
+            text.contains("cpu.quota") && !text.contains("galera"),
+            "{text}"
+        );
     }
 
     #[test]

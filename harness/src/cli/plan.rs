@@ -99,9 +99,10 @@ pub(super) fn summary(experiment: &Experiment) -> String {
                 }),
         )
         .chain(experiment.spec.compare.as_ref().map(|compare| {
-            let how = match compare.twins {
-                true => "side by side where the machine allows it, and otherwise in random order",
-                false => "in random order",
+            let how = if compare.twins {
+                "side by side where the machine allows it, and otherwise in random order"
+            } else {
+                "in random order"
             };
             format!("the reference and the candidate run {how}")
         }))

@@ -30,9 +30,10 @@ impl SoakArgs {
         let tally =
             soak(self.rounds, self.seed, &program, told).map_err(CliError::system("go on"))?;
         output::print(&format!("{tally}\n"))?;
-        Ok(match tally.is_clean() {
-            true => Exit::Pass,
-            false => Exit::InfrastructureFailed,
+        Ok(if tally.is_clean() {
+            Exit::Pass
+        } else {
+            Exit::InfrastructureFailed
         })
     }
 }

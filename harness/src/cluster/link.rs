@@ -196,9 +196,12 @@ impl LinkShared {
             FromAgent::Response { id, result } => self.answer(id, result, payload),
             FromAgent::Event(AgentEvent::Output { process }) => {
                 let is_end = payload.is_empty();
-                let output = |sink: &mut ProcessSink| match is_end {
-                    true => sink.output.take(),
-                    false => sink.output.clone(),
+                let output = |sink: &mut ProcessSink| {
+                    if is_end {
+                        sink.output.take()
+                    } else {
+                        sink.output.clone()
+                    }
                 };
                 let output = self.state().processes.get_mut(&process).and_then(output);
                 if let Some(output) = output {

@@ -64,9 +64,10 @@ pub(super) async fn up(
             settings: settings.clone(),
             program_hash: program_hash.clone(),
             mode,
-            shares: match settings.has_twin {
-                true => Shares::of(&twins::as_twin(spec), mode, settings.layer),
-                false => Shares::of(spec, mode, settings.layer),
+            shares: if settings.has_twin {
+                Shares::of(&twins::as_twin(spec), mode, settings.layer)
+            } else {
+                Shares::of(spec, mode, settings.layer)
             },
             events: broadcast::channel(EVENT_CAPACITY).0,
             limitations: mode.limitations(&tried),

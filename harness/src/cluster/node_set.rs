@@ -75,9 +75,10 @@ impl NodeSet {
 }
 
 fn settle(problems: Vec<String>) -> Result<(), ClusterError> {
-    match problems.is_empty() {
-        true => Ok(()),
-        false => Err(ClusterError::Left { problems }),
+    if problems.is_empty() {
+        Ok(())
+    } else {
+        Err(ClusterError::Left { problems })
     }
 }
 

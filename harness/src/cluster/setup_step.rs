@@ -125,9 +125,10 @@ impl SetupStep {
 }
 
 fn size(bytes: u64) -> String {
-    match bytes < 1 << 20 {
-        true => format!("{} KiB", bytes.div_ceil(1 << 10)),
-        false => mebibytes(bytes),
+    if bytes < 1 << 20 {
+        format!("{} KiB", bytes.div_ceil(1 << 10))
+    } else {
+        mebibytes(bytes)
     }
 }
 

@@ -171,14 +171,13 @@ fn names(spec: &Spec, problems: &mut Problems) {
         if let Some(other) = spec.faults[..index].iter().find(same) {
             let (one, one_kind) = (&other.name, other.kind.name());
             let (two, two_kind) = (&fault.name, fault.kind.name());
-            let problem = match one_kind == two_kind {
-                true => {
-                    format!("`{one}` and `{two}` are both {one_kind} at the same place and time")
-                }
-                false => format!(
+            let problem = if one_kind == two_kind {
+                format!("`{one}` and `{two}` are both {one_kind} at the same place and time")
+            } else {
+                format!(
                     "`{one}` ({one_kind}) and `{two}` ({two_kind}) set the same limits at the same place and time, expected \
                      one of them"
-                ),
+                )
             };
             problems.add(at.key("type"), problem);
         }

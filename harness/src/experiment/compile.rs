@@ -112,9 +112,10 @@ pub(super) fn compile(
             .into_iter()
             .map(|problem| locate(&root, problem)),
     );
-    match problems.is_empty() {
-        true => Ok(experiment),
-        false => Err(Diagnostics::of_all(source, problems)),
+    if problems.is_empty() {
+        Ok(experiment)
+    } else {
+        Err(Diagnostics::of_all(source, problems))
     }
 }
 

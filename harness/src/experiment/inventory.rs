@@ -158,8 +158,9 @@ fn machines(
             }
         }
     }
-    match problems.is_empty() {
-        true => Ok(ssh),
-        false => Err(problems),
+    if problems.is_empty() {
+        Ok(ssh)
+    } else {
+        Err(problems)
     }
 }

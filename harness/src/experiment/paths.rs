@@ -19,9 +19,10 @@ pub(super) enum Nodes {
 
 impl Nodes {
     pub(super) fn of(root: &YamlNode) -> Nodes {
-        match sets_remote_cluster(root) {
-            true => Nodes::Remote,
-            false => Nodes::Local,
+        if sets_remote_cluster(root) {
+            Nodes::Remote
+        } else {
+            Nodes::Local
         }
     }
 }
@@ -85,9 +86,10 @@ impl PathResolver<'_> {
             YamlValue::List(elements) => {
                 // In a command line, only the program is known to be a file.
                 let is_scalar = |element: &YamlNode| matches!(element.value, YamlValue::Scalar(_));
-                let files = match is_command_line(path) && elements.iter().all(is_scalar) {
-                    true => 1,
-                    false => elements.len(),
+                let files = if is_command_line(path) && elements.iter().all(is_scalar) {
+                    1
+                } else {
+                    elements.len()
                 };
                 let files = elements.iter_mut().take(files);
                 files.for_each(|element| self.settle(element, path));
@@ -167,9 +169,10 @@ pub(super) fn absolute(text: &str, folder: &Path) -> String {
         return text.to_owned();
     }
     let path = expand_tilde(text).unwrap_or_else(|| folder.join(text));
-    let path = match !path.exists() && Path::new(text).exists() {
-        true => PathBuf::from(text),
-        false => path,
+    let path = if !path.exists() && Path::new(text).exists() {
+        PathBuf::from(text)
+    } else {
+        path
     };
     let whole = std::path::absolute(path).ok();
     let whole = whole.and_then(|path| path.into_os_string().into_string().ok());

@@ -65,9 +65,10 @@ impl Diagnostics {
         let (line, column) = self.source.line_and_column(start);
         let (code, line_start) = self.source.line_at(start);
         let at = format!("{}:{line}:{column}", visible(&self.source.name));
-        let (at, number) = match self.source.is_option(start) {
-            true => ("command line".to_owned(), String::new()),
-            false => (at, line.to_string()),
+        let (at, number) = if self.source.is_option(start) {
+            ("command line".to_owned(), String::new())
+        } else {
+            (at, line.to_string())
         };
         let margin = " ".repeat(number.len());
         let in_line = |offset: usize| offset.saturating_sub(line_start).min(code.len());

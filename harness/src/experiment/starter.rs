@@ -81,9 +81,10 @@ pub fn of_target(name: &str) -> Option<String> {
         None => serde_yaml::to_string(&[&spec]).expect("settings are plain data"),
     };
     let text = with_targets(&written);
-    Some(match spec.target().roles().contains(&Role::Follower) {
-        true => text,
-        false => text.replace("role: follower", "role: leader"),
+    Some(if spec.target().roles().contains(&Role::Follower) {
+        text
+    } else {
+        text.replace("role: follower", "role: leader")
     })
 }
 

@@ -54,13 +54,14 @@ impl Experiment {
             && keys.clone().all(is_of_ycsb)
         {
             let first = self.cells[0].workload.keys;
-            spec.workload.keys = match keys.all(|keys| keys == first) {
-                true => first,
+            spec.workload.keys = if keys.all(|keys| keys == first) {
+                first
+            } else {
                 // Each workload of the sweep has its own distribution.
-                false => Keys::Ycsb {
+                Keys::Ycsb {
                     count,
                     distribution: None,
-                },
+                }
             };
         }
         spec

@@ -26,11 +26,10 @@ pub async fn inject(
     let facts = node::facts::Facts::gather()
         .map_err(|error| InjectError::Fault(format!("cannot inspect this machine: {error}")))?;
     if let Availability::No { reason, nearest } = available(kind, &facts, Topology::Shared) {
-        let reason = match kind.is_network_related() {
-            true => {
-                "a single process shares its network interfaces with other processes".to_owned()
-            }
-            false => reason,
+        let reason = if kind.is_network_related() {
+            "a single process shares its network interfaces with other processes".to_owned()
+        } else {
+            reason
         };
         let no = Availability::No { reason, nearest };
         return Err(InjectError::Fault(format!("{kind} on process {pid}: {no}")));
@@ -40,9 +39,12 @@ pub async fn inject(
     let order = order(node, "inject", kind);
     let done = run_fault(node, order, length, stop, &mut on_event).await;
     let given_back = adopted.release().await;
-    done.map_err(|source| match is_foreign(pid) {
-        true => InjectError::Foreign { pid, source },
-        false => source.into(),
+    done.map_err(|source| {
+        if is_foreign(pid) {
+            InjectError::Foreign { pid, source }
+        } else {
+            source.into()
+        }
     })?;
     Ok(given_back?)
 }

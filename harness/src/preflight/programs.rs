@@ -159,13 +159,16 @@ impl Programs {
         let missing = self
             .missing(node, LOOK_UP_FILES, &files, &BTreeMap::new())
             .await?;
-        Ok(missing.and_then(|missing| match missing.is_empty() {
-            true => Ok(()),
-            false => Err(format!(
-                "its build was not found ({}); {}, or name its folder with `path`",
-                missing.join(", "),
-                target.how_to_install()
-            )),
+        Ok(missing.and_then(|missing| {
+            if missing.is_empty() {
+                Ok(())
+            } else {
+                Err(format!(
+                    "its build was not found ({}); {}, or name its folder with `path`",
+                    missing.join(", "),
+                    target.how_to_install()
+                ))
+            }
         }))
     }
 

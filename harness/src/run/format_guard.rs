@@ -48,9 +48,10 @@ pub(crate) fn check(
             words.join(",")
         ));
     }
-    match problems.is_empty() {
-        true => Ok(asked),
-        false => Err(RunError::Format(problems.join("\n"))),
+    if problems.is_empty() {
+        Ok(asked)
+    } else {
+        Err(RunError::Format(problems.join("\n")))
     }
 }
 

@@ -64,9 +64,10 @@ pub(super) struct ProgressDisplay {
 
 impl ProgressDisplay {
     pub(super) fn new(verbosity: Verbosity) -> ProgressDisplay {
-        let target = match verbosity.shows_trials() && is_rich_terminal() {
-            true => ProgressDrawTarget::stderr(),
-            false => ProgressDrawTarget::hidden(),
+        let target = if verbosity.shows_trials() && is_rich_terminal() {
+            ProgressDrawTarget::stderr()
+        } else {
+            ProgressDrawTarget::hidden()
         };
         let bar = ProgressBar::with_draw_target(None, target);
         let style =
@@ -113,9 +114,10 @@ impl ProgressDisplay {
             bar.enable_steady_tick(Duration::from_millis(500));
         });
         let trials = if all == 1 { "trial" } else { "trials" };
-        let rest = match open < all {
-            true => format!(", {open} of them still to do"),
-            false => String::new(),
+        let rest = if open < all {
+            format!(", {open} of them still to do")
+        } else {
+            String::new()
         };
         let time = minutes(self.later);
         self.say(&match longest {
@@ -181,15 +183,16 @@ impl ProgressDisplay {
             None => (format!(" of {}", self.trials), left),
             Some(_) => (String::new(), format!("at most {left}")),
         };
-        self.say(&match has_twin {
-            false => format!("trial {}{of}: {} ({left} left)", done + 1, planned.id),
-            true => format!(
+        self.say(&if has_twin {
+            format!(
                 "trials {} and {}{of}: {}/{}, both sides at once; the lines show the candidate ({left} left)",
                 done + 1,
                 done + 2,
                 planned.cell.name_of_both_sides(),
                 planned.id.number
-            ),
+            )
+        } else {
+            format!("trial {}{of}: {} ({left} left)", done + 1, planned.id)
         });
     }
 

@@ -55,12 +55,12 @@ impl Masker {
     fn add(&mut self, value: &str, public: &str) {
         // Messages quote single lines.
         for line in value.lines().map(str::trim).filter(|line| !line.is_empty()) {
-            let set = match line.len() < MIN_DISTINCT_LENGTH
-                || is_ordinary(line) && public.contains(line)
-            {
-                true => &mut self.ambiguous,
-                false => &mut self.distinct,
-            };
+            let set =
+                if line.len() < MIN_DISTINCT_LENGTH || is_ordinary(line) && public.contains(line) {
+                    &mut self.ambiguous
+                } else {
+                    &mut self.distinct
+                };
             let decoded = percent_encoding::percent_decode_str(line).decode_utf8_lossy();
             set.extend([
                 line.to_owned(),

@@ -155,9 +155,10 @@ impl Deployment {
     ) -> Result<Option<String>, TrialError> {
         self.form().await?;
         let has_leader = !self.target.target().roles().is_empty();
-        let settled = match has_leader {
-            true => Roles::settled,
-            false => Roles::ready,
+        let settled = if has_leader {
+            Roles::settled
+        } else {
+            Roles::ready
         };
         self.until(roles, settled).await?;
         let deadline = Instant::now() + self.target.target().start_within().duration();

@@ -214,9 +214,10 @@ pub(super) async fn drive(
                     observer.child_exits(node, children)?;
                 }
             }
-            Some((node, is_silent)) = second_polls.next() => match is_silent {
-                true => observer.service.hung(node),
-                false => drop(doubted.remove(node)),
+            Some((node, is_silent)) = second_polls.next() => if is_silent {
+                observer.service.hung(node)
+            } else {
+                drop(doubted.remove(node))
             },
             () = sleep_until(zero + phases.next_moment()) => match phases.begin_next() {
                 Some(phase) => {

@@ -124,11 +124,10 @@ fn package_hint(package: Option<&str>) -> String {
 }
 
 fn foreground_hint(may_have_detached: bool) -> &'static str {
-    match may_have_detached {
-        true => {
-            ": if it goes into the background as a daemon, turn that off, because the program of `start` must stay in the \
+    if may_have_detached {
+        ": if it goes into the background as a daemon, turn that off, because the program of `start` must stay in the \
              foreground"
-        }
-        false => "",
+    } else {
+        ""
     }
 }

@@ -172,9 +172,10 @@ impl Session<'_> {
                 let is_unnamed = |name: &&NodeName| {
                     target.endpoints() != Some(Endpoints::Member((*name).clone()))
                 };
-                let entry = match at_follower {
-                    true => followers.map(|(name, _)| name).min_by_key(is_unnamed),
-                    false => self.roles.leader().or(roles.keys().next()),
+                let entry = if at_follower {
+                    followers.map(|(name, _)| name).min_by_key(is_unnamed)
+                } else {
+                    self.roles.leader().or(roles.keys().next())
                 };
                 let Some(entry) = entry.cloned() else {
                     continue;
@@ -236,9 +237,10 @@ impl Session<'_> {
         (path.latency_ms, path.delay_ms) = (latency, delay.duration().as_micros() as f64 / 1e3);
         let mut outcome = Ok(());
         if path.delay_ms < MIN_DELAY_PER_LATENCY * latency {
-            let advice = match MIN_DELAY_PER_LATENCY * latency <= MAX_DELAY_MS {
-                true => "choose a longer --delay",
-                false => "configure the system to answer sooner",
+            let advice = if MIN_DELAY_PER_LATENCY * latency <= MAX_DELAY_MS {
+                "choose a longer --delay"
+            } else {
+                "configure the system to answer sooner"
             };
             let reason = format!(
                 "a request takes {latency:.0} ms even without a delay, which could hide a delay of {delay}; {advice}"

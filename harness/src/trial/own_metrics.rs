@@ -70,13 +70,15 @@ impl<'a> MetricPolls<'a> {
             .unwrap_or_default();
         let at = recorder.time(clock::now());
         for (name, is_counter, series) in metrics.read(&said) {
-            let value = series.and_then(|series| match is_counter {
-                true => self
-                    .counters
-                    .entry((node, name.to_owned()))
-                    .or_default()
-                    .update(series),
-                false => Some(series.sum()),
+            let value = series.and_then(|series| {
+                if is_counter {
+                    self.counters
+                        .entry((node, name.to_owned()))
+                        .or_default()
+                        .update(series)
+                } else {
+                    Some(series.sum())
+                }
             });
             if let Some(value) = value {
                 self.seen.insert(name.to_owned());

@@ -15,9 +15,10 @@ fn inject(lab: &Lab, bystander: &Bystander, fault: &[&str]) -> Program {
 
 /// Returns the root of the CPU cgroup hierarchy, and the name of its quota file.
 fn quotas() -> (&'static Path, &'static str) {
-    match Path::new("/sys/fs/cgroup/cpu").exists() {
-        true => (Path::new("/sys/fs/cgroup/cpu"), "cpu.cfs_quota_us"),
-        false => (Path::new("/sys/fs/cgroup"), "cpu.max"),
+    if Path::new("/sys/fs/cgroup/cpu").exists() {
+        (Path::new("/sys/fs/cgroup/cpu"), "cpu.cfs_quota_us")
+    } else {
+        (Path::new("/sys/fs/cgroup"), "cpu.max")
     }
 }
 

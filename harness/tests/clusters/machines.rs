@@ -20,9 +20,12 @@ fn groups(state: &TestState) -> Vec<PathBuf> {
     fn below(dir: &Path, name: &str) -> Vec<PathBuf> {
         let entries = fs::read_dir(dir).into_iter().flatten().flatten();
         let dirs = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
-        dirs.flat_map(|entry| match entry.file_name() == name {
-            true => vec![entry.path(), entry.path().join("server")],
-            false => below(&entry.path(), name),
+        dirs.flat_map(|entry| {
+            if entry.file_name() == name {
+                vec![entry.path(), entry.path().join("server")]
+            } else {
+                below(&entry.path(), name)
+            }
         })
         .collect()
     }

@@ -94,10 +94,11 @@ fn copy(from: &Path, to: &Path) -> u64 {
         if entry.file_name() == "figures" || entry.file_name() == "report.html" {
             continue;
         }
-        size += match entry.path().is_dir() {
-            true => copy(&entry.path(), &to),
+        size += if entry.path().is_dir() {
+            copy(&entry.path(), &to)
+        } else {
             // Round up to whole pages.
-            false => fs::copy(entry.path(), to).unwrap().next_multiple_of(4096),
+            fs::copy(entry.path(), to).unwrap().next_multiple_of(4096)
         };
     }
     size

@@ -40,9 +40,10 @@ fn files(folder: &Path) -> Vec<PathBuf> {
     for entry in fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
         let name = Path::new(path.file_name().unwrap());
-        match path.is_dir() {
-            true => found.extend(files(&path).iter().map(|file| name.join(file))),
-            false => found.push(name.to_owned()),
+        if path.is_dir() {
+            found.extend(files(&path).iter().map(|file| name.join(file)))
+        } else {
+            found.push(name.to_owned())
         }
     }
     found

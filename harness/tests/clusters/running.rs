@@ -33,7 +33,7 @@ fn commands_inspect_a_running_cluster() {
         // Other tests may have clusters on this machine too, so a bare node name is unique only within this state directory.
         let full = format!("{}/s1", state.run());
         let here = running::list(&state.state_dir()).unwrap();
-        let here: Vec<LiveNode> = here.into_iter().map(LiveNode::Here).collect();
+        let here: Vec<LiveNode> = here.into_iter().map(LiveNode::Local).collect();
         assert_eq!(running::find(&here, "s1").unwrap().full_name(), full);
         let exec = |argv: &[&str]| depbench(&state, &[&["exec", &full, "--"], argv].concat());
 

@@ -89,16 +89,15 @@ fn a_figure_of_the_papers_on_some_of_the_machines() {
 fn a_whole_experiment() {
     let Some(hosts) = Hosts::bare(4) else { return };
     let file = hosts.experiment("whole", &slow("2s"));
-    let targets = match needs_program("etcd over SSH", "etcd") {
-        true => {
-            change(
-                &file,
-                "[{depfast-raft: {}}]",
-                "[{depfast-raft: {}}, {etcd: {}}]",
-            );
-            2
-        }
-        false => 1,
+    let targets = if needs_program("etcd over SSH", "etcd") {
+        change(
+            &file,
+            "[{depfast-raft: {}}]",
+            "[{depfast-raft: {}}, {etcd: {}}]",
+        );
+        2
+    } else {
+        1
     };
     let run = hosts.run_valid(&file);
     let trials = run.trials().unwrap();

@@ -67,9 +67,10 @@ fn run(
             invalid,
         } = behaviour(planned);
         let mut cell = Cell::new(name(planned).to_owned().leak(), rate, median_ms, left);
-        cell.phases = match planned.faults.is_empty() {
-            true => &[(Phase::Baseline, 2)],
-            false => &[(Phase::Baseline, 2), (Phase::Fault, 2)],
+        cell.phases = if planned.faults.is_empty() {
+            &[(Phase::Baseline, 2)]
+        } else {
+            &[(Phase::Baseline, 2), (Phase::Fault, 2)]
         };
         for setting in &planned.settings {
             cell = cell.setting(setting.path.clone().leak(), setting.value.clone());

@@ -120,9 +120,10 @@ fn draw(series: &[LoadCurve], limits: &AxisLimits, limitations: &[String]) -> Sc
                 Vec::from_iter(known().map(|(load, latency)| Point(x.at(load.rps), y.at(latency))));
             scene.line(points.clone(), stroke);
             for (point, (load, latency)) in points.into_iter().zip(known()) {
-                let (shape, words) = match latency.is_finite() {
-                    true => (shape, format!("{latency:.3} ms")),
-                    false => (Shape::Cross, "not served".to_owned()),
+                let (shape, words) = if latency.is_finite() {
+                    (shape, format!("{latency:.3} ms"))
+                } else {
+                    (Shape::Cross, "not served".to_owned())
                 };
                 let hint = format!("{} clients: {:.0}/s, {words}", load.clients, load.rps);
                 scene.mark(point, shape, stroke.color, Some(hint));
@@ -162,9 +163,10 @@ fn label_loads(scene: &mut Scene, x: &Scale, y: &Scale, loads: &[LoadPoint], col
         // would cross the axis there, it goes to the lower right.
         let mark = Point(x.at(load.rps), y.at(highest));
         let room = mark.0 - x.at(0.0) - 6.0;
-        let (at, anchor) = match font::width(&load.clients.to_string(), NOTE) < room {
-            true => (Point(mark.0 - 4.5, mark.1 - 4.0), Anchor::End),
-            false => (Point(mark.0 + 5.0, mark.1 + 9.0), Anchor::Start),
+        let (at, anchor) = if font::width(&load.clients.to_string(), NOTE) < room {
+            (Point(mark.0 - 4.5, mark.1 - 4.0), Anchor::End)
+        } else {
+            (Point(mark.0 + 5.0, mark.1 + 9.0), Anchor::Start)
         };
         if placed
             .iter()

@@ -103,11 +103,10 @@ pub(crate) fn described(figure: &FigureData, limitations: &[String]) -> Figure {
     } else {
         ""
     };
-    let ratios = match spec.panels.iter().any(|panel| panel.relative) {
-        true => {
-            " A ratio compares a fault with its own baseline, and its whiskers are its 95 % interval."
-        }
-        false => "",
+    let ratios = if spec.panels.iter().any(|panel| panel.relative) {
+        " A ratio compares a fault with its own baseline, and its whiskers are its 95 % interval."
+    } else {
+        ""
     };
     let caption = format!(
         "Medians over the valid trials, with whiskers from the smallest to the largest.{ratios}{published}"

@@ -61,9 +61,10 @@ pub(crate) fn timeline(
     let time = Scale::up_to(end.seconds(), (LEFT, RIGHT), 8);
     let tells = |latency: Pick| trial.slots.iter().any(|slot| latency(slot).is_some());
     // Some load programs report only the mean.
-    let typical: (&str, Pick) = match tells(|slot| slot.mean_ms) && !tells(|slot| slot.p50_ms) {
-        true => ("mean", |slot| slot.mean_ms),
-        false => ("p50", |slot| slot.p50_ms),
+    let typical: (&str, Pick) = if tells(|slot| slot.mean_ms) && !tells(|slot| slot.p50_ms) {
+        ("mean", |slot| slot.mean_ms)
+    } else {
+        ("p50", |slot| slot.p50_ms)
     };
     let mut keys = vec![(LegendSymbol::Line(P50, None), typical.0.to_owned())];
     if tells(|slot| slot.p99_ms) {

@@ -39,9 +39,12 @@ pub(crate) fn glyphs(text: &str) -> Vec<Glyph> {
     let seen = ParagraphBidiInfo::reorder_visual(&levels).into_iter();
     let mut line = Vec::new();
     let mut along = 0.0;
-    for c in seen.map(|index| match levels[index].is_rtl() {
-        true => mirrored(read[index]),
-        false => read[index],
+    for c in seen.map(|index| {
+        if levels[index].is_rtl() {
+            mirrored(read[index])
+        } else {
+            read[index]
+        }
     }) {
         if is_invisible(c) {
             continue;

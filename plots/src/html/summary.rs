@@ -111,9 +111,10 @@ fn as_mean(mut number: Number) -> Number {
 
 /// Formats a latency in milliseconds. An infinite latency means that the request was not served.
 pub(super) fn latency(milliseconds: f64) -> String {
-    match milliseconds.is_finite() {
-        true => significant(milliseconds),
-        false => NOT_SERVED.to_owned(),
+    if milliseconds.is_finite() {
+        significant(milliseconds)
+    } else {
+        NOT_SERVED.to_owned()
     }
 }
 
@@ -141,9 +142,12 @@ fn of_spread(spread: MedianRange, show: fn(f64) -> String) -> Number {
 }
 
 fn of_ratio(ratio: Ratio) -> Number {
-    let number = |value: f64| match value.is_finite() {
-        true => format!("{value:.2}"),
-        false => "∞".to_owned(),
+    let number = |value: f64| {
+        if value.is_finite() {
+            format!("{value:.2}")
+        } else {
+            "∞".to_owned()
+        }
     };
     let spread = match ratio.interval {
         _ if ratio.range.0.is_infinite() => String::new(),
@@ -151,9 +155,10 @@ fn of_ratio(ratio: Ratio) -> Number {
         None => String::new(),
     };
     Number {
-        value: match ratio.estimate.is_finite() {
-            true => format!("{}×", number(ratio.estimate)),
-            false => NOT_SERVED.to_owned(),
+        value: if ratio.estimate.is_finite() {
+            format!("{}×", number(ratio.estimate))
+        } else {
+            NOT_SERVED.to_owned()
         },
         spread,
     }

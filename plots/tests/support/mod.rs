@@ -193,11 +193,10 @@ pub(crate) fn write_trial(
                 Phase::Recovery => (0.75 + 0.12 * (at - start)).min(1.0),
                 _ => 1.0,
             };
-            let rate = match out {
-                true => 0.0,
-                false => {
-                    cell.rate * share * settling * trial_factor * (1.0 + 0.03 * noise.normal())
-                }
+            let rate = if out {
+                0.0
+            } else {
+                cell.rate * share * settling * trial_factor * (1.0 + 0.03 * noise.normal())
             };
             let mut interval =
                 Interval::new(span.phase, seconds(at), Span::seconds(1), OpKind::Write);

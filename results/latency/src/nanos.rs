@@ -27,9 +27,10 @@ impl Latency {
     pub fn decode_logged(text: &str) -> Result<Latency, LatencyError> {
         let histogram = Latency::decode_histogram(text)?;
         // Logs of version 0.1.0 hold microseconds. The histogram's upper bound reveals the unit.
-        Ok(match histogram.high() > Latency::HIGHEST_US {
-            true => from_nanos(&histogram),
-            false => Latency::from_histogram(&histogram),
+        Ok(if histogram.high() > Latency::HIGHEST_US {
+            from_nanos(&histogram)
+        } else {
+            Latency::from_histogram(&histogram)
         })
     }
 }

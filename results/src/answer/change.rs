@@ -78,9 +78,10 @@ impl Change {
             let nearest = fitting.min_by(|a, b| distance(*a).total_cmp(&distance(*b)));
             return Change::About(nearest.unwrap_or(ratio));
         }
-        match high < 1.0 {
-            true => Change::FellTo(high),
-            false => Change::RoseTo(low),
+        if high < 1.0 {
+            Change::FellTo(high)
+        } else {
+            Change::RoseTo(low)
         }
     }
 

@@ -12,12 +12,13 @@ pub(super) fn sentences(cell: &CellAnalysis) -> Vec<String> {
         let exits = Vec::from_iter(all.filter(|exit| exit.restarted == restarted));
         let first = exits.first()?;
         let (node, cause, seconds) = (&first.node, &first.cause, first.at.seconds());
-        let (noun, what) = match restarted {
-            true => (
+        let (noun, what) = if restarted {
+            (
                 "restart",
                 format!("the system restarted a server on {node}"),
-            ),
-            false => ("exit", format!("the member on {node} exited")),
+            )
+        } else {
+            ("exit", format!("the member on {node} exited"))
         };
         let words = first.last_words.as_ref().filter(|_| !restarted);
         let words = words.map_or(String::new(), |words| {

@@ -32,9 +32,10 @@ pub(super) struct Finding {
 impl Finding {
     /// Returns an opening for another sentence about this cell, such as `For etcd with one follower at 5 % of its CPU`.
     pub(super) fn situation(&self) -> String {
-        match self.name.is_empty() {
-            true => self.condition.clone(),
-            false => format!("For {} {}", self.name, self.condition.replacen('W', "w", 1)),
+        if self.name.is_empty() {
+            self.condition.clone()
+        } else {
+            format!("For {} {}", self.name, self.condition.replacen('W', "w", 1))
         }
     }
 

@@ -50,9 +50,10 @@ impl Answer {
 }
 
 fn paragraph(Paragraph { name, text, .. }: &Paragraph) -> String {
-    match name.is_empty() {
-        true => format!("\n{}\n", markdown_text(text)),
-        false => format!("\n**{}:** {}\n", markdown_text(name), markdown_text(text)),
+    if name.is_empty() {
+        format!("\n{}\n", markdown_text(text))
+    } else {
+        format!("\n**{}:** {}\n", markdown_text(name), markdown_text(text))
     }
 }
 

@@ -73,12 +73,13 @@ impl Overview {
                 }
             }
         }
-        let condition = match findings
+        let condition = if findings
             .iter()
             .all(|finding| finding.condition == first.condition)
         {
-            true => &first.condition,
-            false => "With the fault of each cell",
+            &first.condition
+        } else {
+            "With the fault of each cell"
         };
         let order = match findings.len() {
             count if count > MAX_ROWS => format!(" (the worst {MAX_ROWS} of {count} cells)"),

@@ -99,9 +99,10 @@ fn grouped<K: PartialEq, T>(all: impl Iterator<Item = (K, T)>) -> Vec<(K, Vec<T>
 
 /// Formats a cell's name as ` (etcd, clients 8)`. An empty name stays empty.
 fn in_brackets(name: &str) -> String {
-    match name.is_empty() {
-        true => String::new(),
-        false => format!(" ({name})"),
+    if name.is_empty() {
+        String::new()
+    } else {
+        format!(" ({name})")
     }
 }
 
@@ -148,9 +149,10 @@ fn crashes(analysis: &Analysis, findings: &[Finding]) -> Vec<String> {
         if cell.verdicts().is_empty() && analysis.is_claimed_to_crash(&cell.id) {
             return None;
         }
-        let broken = match cell.verdicts().is_empty() {
-            true => "",
-            false => ", which violates all of its expectations",
+        let broken = if cell.verdicts().is_empty() {
+            ""
+        } else {
+            ", which violates all of its expectations"
         };
         Some(format!(
             "{}, the system {}{broken}",

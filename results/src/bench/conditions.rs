@@ -18,9 +18,10 @@ impl fmt::Display for Conditions<'_> {
         }
         for node in &environment.nodes {
             let cpus: Vec<String> = node.pinned_to.iter().map(ToString::to_string).collect();
-            let cpus = match cpus.is_empty() {
-                true => "any CPU".to_owned(),
-                false => format!("CPU {}", cpus.join(",")),
+            let cpus = if cpus.is_empty() {
+                "any CPU".to_owned()
+            } else {
+                format!("CPU {}", cpus.join(","))
             };
             let budget = node.budget.as_deref().unwrap_or("no budget");
             writeln!(f, "  {} on {cpus}, {budget}, {}", node.node, node.disk)?;

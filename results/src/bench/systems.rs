@@ -199,9 +199,10 @@ impl fmt::Display for SystemComparison {
                 writeln!(f, "  {beyond}")?;
             }
             if let Some(open) = &system.open {
-                let carried = match self.is_sustained(open) {
-                    true => String::new(),
-                    false => format!("  only {}/s were served", table::thousands(open.carried)),
+                let carried = if self.is_sustained(open) {
+                    String::new()
+                } else {
+                    format!("  only {}/s were served", table::thousands(open.carried))
                 };
                 let offered = table::thousands(self.offered);
                 let (p50, p99) = (Metric::P50.show(open.p50), Metric::P99.show(open.p99));
@@ -229,12 +230,13 @@ impl fmt::Display for SystemComparison {
             )?;
             if let (Some(ours), Some(theirs)) = (&first.open, &other.open) {
                 let offered = table::thousands(self.offered);
-                match self.is_sustained(ours) && self.is_sustained(theirs) {
-                    true => write!(f, ", p99 at {offered}/s {:.2}x", ours.p99 / theirs.p99),
-                    false => write!(
+                if self.is_sustained(ours) && self.is_sustained(theirs) {
+                    write!(f, ", p99 at {offered}/s {:.2}x", ours.p99 / theirs.p99)
+                } else {
+                    write!(
                         f,
                         ", p99 at {offered}/s not comparable: at least one system could not sustain that rate"
-                    ),
+                    )
                 }?;
             }
         }

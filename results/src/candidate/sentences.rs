@@ -67,12 +67,13 @@ impl CandidateComparison {
             .iter()
             .filter(|metric| !metric.is_judged && self.crashed_in(metric).is_none());
         let others = Vec::from_iter(others.map(|metric| metric.clause(&self.percent())));
-        let others = match others.is_empty() {
-            true => String::new(),
-            false => format!(
+        let others = if others.is_empty() {
+            String::new()
+        } else {
+            format!(
                 " The following does not count for the verdict: {}.",
                 others.join(", and ")
-            ),
+            )
         };
         let pairs = match self.pairs {
             1 => "1 pair".to_owned(),
@@ -112,9 +113,10 @@ impl CandidateComparison {
                 reference,
                 candidate,
                 ratio.map_or("-".to_owned(), |ratio| ratio.show(2)),
-                match metric.is_judged {
-                    true => result,
-                    false => format!("{result} (not judged)"),
+                if metric.is_judged {
+                    result
+                } else {
+                    format!("{result} (not judged)")
                 },
             ]);
         }

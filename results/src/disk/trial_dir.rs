@@ -155,9 +155,10 @@ impl TrialDir {
     }
 
     fn ending(&self) -> Ending {
-        match self.record.is_complete() {
-            true => Ending::Whole,
-            false => Ending::MayBeTorn,
+        if self.record.is_complete() {
+            Ending::Whole
+        } else {
+            Ending::MayBeTorn
         }
     }
 }

@@ -214,9 +214,10 @@ impl Inference {
             |set: &&Members| !set.is_empty() && !self.gradient(set).is_some_and(Gradient::is_final);
         let mut open = Vec::from_iter(sets.iter().filter(is_open).cloned());
         open.dedup();
-        match open.is_empty() {
-            true => Ok(()),
-            false => Err(Stop::Needs(open)),
+        if open.is_empty() {
+            Ok(())
+        } else {
+            Err(Stop::Needs(open))
         }
     }
 

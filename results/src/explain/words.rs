@@ -165,9 +165,10 @@ impl Explanation {
 impl RequestPath {
     /// Returns the subject of a sentence, such as "A write at the leader s1".
     pub fn subject(&self) -> String {
-        match self.components.contains_key(&Component::Answer) {
-            true => format!("A {}", self.operation),
-            false => format!("A {} at {}", self.operation, self.member(&self.entry)),
+        if self.components.contains_key(&Component::Answer) {
+            format!("A {}", self.operation)
+        } else {
+            format!("A {} at {}", self.operation, self.member(&self.entry))
         }
     }
 

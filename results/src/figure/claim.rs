@@ -130,9 +130,10 @@ impl ClaimSpec {
 
     /// Returns the published bounds: first the one that a slower system misses, then the one that a faster system misses.
     fn sides(&self) -> (Option<Factor>, Option<Factor>) {
-        match self.of.more_is_better() {
-            true => (self.at_least, self.at_most),
-            false => (self.at_most, self.at_least),
+        if self.of.more_is_better() {
+            (self.at_least, self.at_most)
+        } else {
+            (self.at_most, self.at_least)
         }
     }
 

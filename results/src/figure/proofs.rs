@@ -41,9 +41,10 @@ impl Proof {
             of_fault(EventKind::Warning),
         );
         Ok(Proof {
-            verdict: match effective.is_some() && doubt.is_none() {
-                true => BoundVerdict::Inside,
-                false => BoundVerdict::Undecided,
+            verdict: if effective.is_some() && doubt.is_none() {
+                BoundVerdict::Inside
+            } else {
+                BoundVerdict::Undecided
             },
             injected: effective.unwrap_or_default(),
             probes: doubt.map_or_else(|| probes(dir), Ok)?,

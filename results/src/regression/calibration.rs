@@ -68,9 +68,10 @@ impl Calibration {
                 Ok(harms) => {
                     proposed += 1;
                     let harm = harms.into_iter().fold(0.0, f64::max);
-                    let bound = match of.more_is_better() {
-                        true => format!("at_least: {:.2}x", (100.0 / harm).floor() / 100.0),
-                        false => format!("at_most: {:.2}x", (100.0 * harm).ceil() / 100.0),
+                    let bound = if of.more_is_better() {
+                        format!("at_least: {:.2}x", (100.0 / harm).floor() / 100.0)
+                    } else {
+                        format!("at_most: {:.2}x", (100.0 * harm).ceil() / 100.0)
                     };
                     format!("  - {{of: {of}, {bound}{op}, during: {phase}, target: {target}}} # from {values} values")
                 }

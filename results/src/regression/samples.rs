@@ -105,9 +105,10 @@ impl MetricSamples {
         };
         for trial in cell.valid_trials() {
             let own = trial.interference.noise(phase);
-            let baseline = match relative {
-                true => trial.interference.noise(Phase::Baseline),
-                false => 0.0,
+            let baseline = if relative {
+                trial.interference.noise(Phase::Baseline)
+            } else {
+                0.0
             };
             for value in samples.values_in(trial).into_iter().map(stored) {
                 if own + baseline > 0.0 {
@@ -155,9 +156,10 @@ impl MetricSamples {
             group: (index * trials / values.len()) as u32,
         };
         let pairs: Vec<Pair> = values.iter().enumerate().map(pair).collect();
-        let average = match self.of.more_is_better() {
-            true => Average::OfTotals,
-            false => Average::Geometric,
+        let average = if self.of.more_is_better() {
+            Average::OfTotals
+        } else {
+            Average::Geometric
         };
         let joined = Ratio::of_pairs(&pairs, 0, average, Looks::Once);
         self.windows = self.windows.or(joined.map(WindowsRatio::of));

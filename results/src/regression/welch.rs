@@ -199,9 +199,10 @@ mod tests {
     /// Simulates trials. With probability `often`, a background job halves the throughput for a part of the phase.
     fn beside_a_job(random: &mut StdRng, level: f64, often: f64, count: usize) -> MetricSamples {
         let mut trial = |_| {
-            let share = match random.random_bool(often) {
-                true => random.random_range(0.1..1.0),
-                false => 0.0,
+            let share = if random.random_bool(often) {
+                random.random_range(0.1..1.0)
+            } else {
+                0.0
             };
             let swing = (0.125 * random.sample::<f64, _>(StandardNormal)).exp();
             (level * swing * (1.0 - share / 2.0), share)

@@ -80,9 +80,10 @@ impl CellAnalysis {
         let phases = || self.phases.iter().filter(|summary| summary.ops == Ops::All);
         // depbench's own clients always report the number of dropped requests.
         phases().find(|summary| summary.dropped.is_none())?;
-        let failures = match phases().any(|summary| summary.errors.is_none()) {
-            true => "whether requests failed",
-            false => "why requests failed",
+        let failures = if phases().any(|summary| summary.errors.is_none()) {
+            "whether requests failed"
+        } else {
+            "why requests failed"
         };
         let percentiles = phases().any(|summary| summary.latency.is_none() && summary.n > 0);
         let percentiles = percentiles.then_some("the percentiles of a phase");
@@ -105,9 +106,10 @@ impl CellAnalysis {
             let lacked_clients = |summary: &&PhaseSummary| {
                 summary.dropped.is_some() && summary.without_intervals > summary.covered
             };
-            let reason = match trials.iter().any(lacked_clients) {
-                true => "depbench was restarting its clients for most of it",
-                false => "it has no second in which its faults were active as planned",
+            let reason = if trials.iter().any(lacked_clients) {
+                "depbench was restarting its clients for most of it"
+            } else {
+                "it has no second in which its faults were active as planned"
             };
             let what =
                 format!("the {phase} phase is not compared with the baseline, because {reason}");
@@ -254,8 +256,9 @@ if phase == Phase::Fault && (self.tolerance.is_some() || takes_turns) {
 }
 
 fn in_trials(what: String, count: usize, all: usize) -> String {
-    match count == all {
-        true => what,
-        false => format!("{what}, in {count} of {all} trials"),
+    if count == all {
+        what
+    } else {
+        format!("{what}, in {count} of {all} trials")
     }
 }

@@ -144,10 +144,13 @@ fn recovery(slots: &[TimeSlot], events: &[TrialEvent], lost: &LostTime) -> Recov
     };
     after.iter().find(|slot| slot.rps() > normal).map_or_else(
         || Recovery::NotWithin(between(cleared, last.end())),
-        |slot| match lost.within(&(cleared..slot.start)).is_zero() {
-            true => Recovery::After(between(cleared, slot.start)),
-            // The system may have recovered while there were no clients.
-            false => Recovery::Unknown,
+        |slot| {
+            if lost.within(&(cleared..slot.start)).is_zero() {
+                Recovery::After(between(cleared, slot.start))
+            } else {
+                // The system may have recovered while there were no clients.
+                Recovery::Unknown
+            }
         },
     )
 }

@@ -71,9 +71,10 @@ impl FaultActivity {
     /// trial without faults.
     pub(super) fn shows(&self, start: TrialTime, length: Span, faulty: bool) -> bool {
         let in_force = self.in_force(start, length);
-        let overhang = match faulty {
-            true => length.duration().saturating_sub(in_force),
-            false => in_force,
+        let overhang = if faulty {
+            length.duration().saturating_sub(in_force)
+        } else {
+            in_force
         };
         self.spans.is_empty() || overhang <= tolerated_overhang(length.duration())
     }

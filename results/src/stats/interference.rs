@@ -87,9 +87,10 @@ pub(crate) fn heavier_by(a: f64, b: f64) -> f64 {
 /// Returns the largest factor by which noise during `share` of the time is assumed to worsen a metric, if the trials
 /// give no estimate. A short disturbance costs little throughput, but can determine a latency by itself.
 pub(crate) fn max_noise_harm(metric: &Metric, share: f64) -> f64 {
-    match metric.more_is_better() {
-        true => 10_f64.powf(share),
-        false => 100.0,
+    if metric.more_is_better() {
+        10_f64.powf(share)
+    } else {
+        100.0
     }
 }
 

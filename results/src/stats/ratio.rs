@@ -49,9 +49,12 @@ impl Ratio {
 
     /// Formats the ratio with this many decimals, and its interval: `0.95x [0.93, 0.97]`.
     pub fn show(self, decimals: usize) -> String {
-        let number = |value: f64| match value < 1e6 {
-            true => format!("{value:.decimals$}"),
-            false => "∞".to_owned(),
+        let number = |value: f64| {
+            if value < 1e6 {
+                format!("{value:.decimals$}")
+            } else {
+                "∞".to_owned()
+            }
         };
         let spread = self.interval.map_or_else(String::new, |(low, high)| {
             format!(" [{}, {}]", number(low), number(high))

@@ -102,9 +102,10 @@ pub(crate) fn are_twins(block: &[&TrialAnalysis]) -> bool {
 
 pub(crate) fn took(block: &[&TrialAnalysis]) -> Duration {
     let each = block.iter().map(|trial| trial.record.took());
-    match are_twins(block) {
-        true => each.max().unwrap_or_default(),
-        false => each.sum(),
+    if are_twins(block) {
+        each.max().unwrap_or_default()
+    } else {
+        each.sum()
     }
 }
 

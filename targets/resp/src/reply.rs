@@ -144,9 +144,10 @@ pub fn scan_reply(input: &[u8]) -> Result<Option<Scanned<'_>>, Malformed> {
 
 fn extent(input: &[u8]) -> Result<Option<usize>, Malformed> {
     let length = walk(input)?;
-    match input.starts_with(b"*") && length.unwrap_or(input.len()) > MAX_ARRAY_BYTES {
-        true => Err(Malformed::ArrayLength),
-        false => Ok(length),
+    if input.starts_with(b"*") && length.unwrap_or(input.len()) > MAX_ARRAY_BYTES {
+        Err(Malformed::ArrayLength)
+    } else {
+        Ok(length)
     }
 }
 

@@ -99,9 +99,10 @@ impl Target for ReferenceCopilot {
     }
 
     fn roles(&self) -> &'static [Role] {
-        match self.protocol.has_pilots() {
-            true => &[Role::Pilot, Role::Copilot, Role::Follower],
-            false => &[Role::Leader, Role::Follower],
+        if self.protocol.has_pilots() {
+            &[Role::Pilot, Role::Copilot, Role::Follower]
+        } else {
+            &[Role::Leader, Role::Follower]
         }
     }
 
@@ -112,12 +113,13 @@ impl Target for ReferenceCopilot {
     }
 
     fn load_problem(&self, workload: &Workload) -> Option<LoadProblem> {
-        let (most, reason) = match self.protocol.has_pilots() {
-            true => (
+        let (most, reason) = if self.protocol.has_pilots() {
+            (
                 MAX_CLIENT_IDS - SPARE_IDS,
                 "its replicas support no more clients",
-            ),
-            false => (MAX_CONNECTIONS, "its replicas accept no more"),
+            )
+        } else {
+            (MAX_CONNECTIONS, "its replicas accept no more")
         };
         let connections = workload.connections.get();
         if connections > most {
@@ -157,14 +159,11 @@ impl Target for ReferenceCopilot {
     }
 
     fn limitation(&self) -> Option<&'static str> {
-        Some(match self.protocol.has_pilots() {
-            true => {
-                "reference-copilot stores keys and values as integers of 8 bytes, whatever `value` says, and each of its \
+        Some(if self.protocol.has_pilots() {
+            "reference-copilot stores keys and values as integers of 8 bytes, whatever `value` says, and each of its \
                  replicas keeps a CPU busy even when it is idle"
-            }
-            false => {
-                "reference-copilot stores keys and values as integers of 8 bytes, whatever `value` says"
-            }
+        } else {
+            "reference-copilot stores keys and values as integers of 8 bytes, whatever `value` says"
         })
     }
 

@@ -99,9 +99,10 @@ impl WireProtocol for RethinkdbProtocol {
                 return Ok(None);
             };
             self.is_open = &bytes[..end] == b"SUCCESS";
-            return match self.is_open {
-                true => Ok(Some(ServerMessage::other(end + 1))),
-                false => Err(invalid(String::from_utf8_lossy(&bytes[..end]))),
+            return if self.is_open {
+                Ok(Some(ServerMessage::other(end + 1)))
+            } else {
+                Err(invalid(String::from_utf8_lossy(&bytes[..end])))
             };
         }
         oldest.ok_or_else(unsolicited)?;

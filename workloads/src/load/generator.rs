@@ -56,12 +56,13 @@ impl Generator {
             brief_queue: BRIEF_QUEUE.max(last_phase.unwrap_or_default() / 100),
             recorder,
             sampler: Sampler::of(job),
-            probe: job
-                .probe_key
-                .map(|key| match workload.kinds().contains(&OpKind::Read) {
-                    true => (key, [OpKind::Write, OpKind::Read]),
-                    false => (key, [OpKind::Write; 2]),
-                }),
+            probe: job.probe_key.map(|key| {
+                if workload.kinds().contains(&OpKind::Read) {
+                    (key, [OpKind::Write, OpKind::Read])
+                } else {
+                    (key, [OpKind::Write; 2])
+                }
+            }),
         }
     }
 

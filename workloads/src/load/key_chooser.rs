@@ -33,9 +33,10 @@ impl KeyChooser {
             keys,
             worker: WorkerIndex::default(),
             ranks,
-            ycsb_ranks: match keys.prefers_latest() {
-                true => YcsbRanks::new(keys.count() - 1),
-                false => YcsbRanks::for_scrambling(),
+            ycsb_ranks: if keys.prefers_latest() {
+                YcsbRanks::new(keys.count() - 1)
+            } else {
+                YcsbRanks::for_scrambling()
             },
             stride: stride(keys.count()),
             drawn: 0,

@@ -71,11 +71,12 @@ impl Preload {
         } else {
             refusal
         };
-        match done == of {
-            true => Ok(()),
-            false => Err(LoadError::Unprepared(format!(
+        if done == of {
+            Ok(())
+        } else {
+            Err(LoadError::Unprepared(format!(
                 "only {done} of {of} keys were preloaded, then none for {STALL_TIMEOUT:?}: {reason}"
-            ))),
+            )))
         }
     }
 }

@@ -168,9 +168,10 @@ impl<P: WireProtocol> ClientGroup for PipelinedClients<P> {
                 recorder.refused(now, server, &text);
                 self.service.failed(server, &text);
                 // A member that is cut off never learns of the leader that the others have elected.
-                match kind == ErrorKind::ClusterDown && context.leader_watch.is_none() {
-                    true => self.move_to(members.after(server), now),
-                    false => self.pause(now),
+                if kind == ErrorKind::ClusterDown && context.leader_watch.is_none() {
+                    self.move_to(members.after(server), now)
+                } else {
+                    self.pause(now)
                 }
             }
             (None, None) if succeeded => {

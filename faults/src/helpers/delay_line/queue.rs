@@ -93,9 +93,10 @@ impl Packets for QueuePackets {
             }
             PacketFate::Plain | PacketFate::Lost | PacketFate::NoRoom => {}
         }
-        match self.leave_in_order {
-            true => self.last = Some(packet.id),
-            false => self.verdicts.accept(packet.id),
+        if self.leave_in_order {
+            self.last = Some(packet.id);
+        } else {
+            self.verdicts.accept(packet.id);
         }
         Ok(())
     }

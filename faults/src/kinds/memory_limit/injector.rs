@@ -97,21 +97,23 @@ impl MemoryLimitInjector {
             used.ok_or_else(|| unknown("/proc does not report the server's memory usage"))?;
         let bytes = Bytes((used as f64 * share.fraction()) as u64);
         let origin = format!("{share} of the {used} that it used");
-        Ok(match bytes < MIN_LIMIT {
-            true => (
+        Ok(if bytes < MIN_LIMIT {
+            (
                 MIN_LIMIT,
                 format!(" (the smallest possible limit, above {origin})"),
-            ),
-            false => (bytes, format!(" ({origin})")),
+            )
+        } else {
+            (bytes, format!(" ({origin})"))
         })
     }
 
     /// Sets the limit. A server that writes to its memory faster than the kernel swaps it out makes the kernel give up (v1),
     /// but each try brings it nearer.
     fn set(&self, bytes: Bytes) -> Result<JournalEntry, FaultError> {
-        let policy = match self.throttles {
-            true => cgroup::MemoryPolicy::Throttle(bytes),
-            false => cgroup::MemoryPolicy::Hard(bytes),
+        let policy = if self.throttles {
+            cgroup::MemoryPolicy::Throttle(bytes)
+        } else {
+            cgroup::MemoryPolicy::Hard(bytes)
         };
         let mut tries = match self.spec.swap {
             Swap::Auto => MAX_ATTEMPTS,
@@ -150,9 +152,10 @@ impl Injector for MemoryLimitInjector {
             self.waker = Some(self.group.oom_waker(SERVER, bytes)?);
         }
         self.limit = Some(bytes);
-        let limited = match self.throttles {
-            true => "throttled above",
-            false => "limited to",
+        let limited = if self.throttles {
+            "throttled above"
+        } else {
+            "limited to"
         };
         let limited = format!("server {limited} {} bytes of memory{origin}", bytes.0);
         Ok(match (self.spec.swap, &self.swap_disk) {

@@ -159,9 +159,10 @@ impl RuleMatch {
 
 /// The versions of IP that this kernel speaks.
 pub(crate) fn versions() -> Vec<IpVersion> {
-    match Path::new("/proc/thread-self/net/if_inet6").exists() {
-        true => vec![IpVersion::V4, IpVersion::V6],
-        false => vec![IpVersion::V4],
+    if Path::new("/proc/thread-self/net/if_inet6").exists() {
+        vec![IpVersion::V4, IpVersion::V6]
+    } else {
+        vec![IpVersion::V4]
     }
 }
 

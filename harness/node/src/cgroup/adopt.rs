@@ -130,12 +130,13 @@ fn adopted(
             let path = format!("/proc/{}/task/{}/cgroup", process.pid, thread.pid);
             let home = home(&read(Path::new(&path))?, mount)
                 .ok_or_else(|| refused(format!("its group under {} is hidden", base.display())))?;
-            match tag::is_tagged(&home) && !vacate::is_holding_group(&home) {
-                true => Err(refused(format!(
+            if tag::is_tagged(&home) && !vacate::is_holding_group(&home) {
+                Err(refused(format!(
                     "it is in {}: it already belongs to a depbench run (use `depbench inject --node`)",
                     home.display()
-                ))),
-                false => Ok(home),
+                )))
+            } else {
+                Ok(home)
             }
         };
         let mut homes = BTreeMap::new();

@@ -74,9 +74,10 @@ impl fmt::Display for CpuSet {
         }
         for (position, (first, last)) in runs.iter().enumerate() {
             let comma = if position == 0 { "" } else { "," };
-            match first == last {
-                true => write!(f, "{comma}{first}")?,
-                false => write!(f, "{comma}{first}-{last}")?,
+            if first == last {
+                write!(f, "{comma}{first}")?
+            } else {
+                write!(f, "{comma}{first}-{last}")?
             }
         }
         Ok(())

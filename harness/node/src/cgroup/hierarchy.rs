@@ -164,9 +164,10 @@ impl fmt::Display for Hierarchies {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.mode())?;
         let names: Vec<_> = self.controllers().iter().map(ToString::to_string).collect();
-        match names.is_empty() {
-            true => Ok(()),
-            false => write!(f, " ({})", names.join(", ")),
+        if names.is_empty() {
+            Ok(())
+        } else {
+            write!(f, " ({})", names.join(", "))
         }
     }
 }

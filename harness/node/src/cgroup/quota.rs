@@ -58,9 +58,10 @@ impl CpuBandwidth {
 
     /// Checks that the kernel supports periods of this length.
     pub fn check_period(period: Span) -> Result<(), QuotaError> {
-        match (Span::millis(1)..=Span::seconds(1)).contains(&period) {
-            true => Ok(()),
-            false => Err(QuotaError::Period(period)),
+        if (Span::millis(1)..=Span::seconds(1)).contains(&period) {
+            Ok(())
+        } else {
+            Err(QuotaError::Period(period))
         }
     }
 

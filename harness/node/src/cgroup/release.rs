@@ -51,9 +51,10 @@ fn empty(adopted: &AdoptedProcess) -> io::Result<Option<String>> {
 
 /// The file that lists the threads in version 1, the processes in version 2.
 fn members_file(adopted: &AdoptedProcess) -> &'static str {
-    match adopted.threads.is_empty() {
-        true => "cgroup.procs",
-        false => "tasks",
+    if adopted.threads.is_empty() {
+        "cgroup.procs"
+    } else {
+        "tasks"
     }
 }
 

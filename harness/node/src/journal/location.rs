@@ -109,9 +109,10 @@ fn shared_dir(account: Uid) -> PathBuf {
 /// Refuses a directory in the shared folder that another account has made. Its journal could have us undo anything.
 pub(super) fn refuse_foreign(journal: &Path) -> Result<(), JournalError> {
     let shared = shared_dir(geteuid());
-    match journal.starts_with(&shared) {
-        true => require_owner(geteuid(), &shared),
-        false => Ok(()),
+    if journal.starts_with(&shared) {
+        require_owner(geteuid(), &shared)
+    } else {
+        Ok(())
     }
 }
 

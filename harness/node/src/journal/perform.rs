@@ -192,9 +192,12 @@ fn in_network(
     let Some(path) = id.inode.find(Namespace::Net) else {
         return Ok(());
     };
-    NetNs::open(&path)?.run(|| match NetworkId::current()? == id {
-        true => undo(),
-        // The inode has since been reused for another namespace.
-        false => Ok(()),
+    NetNs::open(&path)?.run(|| {
+        if NetworkId::current()? == id {
+            undo()
+        } else {
+            // The inode has since been reused for another namespace.
+            Ok(())
+        }
     })?
 }

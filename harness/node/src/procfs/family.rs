@@ -19,9 +19,10 @@ fn all_stats() -> impl Iterator<Item = Stat> {
 pub(super) fn trees(roots: &[i32]) -> Vec<Stat> {
     let (mut next, mut children) = (Vec::new(), HashMap::<i32, Vec<Stat>>::new());
     for stat in all_stats() {
-        match roots.contains(&stat.process.pid) {
-            true => next.insert(0, stat),
-            false => children.entry(stat.parent).or_default().push(stat),
+        if roots.contains(&stat.process.pid) {
+            next.insert(0, stat)
+        } else {
+            children.entry(stat.parent).or_default().push(stat)
         }
     }
     let mut found = Vec::new();

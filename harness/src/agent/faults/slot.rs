@@ -50,9 +50,10 @@ impl FaultSlot {
         let commanded = clock::now();
         let mut state = self.state();
         let fault = prepared(&mut state, order, context)?;
-        let injected = match fault.is_in() && *fault.kind() != order.kind {
-            true => fault.change(&order.kind, context),
-            false => fault.inject(),
+        let injected = if fault.is_in() && *fault.kind() != order.kind {
+            fault.change(&order.kind, context)
+        } else {
+            fault.inject()
         };
         let injected = injected.map_err(chain)?;
         let detail = format!("{}: {}", injected.backend, injected.detail);

@@ -296,13 +296,14 @@ fn make_groups(
     };
     let list: Vec<String> = prepare.cpus.iter().map(ToString::to_string).collect();
     let hierarchies = Hierarchies::detect();
-    let cpus: Option<CpuSet> = match list.is_empty() || !hierarchies.has(CgroupController::Cpuset) {
-        true => None,
-        false => Some(
+    let cpus: Option<CpuSet> = if list.is_empty() || !hierarchies.has(CgroupController::Cpuset) {
+        None
+    } else {
+        Some(
             list.join(",")
                 .parse()
                 .map_err(|error| format!("not pinned: {error}"))?,
-        ),
+        )
     };
     let spec = node_spec(setup, budget, cpus);
     let made = NodeCgroup::create(&hierarchies, &spec, &setup.guardian.journal);

@@ -20,9 +20,10 @@ pub(super) enum HealScope {
 
 impl HealScope {
     pub(super) fn by_environment() -> HealScope {
-        match std::env::var_os("DEPBENCH_STATE_DIR").is_some_and(|dir| !dir.is_empty()) {
-            true => HealScope::OneDirectory,
-            false => HealScope::Machine,
+        if std::env::var_os("DEPBENCH_STATE_DIR").is_some_and(|dir| !dir.is_empty()) {
+            HealScope::OneDirectory
+        } else {
+            HealScope::Machine
         }
     }
 }
@@ -78,9 +79,10 @@ impl Leftovers {
                 }
             );
             // Leftovers of another account always count.
-            match scope == HealScope::Machine || *account != me {
-                true => leftovers.blocking.push(line),
-                false => leftovers.notes.push(line),
+            if scope == HealScope::Machine || *account != me {
+                leftovers.blocking.push(line)
+            } else {
+                leftovers.notes.push(line)
             }
         }
         for other in others {
@@ -124,9 +126,10 @@ fn hint(journal: Option<&Path>, account: u32, me: u32) -> String {
         );
     };
     let state = journal.parent().unwrap_or(journal);
-    let dir = match account == 0 && state == Path::new("/var/lib/depbench") {
-        true => String::new(),
-        false => format!(" --state-dir {}", state.display()),
+    let dir = if account == 0 && state == Path::new("/var/lib/depbench") {
+        String::new()
+    } else {
+        format!(" --state-dir {}", state.display())
     };
     format!("run `{before}depbench heal{dir}`{whose}")
 }

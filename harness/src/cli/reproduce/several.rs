@@ -128,12 +128,13 @@ fn measure_one(
             return Ok((report.judge(&run)?.into(), report));
         }
     }
-    let exit = options.run(match path.exists() {
-        true => RunSource::Resume(path.clone()),
-        false => RunSource::New {
+    let exit = options.run(if path.exists() {
+        RunSource::Resume(path.clone())
+    } else {
+        RunSource::New {
             experiment: Box::new(experiment::load(&experiment_file(dir, name))?),
             dir: Some(path.clone()),
-        },
+        }
     })?;
     Ok((exit, RunReport::of(&RunDir::open(&path)?)?))
 }

@@ -7,7 +7,7 @@ use super::{ReplicaArgs, announce, limits, members};
 /// Runs one of the 3, 5 or 7 replicas of DepFast-Copilot. Clients connect to any replica with the Redis protocol.
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Example, the first of three, in memory; it is the pilot, the second is the copilot:
+Example, the first of three; it is the pilot, the second is the copilot:
   depbench serve copilot --id 1 --data /tmp/c1 --member 1=127.0.0.1:7001,127.0.0.1:6381 \\
     --member 2=127.0.0.1:7002,127.0.0.1:6382 --member 3=127.0.0.1:7003,127.0.0.1:6383")]
 pub(super) struct CopilotArgs {

@@ -29,13 +29,14 @@ impl ProgramOutput {
     /// # Errors
     /// Fails if the output was truncated, because a part must not be mistaken for the answer.
     pub fn whole(&self) -> Result<&str, String> {
-        match self.is_cut {
-            true => Err(format!(
+        if self.is_cut {
+            Err(format!(
                 "`{}` printed more than {} MiB; have it print only what is needed",
                 self.command,
                 MAX_OUTPUT_BYTES >> 20
-            )),
-            false => Ok(&self.printed),
+            ))
+        } else {
+            Ok(&self.printed)
         }
     }
 }

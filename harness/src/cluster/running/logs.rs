@@ -78,8 +78,8 @@ enum LogSource {
 impl LogSource {
     fn of(node: &LiveNode) -> Result<LogSource, RunningError> {
         Ok(match node {
-            LiveNode::Here(node) => LogSource::Local(node.clone()),
-            LiveNode::There(purpose) => {
+            LiveNode::Local(node) => LogSource::Local(node.clone()),
+            LiveNode::Remote(purpose) => {
                 LogSource::Remote(purpose.clone(), Some(ControlClient::of(&purpose.run)?))
             }
         })

@@ -8,17 +8,17 @@ use crate::control::client;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LiveNode {
     /// A node on this machine.
-    Here(RunningNode),
+    Local(RunningNode),
     /// A remote machine, which is reached through its controller on this machine.
-    There(NodeRef),
+    Remote(NodeRef),
 }
 
 impl LiveNode {
     /// Returns the names of the run and the node.
     pub fn purpose(&self) -> &NodeRef {
         match self {
-            LiveNode::Here(node) => &node.purpose,
-            LiveNode::There(purpose) => purpose,
+            LiveNode::Local(node) => &node.purpose,
+            LiveNode::Remote(purpose) => purpose,
         }
     }
 
@@ -42,9 +42,9 @@ pub async fn everywhere(state: &StateDir) -> Result<Vec<LiveNode>, RunningError>
     let there: Vec<LiveNode> = controlled
         .into_iter()
         .filter(|purpose| !is_here(purpose))
-        .map(LiveNode::There)
+        .map(LiveNode::Remote)
         .collect();
-    let mut up: Vec<LiveNode> = here.into_iter().map(LiveNode::Here).chain(there).collect();
+    let mut up: Vec<LiveNode> = here.into_iter().map(LiveNode::Local).chain(there).collect();
     up.sort_by_key(LiveNode::full_name);
     Ok(up)
 }

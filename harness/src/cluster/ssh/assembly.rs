@@ -137,9 +137,10 @@ impl Ssh {
                 Err(ClusterError::Interrupted) => return Ok(None),
                 Ok((node, host, found)) => {
                     let before = self.given.get(node.name()).map(|given| &given.boot);
-                    let rebuilt = match before == Some(&host.survey.boot) {
-                        true => Rebuilt::NewAgent,
-                        false => Rebuilt::AfterReboot,
+                    let rebuilt = if before == Some(&host.survey.boot) {
+                        Rebuilt::NewAgent
+                    } else {
+                        Rebuilt::AfterReboot
                     };
                     self.note(&node, &host, found);
                     return Ok(Some((node, rebuilt)));

@@ -68,8 +68,9 @@ async fn heal_one(
     let output = within(FINISH_TIMEOUT, "undo what was left", heal.output()).await?;
     let said = [&output.stdout, &output.stderr].map(|part| String::from_utf8_lossy(part));
     let said = said.concat().trim().to_owned();
-    match output.status.success() {
-        true => Ok(said),
-        false => Err(with_hint(&said)),
+    if output.status.success() {
+        Ok(said)
+    } else {
+        Err(with_hint(&said))
     }
 }

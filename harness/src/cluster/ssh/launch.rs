@@ -117,9 +117,10 @@ impl Ssh {
     fn requirements(&self, host: &Host, kind: NodeKind) -> NodeRequirements {
         let machine = self.spec.machine;
         let cpu = machine.cpu.filter(|_| kind == NodeKind::Server);
-        let plain = NodeRequirements::new(match host.privileged() {
-            true => cpu.map_or(Budget::Unlimited, Budget::Limited),
-            false => Budget::NoGroups,
+        let plain = NodeRequirements::new(if host.privileged() {
+            cpu.map_or(Budget::Unlimited, Budget::Limited)
+        } else {
+            Budget::NoGroups
         });
         match kind {
             NodeKind::Server => NodeRequirements {
@@ -140,9 +141,10 @@ impl Ssh {
         match (host.node.formatted(), self.spec.disk) {
             (Some(device), _) if host.privileged() => Ok(DataLocation::Device(Format {
                 device: device.to_owned(),
-                consent: match self.may_format(&host.node.name, device) {
-                    true => FormatPermission::Given,
-                    false => FormatPermission::Missing,
+                consent: if self.may_format(&host.node.name, device) {
+                    FormatPermission::Given
+                } else {
+                    FormatPermission::Missing
                 },
             })),
             (Some(device), _) => Err(format!(

@@ -75,9 +75,10 @@ pub(super) async fn connect(
         .kill_on_drop(true);
     // Once connected, ssh continues in the background.
     let ended = ssh.status().await.map_err(Error::Connect)?;
-    match ended.success() {
-        true => Ok(Session::new_native_mux(dir)),
-        false => Err(refusal(&dir, [&log, &others])),
+    if ended.success() {
+        Ok(Session::new_native_mux(dir))
+    } else {
+        Err(refusal(&dir, [&log, &others]))
     }
 }
 

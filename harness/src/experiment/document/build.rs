@@ -15,12 +15,13 @@ pub(super) fn fatal<T>(span: SourceSpan, message: impl Into<String>) -> Result<T
 }
 
 fn check_depth(span: SourceSpan, depth: usize) -> Result<(), Fatal> {
-    match depth <= MAX_DEPTH {
-        true => Ok(()),
-        false => fatal(
+    if depth <= MAX_DEPTH {
+        Ok(())
+    } else {
+        fatal(
             span,
             format!("maps and lists are nested more than {MAX_DEPTH} levels deep"),
-        ),
+        )
     }
 }
 

@@ -27,9 +27,10 @@ pub(super) fn refused(
             if !concerned.contains(subject(&path)) {
                 continue;
             }
-            match path.is_dir() {
-                true => files.extend(entries(&path)),
-                false => files.push(path),
+            if path.is_dir() {
+                files.extend(entries(&path))
+            } else {
+                files.push(path)
             }
         }
     }

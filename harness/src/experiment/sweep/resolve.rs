@@ -62,9 +62,10 @@ impl Resolved {
 
     /// Returns whether this path equals `outer` or lies inside it.
     pub(crate) fn is_inside(&self, outer: &Resolved) -> bool {
-        match outer.absent.is_empty() {
-            true => self.indices.starts_with(&outer.indices),
-            false => self.indices == outer.indices && self.absent.starts_with(&outer.absent),
+        if outer.absent.is_empty() {
+            self.indices.starts_with(&outer.indices)
+        } else {
+            self.indices == outer.indices && self.absent.starts_with(&outer.absent)
         }
     }
 }

@@ -88,9 +88,10 @@ fn show(
             Ok(ScreenEvent::Bar(change)) => change(bar),
             Ok(ScreenEvent::Line(line)) => {
                 last = Instant::now();
-                match has_bar {
-                    true => bar.println(line),
-                    false => print(&line),
+                if has_bar {
+                    bar.println(line)
+                } else {
+                    print(&line)
                 }
             }
             Ok(ScreenEvent::Step(what)) => {

@@ -35,12 +35,13 @@ impl RunSession<'_> {
         &self,
         groups: &'g [Group],
     ) -> impl Iterator<Item = &'g PlannedTrial> {
-        let counted = groups
-            .iter()
-            .flat_map(|group| match self.may_be_twins(group) {
-                true => &group[..1],
-                false => &group[..],
-            });
+        let counted = groups.iter().flat_map(|group| {
+            if self.may_be_twins(group) {
+                &group[..1]
+            } else {
+                &group[..]
+            }
+        });
         counted.filter(|trial| !self.impossible.contains_key(&trial.id.cell))
     }
 

@@ -72,9 +72,10 @@ impl CaseResult {
             Err(_) => String::new(),
         };
         let reason = self.reason();
-        let judgement = match reason.is_empty() {
-            true => self.judgement().to_string(),
-            false => format!("{}: {reason}", self.judgement()),
+        let judgement = if reason.is_empty() {
+            self.judgement().to_string()
+        } else {
+            format!("{}: {reason}", self.judgement())
         };
         [
             format!("`{}`", self.case.fault),
@@ -90,9 +91,10 @@ impl CaseResult {
 
 /// Formats a value and its unit, with enough digits for the tolerances.
 fn with_unit(value: f64, unit: &str) -> String {
-    let number = match value.abs() >= 1000.0 {
-        true => thousands(value),
-        false => format!("{value:.2}"),
+    let number = if value.abs() >= 1000.0 {
+        thousands(value)
+    } else {
+        format!("{value:.2}")
     };
     format!("{number} {unit}").trim_end().to_owned()
 }

@@ -120,14 +120,15 @@ impl fmt::Display for Fidelity {
         });
         writeln!(f, "\n{}", self.conditions)?;
         f.write_str(&counts.join(", "))?;
-        match self.is_partial() {
-            true => write!(
+        if self.is_partial() {
+            write!(
                 f,
                 "; interrupted, {} of {} measured",
                 self.lines.len(),
                 self.planned
-            ),
-            false => Ok(()),
+            )
+        } else {
+            Ok(())
         }
     }
 }

@@ -45,9 +45,10 @@ impl Hold {
     /// Fails if the parent has already exited.
     pub fn end_with_killer(&self) -> io::Result<()> {
         prctl::set_pdeathsig(Signal::SIGKILL)?;
-        match getppid().as_raw() == self.killer {
-            true => Ok(()),
-            false => Err(io::Error::other("the soak that started this has ended")),
+        if getppid().as_raw() == self.killer {
+            Ok(())
+        } else {
+            Err(io::Error::other("the soak that started this has ended"))
         }
     }
 }

@@ -48,9 +48,10 @@ impl fmt::Display for SoakRound {
             self.target,
             if self.early { ", early" } else { "" }
         )?;
-        match self.left.is_empty() {
-            true => write!(f, "as before after {:.1} s", self.healed.as_secs_f64()),
-            false => write!(f, "LEFT: {}", self.left.join("; ")),
+        if self.left.is_empty() {
+            write!(f, "as before after {:.1} s", self.healed.as_secs_f64())
+        } else {
+            write!(f, "LEFT: {}", self.left.join("; "))
         }
     }
 }

@@ -9,7 +9,7 @@ use results::TrialWriter;
 use results::table::thousands;
 use vocab::ids::NodeName;
 
-use crate::agent::KEPT_OF_LOG;
+use crate::agent::KEPT_BYTES_PER_LOG_END;
 use crate::agent::wire::LogLengths;
 use crate::cluster::{Cluster, Node, NodeError};
 use crate::secrets::mask_bytes;
@@ -182,7 +182,8 @@ impl LogOffsets {
 /// Reads the head and the tail of a range of a log, with a marker at any gap. It also returns the number of omitted
 /// bytes.
 async fn both_ends(node: &Node, log: &str, part: Range<u64>) -> (Vec<u8>, u64) {
-    let middle = part.start + KEPT_OF_LOG..part.end.saturating_sub(KEPT_OF_LOG);
+    let middle =
+        part.start + KEPT_BYTES_PER_LOG_END..part.end.saturating_sub(KEPT_BYTES_PER_LOG_END);
     let (mut kept, mut left_out, mut offset) = (Vec::new(), 0, part.start);
     while offset < part.end {
         let from = if middle.contains(&offset) {

@@ -158,9 +158,12 @@ impl Member {
         let Some(leader) = self.plan.leader.as_ref().filter(|_| !self.awaits_form()) else {
             return Ok(Ok(status));
         };
-        let role = |answer: MemberAnswer| match answer.is_yes {
-            true => Role::Leader,
-            false => Role::Follower,
+        let role = |answer: MemberAnswer| {
+            if answer.is_yes {
+                Role::Leader
+            } else {
+                Role::Follower
+            }
         };
         let answer = self.ask(leader).await?;
         Ok(answer.map(|answer| Status {
@@ -198,12 +201,11 @@ impl Member {
         let has_test =
             question.is.is_some() || question.matches.is_some() || question.status.is_some();
         Ok(self.ask(question).await?.and_then(|answer| {
-            let said = match answer.said == answer.whole || answer.whole.is_empty() {
-                true => format!("said `{}`", answer.said),
-                false => {
-                    let checksum = crc32fast::hash(answer.whole.as_bytes());
-                    format!("said `{}…` (checksum {checksum:08x})", answer.said)
-                }
+            let said = if answer.said == answer.whole || answer.whole.is_empty() {
+                format!("said `{}`", answer.said)
+            } else {
+                let checksum = crc32fast::hash(answer.whole.as_bytes());
+                format!("said `{}…` (checksum {checksum:08x})", answer.said)
             };
             match (has_test, answer.is_yes) {
                 (true, true) => Ok("said yes".to_owned()),

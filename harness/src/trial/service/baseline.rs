@@ -55,9 +55,10 @@ impl Counts {
         let errors: Vec<_> = errors
             .map(|(kind, count)| format!("{kind}: {count}"))
             .collect();
-        match errors.is_empty() {
-            true => "no request failed within that phase".to_owned(),
-            false => format!("errors: {}", errors.join(", ")),
+        if errors.is_empty() {
+            "no request failed within that phase".to_owned()
+        } else {
+            format!("errors: {}", errors.join(", "))
         }
     }
 }

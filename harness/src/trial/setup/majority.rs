@@ -87,9 +87,10 @@ impl Setup<'_> {
                 other => other?,
             };
             self.deployment.until_settled(roles).await?;
-            match roles.leader() == Some(leader.node().name()) {
-                true => evidence,
-                false => Evidence::Lacking("the leader changed during the test".to_owned()),
+            if roles.leader() == Some(leader.node().name()) {
+                evidence
+            } else {
+                Evidence::Lacking("the leader changed during the test".to_owned())
             }
         } else {
             Evidence::Lacking(

@@ -19,9 +19,10 @@ impl RowJoiner {
         let is_next = |row: &Interval| row.start.plus(row.length) == interval.start;
         let is_complete =
             |row: &Interval| is_next(row) && (at_edge || row.length >= Span::seconds(1));
-        let mut complete = match !is_tick || self.open.first().is_some_and(is_complete) {
-            true => self.finish(),
-            false => Vec::new(),
+        let mut complete = if !is_tick || self.open.first().is_some_and(is_complete) {
+            self.finish()
+        } else {
+            Vec::new()
         };
         match self.open.iter_mut().find(|row| row.op == interval.op) {
             _ if !is_tick => complete.push(interval.clone()),

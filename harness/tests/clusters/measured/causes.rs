@@ -99,9 +99,10 @@ fn each_flaw_is_named_in_nine_of_ten_runs() {
         for (flaw, count) in &mut right {
             let (named, ended) = diagnose(&lab, flaw, "");
             println!("{flaw}: {named:?}");
-            match named.first().map_or("none", String::as_str) == *flaw {
-                true => *count += 1,
-                false => println!("{ended}"),
+            if named.first().map_or("none", String::as_str) == *flaw {
+                *count += 1
+            } else {
+                println!("{ended}")
             }
         }
     }

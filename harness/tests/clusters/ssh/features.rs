@@ -10,9 +10,10 @@ fn on_machines(test: &str, servers: usize, check: fn(&Testbed<'_>)) {
         return;
     };
     let nodes = (1..=servers + 1).map(|number| {
-        let (name, role) = match number <= servers {
-            true => (format!("s{number}"), "server"),
-            false => ("c1".to_owned(), "client"),
+        let (name, role) = if number <= servers {
+            (format!("s{number}"), "server")
+        } else {
+            ("c1".to_owned(), "client")
         };
         json!({"name": name, "host": format!("h{number}"), "roles": [role]})
     });

@@ -23,9 +23,10 @@ pub fn skip(test: &str, reason: Missing<'_>) {
 
 /// Reports that a fault is skipped because this machine does not support it.
 pub fn skip_fault(kind: &FaultType, reason: &str) {
-    let missing = match reason.contains("install the package") {
-        true => Missing::Setup(reason),
-        false => Missing::Kernel(reason),
+    let missing = if reason.contains("install the package") {
+        Missing::Setup(reason)
+    } else {
+        Missing::Kernel(reason)
     };
     skip(&kind.to_string(), missing);
 }

@@ -114,9 +114,10 @@ fn scale(
     } else {
         low
     };
-    match spec.log.contains(&axis) && high > 0.0 {
-        true => Scale::log(low, high, ends, ticks + 1),
-        false => Scale::from_zero(high, ends, ticks),
+    if spec.log.contains(&axis) && high > 0.0 {
+        Scale::log(low, high, ends, ticks + 1)
+    } else {
+        Scale::from_zero(high, ends, ticks)
     }
 }
 
@@ -143,9 +144,12 @@ impl<'a> Plot<'a> {
             .filter(|_| spec.relative)
             .map(|claim| claim.at_most.ratio());
         // The interval of a few trials may be so wide that it would flatten all bars.
-        let top = |mark: &Mark| match spec.relative {
-            true => mark.y.max.min(2.0 * mark.y.median).max(1.1),
-            false => mark.y.max,
+        let top = |mark: &Mark| {
+            if spec.relative {
+                mark.y.max.min(2.0 * mark.y.median).max(1.1)
+            } else {
+                mark.y.max
+            }
         };
         let heights = marks()
             .flat_map(|mark| [mark.y.min, mark.y.median, top(mark)])

@@ -164,9 +164,10 @@ fn own_metrics(trial: &TrialData) -> impl Iterator<Item = (String, Series<'_>)> 
             .iter()
             .filter(|metric| metric.name == *name && metric.is_counter == is_counter);
         let values = series(readings.map(|metric| (&metric.node, metric.at, metric.value)));
-        match is_counter {
-            true => (format!("{name} per second"), rates(values)),
-            false => (name.clone(), values),
+        if is_counter {
+            (format!("{name} per second"), rates(values))
+        } else {
+            (name.clone(), values)
         }
     })
 }

@@ -35,9 +35,10 @@ pub(super) fn add(scene: &mut Scene, (top, bottom): (f64, f64), time: &Scale, sl
             slots[0].start.seconds(),
             slots[slots.len() - 1].end().seconds(),
         );
-        let mean = match slots.iter().any(|slot| slot.mean_ms.is_some()) {
-            true => format!(", mean {}", show(Metric::Mean, |slot| slot.mean_ms)),
-            false => String::new(),
+        let mean = if slots.iter().any(|slot| slot.mean_ms.is_some()) {
+            format!(", mean {}", show(Metric::Mean, |slot| slot.mean_ms))
+        } else {
+            String::new()
         };
         let hint = format!(
             "{from:.0} to {to:.0} s: {}{mean}, p50 {}, p99 {}",

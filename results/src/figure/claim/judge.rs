@@ -153,9 +153,10 @@ impl<'a> ClaimJudge<'a> {
             }
             Some(Observation::Crash | Observation::Quorums) if valid == 0 => return Ok(open),
             Some(Observation::Crash) => {
-                let verdict = match valid >= MIN_TRIALS_TO_REFUTE_CRASH {
-                    true => BoundVerdict::Outside,
-                    false => BoundVerdict::Undecided,
+                let verdict = if valid >= MIN_TRIALS_TO_REFUTE_CRASH {
+                    BoundVerdict::Outside
+                } else {
+                    BoundVerdict::Undecided
                 };
                 (verdict, format!("survived, {valid} of {valid}"))
             }
@@ -285,9 +286,12 @@ impl<'a> ClaimJudge<'a> {
                 ..comparison
             };
         }
-        let beyond = |value: f64| match claim.of.more_is_better() {
-            true => Bound::AtLeast(value).judge(ratio),
-            false => Bound::AtMost(value).judge(ratio),
+        let beyond = |value: f64| {
+            if claim.of.more_is_better() {
+                Bound::AtLeast(value).judge(ratio)
+            } else {
+                Bound::AtMost(value).judge(ratio)
+            }
         };
         let beats = |value: Option<f64>| value.map(beyond) == Some(BoundVerdict::Inside);
         let [promise, harm] = [promise, harm].map(|side| side.map(vocab::units::Factor::ratio));

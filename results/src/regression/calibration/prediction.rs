@@ -39,13 +39,15 @@ pub(super) fn tolerated_harm(
         ));
     }
     // The limits are those of a factor in the experiment file.
-    let (sign, limit) = match metric.more_is_better() {
-        true => (-1.0, 100.0),
-        false => (1.0, 1000.0),
+    let (sign, limit) = if metric.more_is_better() {
+        (-1.0, 100.0)
+    } else {
+        (1.0, 1000.0)
     };
-    let log = match is_paired {
-        true => of_windows(runs, sign, error),
-        false => of_trials(runs, sign, error),
+    let log = if is_paired {
+        of_windows(runs, sign, error)
+    } else {
+        of_trials(runs, sign, error)
     };
     log.map(f64::exp)
         .filter(|harm| *harm <= limit)

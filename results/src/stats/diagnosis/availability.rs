@@ -24,9 +24,10 @@ pub(super) fn stays_down(scene: &Scene<'_>) -> Sighting {
         return undecided("the fault never lasted for 5 s without a break");
     }
     let end = end_of(scene, &scene.episode);
-    let although = match scene.has_healthy_majority() {
-        true => ", although most of its members had no fault",
-        false => "",
+    let although = if scene.has_healthy_majority() {
+        ", although most of its members had no fault"
+    } else {
+        ""
     };
     let is_total = scene
         .operations
@@ -111,9 +112,10 @@ pub(super) fn needless_election(scene: &Scene<'_>) -> Sighting {
     if has_later_fault {
         return undecided("the election came after another fault had begun in the recovery phase");
     }
-    let (since, what) = match election.at.seconds() > scene.faults.end {
-        true => (scene.faults.end, "ended"),
-        false => (scene.faults.start, "began"),
+    let (since, what) = if election.at.seconds() > scene.faults.end {
+        (scene.faults.end, "ended")
+    } else {
+        (scene.faults.start, "began")
     };
     Sighting::Seen(format!(
         "The leader {leader} was deposed, although it had no fault and a healthy majority: there was an election {:.0} s after the fault {what}.",

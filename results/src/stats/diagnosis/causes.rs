@@ -233,9 +233,10 @@ fn backlog_from_disk(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> O
         added_reads(scene.normal.member(peer), scene.faulty.member(peer))
     });
     (reads >= least.max(MIN_READS_OVER_PEER * of_peer) && is_steady).then(|| {
-        let source = match faulty.per_second(|activity| activity.disk_read_bytes) < 0.5 * reads {
-            true => "Most of that came from the page cache.",
-            false => "Most of that came from the disk itself.",
+        let source = if faulty.per_second(|activity| activity.disk_read_bytes) < 0.5 * reads {
+            "Most of that came from the page cache."
+        } else {
+            "Most of that came from the disk itself."
         };
         format!(
             "a backlog that is read back from the log on disk: {} read {} more from files than before, while it sent {} to {slow}. {source}",

@@ -174,9 +174,10 @@ impl CellAnalysis {
                     let clear = self
                         .valid_trials()
                         .filter(|trial| trial.diagnosis.beyond_noise.contains(&metric));
-                    match is_sure || (is_large && 2 * clear.count() > self.valid_trials().count()) {
-                        true => Some(Loss::Certain),
-                        false => is_large.then_some(Loss::MayBeNoise),
+                    if is_sure || (is_large && 2 * clear.count() > self.valid_trials().count()) {
+                        Some(Loss::Certain)
+                    } else {
+                        is_large.then_some(Loss::MayBeNoise)
                     }
                 });
         losses.max().unwrap_or(Loss::Negligible)
@@ -200,12 +201,13 @@ fn repeated<T>(
 impl<T> Repeated<T> {
     /// Returns the evidence, with the number of trials that show it unless all do.
     pub fn text(&self) -> String {
-        match self.trials == self.of {
-            true => self.evidence.clone(),
-            false => format!(
+        if self.trials == self.of {
+            self.evidence.clone()
+        } else {
+            format!(
                 "{} This was seen in {} of {} trials.",
                 self.evidence, self.trials, self.of
-            ),
+            )
         }
     }
 }

@@ -82,9 +82,10 @@ impl Speeds {
                 .iter()
                 .filter(|slot| period.includes(slot.start, slot.length));
             let speeds = slots.filter_map(|slot| {
-                match 99 * (slot.errors.unwrap_or(0) + slot.dropped.unwrap_or(0)) > slot.ok {
-                    true => Some(0.0),
-                    false => slot.p99_ms.map(f64::recip),
+                if 99 * (slot.errors.unwrap_or(0) + slot.dropped.unwrap_or(0)) > slot.ok {
+                    Some(0.0)
+                } else {
+                    slot.p99_ms.map(f64::recip)
                 }
             });
             speeds.collect()

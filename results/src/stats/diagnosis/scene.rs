@@ -436,9 +436,10 @@ impl<'a> Scene<'a> {
 
     /// Names a member for use in a sentence, such as `the leader s1` or `s2`.
     pub(super) fn name(&self, node: &NodeName) -> String {
-        match self.leader == Some(node) {
-            true => format!("the leader {node}"),
-            false => node.to_string(),
+        if self.leader == Some(node) {
+            format!("the leader {node}")
+        } else {
+            node.to_string()
         }
     }
 }

@@ -109,9 +109,10 @@ fn geometric(pairs: &[Pair], error: f64) -> Estimate {
     let mean = logs.iter().map(|(_, log)| log).sum::<f64>() / logs.len() as f64;
     let interval = half_width(&logs, error).map(|half| ((mean - half).exp(), (mean + half).exp()));
     let not_served = pairs.iter().filter(|pair| pair.value.is_infinite()).count();
-    match 2 * not_served > pairs.len() {
-        true => (f64::INFINITY, interval.map(|(low, _)| (low, f64::INFINITY))),
-        false => (mean.exp(), interval),
+    if 2 * not_served > pairs.len() {
+        (f64::INFINITY, interval.map(|(low, _)| (low, f64::INFINITY)))
+    } else {
+        (mean.exp(), interval)
     }
 }
 

@@ -12,9 +12,10 @@ pub(crate) fn critical_value(error: f64, freedom: f64) -> f64 {
     let (mut low, mut high) = (0.0, FRAC_PI_2);
     for _ in 0..50 {
         let middle = f64::midpoint(low, high);
-        match probability_within(middle, freedom) < 1.0 - error {
-            true => low = middle,
-            false => high = middle,
+        if probability_within(middle, freedom) < 1.0 - error {
+            low = middle
+        } else {
+            high = middle
         }
     }
     high.tan() * f64::from(freedom).sqrt()

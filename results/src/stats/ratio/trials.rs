@@ -207,9 +207,10 @@ fn unbiased(
         }
     };
     let is_lowered = (side > 0.0) == metric.more_is_better();
-    Some(match is_lowered {
-        true => (all.estimate, high.max(all.estimate)),
-        false => (low.min(all.estimate), all.estimate),
+    Some(if is_lowered {
+        (all.estimate, high.max(all.estimate))
+    } else {
+        (low.min(all.estimate), all.estimate)
     })
 }
 

@@ -251,9 +251,10 @@ impl Copilot {
         let gathered = std::mem::take(&mut proxy.gathered);
         let end = proxy.next();
         let first = end - u64::from(gathered.count());
-        let acked = match self.mutates(Mutation::AcknowledgeBeforeFlush) {
-            true => proxy.low,
-            false => proxy.acked,
+        let acked = if self.mutates(Mutation::AcknowledgeBeforeFlush) {
+            proxy.low
+        } else {
+            proxy.acked
         };
         let group = gathered.finish(proxy.client, acked, first);
         proxy.sent_bytes += group.len();

@@ -166,9 +166,10 @@ impl Copilot {
         let (choice, dep_view) = {
             let state = self.state.borrow();
             #[cfg(feature = "mutations")]
-            let choose = match self.mutates(crate::Mutation::CountPlaceholders) {
-                true => crate::core::choose_counting_placeholders,
-                false => choose,
+            let choose = if self.mutates(crate::Mutation::CountPlaceholders) {
+                crate::core::choose_counting_placeholders
+            } else {
+                choose
             };
             let choice = validated.unwrap_or_else(|| choose(quorums, &round.answers.borrow()));
             (choice, state.core.view_state(role.other()).current)

@@ -41,14 +41,16 @@ pub(crate) fn options(setup: &Setup) -> FaultOptions<Setup> {
         failover: setup.timing.suspicion + setup.timing.heartbeat,
         restarts,
         usual_disk: DiskFault::None,
-        disk_faults: match restarts {
-            true => &[DiskFault::Error, DiskFault::FlushFails, DiskFault::Full],
-            false => &[],
+        disk_faults: if restarts {
+            &[DiskFault::Error, DiskFault::FlushFails, DiskFault::Full]
+        } else {
+            &[]
         },
         moments: MOMENTS,
-        own: match restarts {
-            true => vec![crate::replacement::lose_disk],
-            false => Vec::new(),
+        own: if restarts {
+            vec![crate::replacement::lose_disk]
+        } else {
+            Vec::new()
         },
     }
 }

@@ -33,9 +33,10 @@ const CALM_DURATION: Duration = Duration::from_millis(500);
 /// the faults go on.
 fn setup(rng: &mut Rng) -> Setup {
     let size = pick(rng, &[3, 3, 3, 3, 3, 5, 5, 7]);
-    let durability = match rng.chance(0.8) {
-        true => Durability::Fsync,
-        false => Durability::Memory,
+    let durability = if rng.chance(0.8) {
+        Durability::Fsync
+    } else {
+        Durability::Memory
     };
     let memory = pick(rng, &[Memory::Short, Memory::Long]);
     let (heartbeat, suspicion) = pick(rng, &[(100, 1000), (50, 250), (25, 100), (25, 100)]);

@@ -123,9 +123,10 @@ impl Rpc {
     /// Calls `method` of `to`, which must be a peer, with `body`.
     pub fn call(&self, to: NodeId, method: u8, body: Vec<Bytes>) -> RpcEvent {
         let is_peer = self.0.peers.borrow().contains_key(&to);
-        let sent = match is_peer {
-            true => self.0.call(to, method, body),
-            false => Err(RpcError::Disconnected),
+        let sent = if is_peer {
+            self.0.call(to, method, body)
+        } else {
+            Err(RpcError::Disconnected)
         };
         self.event_of(to, sent)
     }

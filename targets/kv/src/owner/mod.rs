@@ -170,9 +170,10 @@ impl Owner {
                 .iter()
                 .map(|(id, member)| (*id, plain(member)))
                 .collect(),
-            membership: match joins {
-                true => Membership::Joining,
-                false => Membership::Founded,
+            membership: if joins {
+                Membership::Joining
+            } else {
+                Membership::Founded
             },
         }
     }

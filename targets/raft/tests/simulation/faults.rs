@@ -71,9 +71,10 @@ pub(crate) fn options(
     } else if has_complete_rosters {
         own.push(start_on_empty_disk);
     }
-    let (usual_disk, disk_faults): (_, &[_]) = match disks_lie {
-        true => (DiskFault::IgnoresFlush, &[]),
-        false => (
+    let (usual_disk, disk_faults): (_, &[_]) = if disks_lie {
+        (DiskFault::IgnoresFlush, &[])
+    } else {
+        (
             DiskFault::None,
             &[
                 DiskFault::Error,
@@ -81,7 +82,7 @@ pub(crate) fn options(
                 DiskFault::FlushFails,
                 DiskFault::Unreadable,
             ],
-        ),
+        )
     };
     FaultOptions {
         failover: ELECTION_TIMEOUT * 3 / 2,

@@ -23,9 +23,10 @@ fn expect_found_among(mutation: Mutation, is_tried: fn(&Setup) -> bool) {
             mutation,
             ..Setup::varied(seed)
         };
-        match is_tried(&setup) {
-            true => live(seed, &setup, false),
-            false => Ok(Life::default()),
+        if is_tried(&setup) {
+            live(seed, &setup, false)
+        } else {
+            Ok(Life::default())
         }
     });
     let (seed, violation) = found.expect("random lives find the violation");

@@ -68,9 +68,10 @@ impl SupervisedReplica {
             };
             self.connected.set(Some(Instant::now()));
             let expected = member.index;
-            match found == expected {
-                true => Ok(()),
-                false => Err(SupervisorError::Order { found, expected }),
+            if found == expected {
+                Ok(())
+            } else {
+                Err(SupervisorError::Order { found, expected })
             }
         };
         server.watch(said).await
@@ -143,9 +144,10 @@ impl SupervisedReplica {
 impl Supervised for SupervisedReplica {
     /// Returns the reply to `INFO`. The replica has no role until it is ready for load.
     fn info(&self) -> String {
-        let settled_after = match self.member.waits_for_takeover {
-            true => TAKEOVER_AFTER,
-            false => SETTLED_AFTER,
+        let settled_after = if self.member.waits_for_takeover {
+            TAKEOVER_AFTER
+        } else {
+            SETTLED_AFTER
         };
         let connected = self.connected.get();
         let is_settled = connected.is_some_and(|since| since.elapsed() >= settled_after);

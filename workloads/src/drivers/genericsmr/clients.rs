@@ -193,12 +193,13 @@ impl ClientGroup for ReplicaClients {
         let replica = &mut self.connections[connection];
         let result = replica.receive(bytes, now, &mut self.state, |state, seq, reply| {
             // A rejection does not identify its request, so it is attributed to the oldest one.
-            let (seq, outcome) = match reply.ok {
-                true => (seq, OperationOutcome::Ok(reply.found.map(Found::Write))),
-                false => (
+            let (seq, outcome) = if reply.ok {
+                (seq, OperationOutcome::Ok(reply.found.map(Found::Write)))
+            } else {
+                (
                     state.below(),
                     OperationOutcome::Failed(ErrorKind::ClusterDown),
-                ),
+                )
             };
             refused |= !reply.ok;
             if let Some(flight) = state.finish(seq) {

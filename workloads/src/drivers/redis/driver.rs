@@ -24,9 +24,10 @@ impl Driver for RedisDriver {
 
     fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
         let watch = watch_primary(job)?;
-        match job.workload.exactly_once {
-            true => session::run(job, Route::Leader, watch, reporter),
-            false => pipelined::run::<Resp>(job, watch, reporter),
+        if job.workload.exactly_once {
+            session::run(job, Route::Leader, watch, reporter)
+        } else {
+            pipelined::run::<Resp>(job, watch, reporter)
         }
     }
 

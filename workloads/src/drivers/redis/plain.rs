@@ -33,11 +33,12 @@ impl WireProtocol for Resp {
         oldest: Option<Access>,
     ) -> io::Result<Option<ServerMessage<'b>>> {
         let Some(scanned) = scan_reply(bytes).map_err(invalid)? else {
-            return match bytes.len() > MAX_REPLY_BYTES {
-                true => Err(invalid(
+            return if bytes.len() > MAX_REPLY_BYTES {
+                Err(invalid(
                     "the server sends a reply of more than 4 MiB, which is longer than any value of a load",
-                )),
-                false => Ok(None),
+                ))
+            } else {
+                Ok(None)
             };
         };
         let op = oldest.ok_or_else(|| unsolicited_reply(bytes))?;

@@ -57,9 +57,12 @@ pub async fn member_role(server: SocketAddr) -> io::Result<Option<Role>> {
     };
     let role = status["shards"][0]["primary_replicas"]
         .get(0)
-        .map(|primary| match *primary == own["name"] {
-            true => Role::Leader,
-            false => Role::Follower,
+        .map(|primary| {
+            if *primary == own["name"] {
+                Role::Leader
+            } else {
+                Role::Follower
+            }
         });
     Ok(role)
 }

@@ -30,9 +30,10 @@ impl StatusFormat for GoYcsb {
             .added(name, Counted { count, mean }, HALF_MICROSECOND);
         // go-ycsb lists failures as soon as one occurs, so their absence means zero.
         let (some, none) = (Amount::New(added.count), Amount::New(0.0));
-        parsed.statuses.push(match is_failure(name) {
-            true => OperationStatus::new(name, none, Some(some)),
-            false => OperationStatus::new(name, some, Some(none)).with_mean(added.mean),
+        parsed.statuses.push(if is_failure(name) {
+            OperationStatus::new(name, none, Some(some))
+        } else {
+            OperationStatus::new(name, some, Some(none)).with_mean(added.mean)
         });
         true
     }

@@ -91,9 +91,10 @@ impl Match {
 /// Formats the value as arguments of `tc`.
 impl fmt::Display for Match {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (ip, bits) = match self.is_version_6() {
-            true => ("ip6", 128),
-            false => ("ip", 32),
+        let (ip, bits) = if self.is_version_6() {
+            ("ip6", 128)
+        } else {
+            ("ip", 32)
         };
         match self {
             Match::Version4 | Match::Version6 => f.write_str("match u32 0 0"),
@@ -119,10 +120,7 @@ pub fn add_filter(device: &LinkName, attach: Attach, filter: &Filter) -> ToolCal
         Attach::Qdisc(handle) => format!("parent {handle}"),
         Attach::Egress => "egress".to_owned(),
     };
-    let version = match matches.is_version_6() {
-        true => "ipv6",
-        false => "ip",
-    };
+    let version = if matches.is_version_6() { "ipv6" } else { "ip" };
     // A filter matches only if it names a class. The class has no effect unless a qdisc knows it.
     let nowhere = "1:1";
     let verdict = match (verdict, attach) {

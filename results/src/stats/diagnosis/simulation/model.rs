@@ -89,13 +89,15 @@ impl System {
             },
             slow_pace: [0.0, 0.3, 1.0][rng.random_range(0..3)],
             rps: rng.random_range(100.0..400.0),
-            mix: match has_outage || rng.random() {
-                true => vec![(OpKind::Write, writes), (OpKind::Read, 1.0 - writes)],
-                false => vec![(OpKind::Write, 1.0)],
+            mix: if has_outage || rng.random() {
+                vec![(OpKind::Write, writes), (OpKind::Read, 1.0 - writes)]
+            } else {
+                vec![(OpKind::Write, 1.0)]
             },
-            failing: match rng.random() {
-                true => (has_outage || flaw == Flaw::Leak).then_some(OpKind::Write),
-                false => has_outage.then_some(OpKind::Read),
+            failing: if rng.random() {
+                (has_outage || flaw == Flaw::Leak).then_some(OpKind::Write)
+            } else {
+                has_outage.then_some(OpKind::Read)
             },
             hangs: rng.random(),
             onset: rng.random_range(0..3),

@@ -226,9 +226,12 @@ fn a_job_that_prefers_the_fault_phase_is_not_taken_for_the_fault() {
     for count in [2, 3, 5, 8, 12, 20] {
         for often in [0.3, 0.7, 1.0] {
             let broken = how_often(|| {
-                let mut trial = |_| match random.random_bool(often) {
-                    true => (normal(&mut random, 0.125) / 2.0, [1.0, 0.0]),
-                    false => (normal(&mut random, 0.125), [0.0; 2]),
+                let mut trial = |_| {
+                    if random.random_bool(often) {
+                        (normal(&mut random, 0.125) / 2.0, [1.0, 0.0])
+                    } else {
+                        (normal(&mut random, 0.125), [0.0; 2])
+                    }
                 };
                 let trials = Vec::from_iter((0..count).map(&mut trial));
                 judged(&Metric::Throughput, &trials) == Outside

@@ -217,9 +217,10 @@ impl<S: Setup> RandomFaults<S> {
             let downtime = Duration::from_micros(100)..failover / 4;
             let downtime = any_magnitude(&mut self.rng(), downtime);
             self.crash(id, downtime).await;
-            let uptime = match self.rng().chance(0.3) {
-                true => Duration::from_micros(100)..failover / 8,
-                false => failover / 8..failover,
+            let uptime = if self.rng().chance(0.3) {
+                Duration::from_micros(100)..failover / 8
+            } else {
+                failover / 8..failover
             };
             let uptime = any_magnitude(&mut self.rng(), uptime);
             self.env.timeout("uptime", uptime).await;

@@ -68,13 +68,15 @@ impl Mix {
             leading_victim: pick(rng, &[0.0, 0.5, 1.0]),
             labels,
             strikes: Weighted::new(rng, &strikes),
-            link: match rng.chance(0.35) {
-                true => bad_link(rng),
-                false => Link::default(),
+            link: if rng.chance(0.35) {
+                bad_link(rng)
+            } else {
+                Link::default()
             },
-            disk: match rng.chance(0.5) {
-                true => slow_disk(rng, millis(16)),
-                false => DiskSpeed::default(),
+            disk: if rng.chance(0.5) {
+                slow_disk(rng, millis(16))
+            } else {
+                DiskSpeed::default()
             },
             bursts: (S::TIMING_FAULTS && rng.chance(0.4))
                 .then(|| any_magnitude(rng, Duration::from_micros(100)..millis(10))),
@@ -83,20 +85,22 @@ impl Mix {
                 .chance(0.3)
                 .then(|| (pick(rng, ids), slow_log(rng, failover))),
         };
-        match S::ELECTION_WAIT.is_some() && rng.chance(0.4) {
-            true => mix.focused(rng, options.own.len()),
-            false => mix,
+        if S::ELECTION_WAIT.is_some() && rng.chance(0.4) {
+            mix.focused(rng, options.own.len())
+        } else {
+            mix
         }
     }
 
     /// Leaves only the faults that take several steps. Among many others they rarely find a group that works.
     fn focused(self, rng: &mut Rng, own: usize) -> Self {
-        let (kinds, disk) = match own == 0 || rng.chance(0.5) {
-            true => (
+        let (kinds, disk) = if own == 0 || rng.chance(0.5) {
+            (
                 vec![FaultKind::Succession],
                 slow_disk(rng, Duration::from_millis(32)),
-            ),
-            false => ((0..own).map(FaultKind::Own).collect(), self.disk),
+            )
+        } else {
+            ((0..own).map(FaultKind::Own).collect(), self.disk)
         };
         Self {
             kinds: Weighted::new(rng, &kinds),
