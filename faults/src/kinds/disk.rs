@@ -8,6 +8,10 @@ pub(super) const MIN_SLOWDOWN_MS: f64 = 1.0;
 /// A server that uses this fraction of its limit is considered to be limited by it.
 pub(super) const SATURATED_FRACTION: f64 = 0.7;
 
+/// A server that asked for more than its limit before the fault is limited by it from this fraction on. Its writes grow
+/// while they wait, so few of them complete during a probe, and the measured rate can be well below the limit.
+const BACKLOGGED_FRACTION: f64 = 0.25;
+
 /// The nearest fault on machines without cgroups.
 pub(super) fn nearest_to_limit() -> Option<super::FaultType> {
     Some(super::DiskContention::default().into())
@@ -39,10 +43,11 @@ pub(super) fn limit_note(backend: Backend) -> Option<String> {
     })
 }
 
-/// Judges whether a disk limit took effect. `most` is the server's measured rate, `allowed` is the highest permitted
-/// rate, and `describe` formats a rate with its unit.
+/// Judges whether a disk limit took effect. `demand` and `most` are the server's rates before and during the fault,
+/// `allowed` is the highest permitted rate, and `describe` formats a rate with its unit.
 pub(super) fn limit_effect(
     limit: f64,
+    demand: Option<f64>,
     most: Option<f64>,
     allowed: Option<f64>,
     readings: &BeforeAndAfter<'_>,
@@ -60,7 +65,12 @@ pub(super) fn limit_effect(
     let unseen = readings.now(UNSEEN_WRITES).unwrap_or_default();
     let charged = readings.now(DISK_WRITE_RATE).unwrap_or_default();
     let felt = write_is_slower(readings, 2.0);
-    let used_up = most.map(|most| most >= limit * SATURATED_FRACTION);
+    let fraction = if demand.is_some_and(|demand| demand > limit) {
+        BACKLOGGED_FRACTION
+    } else {
+        SATURATED_FRACTION
+    };
+    let used_up = most.map(|most| most >= limit * fraction);
     if unseen > charged && unseen > 64e3 && felt != Some(true) {
         return Effect::impure(format!(
             "the server wrote {:.1} KB/s past the limit: buffered writes that it does not sync, which cgroup v1 does not see",
@@ -105,4 +115,25 @@ pub(super) fn limit_residue(readings: &BeforeAndAfter<'_>) -> Option<String> {
     (now > MAX_RESIDUAL_LATENCY_RATIO * then + RESIDUAL_LATENCY_MARGIN_MS).then(|| {
         format!("a synced write still takes {now:.1} ms, compared with {then:.1} ms before")
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::assert_effects;
+
+    #[test]
+    fn a_limit_below_the_earlier_demand_need_not_be_used_up() {
+        let table = "
+            4658e3 0.4 0 | 88e3 0.4 0 | the fault took effect
+            88e3   0.4 0 | 88e3 0.4 0 | never reached its limit
+            4658e3 0.4 0 | 5e3  0.4 0 | never reached its limit
+        ";
+        for (fault, rate) in [
+            ("disk.throughput=128KB/s", DISK_WRITE_RATE),
+            ("disk.iops=128000/s", DISK_OPERATIONS),
+        ] {
+            assert_effects(fault, [rate, SYNCED_WRITE, DISK_READ_RATE], table);
+        }
+    }
 }

@@ -89,7 +89,15 @@ impl FaultKind for DiskIops {
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let most = readings.now(DISK_OPERATIONS);
         let allowed = readings.now(ALLOWED_OPERATIONS);
-        limit_effect(self.rate.per_second(), most, allowed, readings, describe)
+        let demand = readings.before(DISK_OPERATIONS);
+        limit_effect(
+            self.rate.per_second(),
+            demand,
+            most,
+            allowed,
+            readings,
+            describe,
+        )
     }
 
     fn slack(&self, readings: &BeforeAndAfter<'_>) -> Option<Slack> {

@@ -87,19 +87,29 @@ impl FaultKind for DiskThroughput {
         let rates = [DISK_READ_RATE, DISK_WRITE_RATE];
         let rates = rates.into_iter().filter_map(|rate| readings.now(rate));
         let allowed = readings.now(ALLOWED_RATE);
-        limit_effect(limit, rates.reduce(f64::max), allowed, readings, describe)
+        limit_effect(
+            limit,
+            demand(readings),
+            rates.reduce(f64::max),
+            allowed,
+            readings,
+            describe,
+        )
     }
 
     fn slack(&self, readings: &BeforeAndAfter<'_>) -> Option<Slack> {
-        let demand = readings
-            .before(DISK_READ_RATE)?
-            .max(readings.before(DISK_WRITE_RATE)?);
-        limit_slack(self.rate.per_second().0 as f64, demand, describe)
+        limit_slack(self.rate.per_second().0 as f64, demand(readings)?, describe)
     }
 
     fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         limit_residue(readings)
     }
+}
+
+/// The higher of the server's read and write rates before the fault.
+fn demand(readings: &BeforeAndAfter<'_>) -> Option<f64> {
+    let read = readings.before(DISK_READ_RATE)?;
+    Some(read.max(readings.before(DISK_WRITE_RATE)?))
 }
 
 fn describe(rate: f64) -> String {
