@@ -4,7 +4,7 @@
 name: both-copilots
 description: DepFast-Copilot beside the reference Copilot, with the same load and the same faults.
 
-cluster: {local: {servers: 3, budget: {at_most: 1cpu}}}
+cluster: {local: {servers: 3, budget: {at_most: 1cpu}, budget_period: 5ms}}
 targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./copilot/bin, durability: memory, fast_takeover: with-whole-cores}}]
 skip_impossible: true
 workload: {clients: 40, connections: 40}
@@ -12,7 +12,7 @@ phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
 trials: 1
-measure: {until: claims, longest: 4m, total: 13m}
+measure: {until: claims, longest: 4m, total: 20m}
 cases:
   - labels: {slow: follower, fault: slow CPU}
     targets: [depfast-copilot]

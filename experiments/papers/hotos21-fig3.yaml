@@ -3,7 +3,7 @@
 name: hotos21-fig3
 description: DepFast-Raft with a minority of slow followers, against its baseline.
 
-cluster: {local: {servers: 5, budget: {at_most: 1cpu}}}
+cluster: {local: {servers: 5, budget: {at_most: 1cpu}, budget_period: 5ms}}
 targets: [{depfast-raft: {}}]
 skip_impossible: true
 workload: {clients: 256, connections: 32, keys: {uniform: {count: 100000}}}
@@ -11,7 +11,7 @@ phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3, 5]}
 trials: 1
-measure: {until: claims, longest: 3m, total: 13m}
+measure: {until: claims, longest: 4m, total: 25m}
 cases:
   - labels: {fault: slow CPU}
     set:

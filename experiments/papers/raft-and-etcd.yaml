@@ -3,7 +3,7 @@
 name: raft-and-etcd
 description: DepFast-Raft beside etcd, with the same load and the same slow follower.
 
-cluster: {local: {servers: 3, budget: {at_most: 1cpu}}}
+cluster: {local: {servers: 3, budget: {at_most: 1cpu}, budget_period: 5ms}}
 targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
 workload: {clients: 64}
@@ -11,7 +11,7 @@ phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
 trials: 1
-measure: {until: claims, longest: 3m, total: 13m}
+measure: {until: claims, longest: 4m, total: 25m}
 cases:
   - labels: {slow: follower, fault: slow CPU}
     set:

@@ -20,7 +20,7 @@ pub struct PaperFigure {
 /// How long and how often is measured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum PaperScale {
-    /// Until the claims are decided, which takes under fifteen minutes for most figures.
+    /// Until the claims are decided, which takes up to half an hour for a figure.
     Quick,
     /// Phases of 120 s, more points of load, and trials until the published bounds are decided without a margin.
     Paper,

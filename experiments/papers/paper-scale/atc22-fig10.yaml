@@ -4,7 +4,7 @@
 name: atc22-fig10
 description: Five replicas of DepFast-Copilot under load, with two slow followers, and with a slow pilot and follower.
 
-cluster: {local: {servers: 5, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
+cluster: {local: {servers: 5, budget: {at_most: 1cpu}, budget_period: 5ms, disk: {own: 4GiB}}}
 targets: [{depfast-copilot: {durability: memory, fast_quorum: majority}}, {reference-copilot: {path: ./copilot/bin, durability: memory, fast_takeover: with-whole-cores}}]
 skip_impossible: true
 workload: {clients: 40, connections: 40}

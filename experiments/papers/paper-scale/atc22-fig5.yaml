@@ -3,7 +3,7 @@
 name: atc22-fig5
 description: DepFast-Raft and etcd under load, and DepFast-Raft with a minority of slow followers.
 
-cluster: {local: {servers: 5, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
+cluster: {local: {servers: 5, budget: {at_most: 1cpu}, budget_period: 5ms, disk: {own: 4GiB}}}
 targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
 workload: {clients: 340}

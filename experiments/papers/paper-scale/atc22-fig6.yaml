@@ -4,7 +4,7 @@
 name: atc22-fig6
 description: Three replicas of DepFast-Copilot under load, with a slow follower and with a slow pilot.
 
-cluster: {local: {servers: 3, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
+cluster: {local: {servers: 3, budget: {at_most: 1cpu}, budget_period: 5ms, disk: {own: 4GiB}}}
 targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./copilot/bin, durability: memory, fast_takeover: with-whole-cores}}]
 skip_impossible: true
 workload: {clients: 40, connections: 40}

@@ -3,7 +3,7 @@
 name: atc22-fig8
 description: etcd under load, and with a minority of slow followers.
 
-cluster: {local: {servers: 5, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
+cluster: {local: {servers: 5, budget: {at_most: 1cpu}, budget_period: 5ms, disk: {own: 4GiB}}}
 targets: [{etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
 workload: {clients: 200}

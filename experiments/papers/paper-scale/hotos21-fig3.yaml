@@ -3,7 +3,7 @@
 name: hotos21-fig3
 description: DepFast-Raft with a minority of slow followers, against its baseline.
 
-cluster: {local: {servers: 5, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
+cluster: {local: {servers: 5, budget: {at_most: 1cpu}, budget_period: 5ms, disk: {own: 4GiB}}}
 targets: [{depfast-raft: {}}]
 skip_impossible: true
 workload: {clients: 256, connections: 256, keys: {uniform: {count: 500000}}, preload: 500000, find: {leader_cpu: 75%}}

@@ -3,7 +3,7 @@
 name: raft-and-etcd
 description: DepFast-Raft beside etcd, with the same load and the same slow follower.
 
-cluster: {local: {servers: 3, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
+cluster: {local: {servers: 3, budget: {at_most: 1cpu}, budget_period: 5ms, disk: {own: 4GiB}}}
 targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
 workload: {clients: 200}

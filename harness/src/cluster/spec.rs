@@ -5,7 +5,6 @@ mod local;
 mod machine;
 mod ssh;
 
-pub(super) use local::check_budget_period;
 pub use local::{BudgetSpec, DiskSpec, LocalSpec, ModeSpec, PinSpec};
 pub(super) use machine::MIN_CPUS;
 pub use machine::MachineSpec;

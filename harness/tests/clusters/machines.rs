@@ -147,20 +147,23 @@ async fn a_budget_and_a_quota_within_it_each_have_their_period() {
     state.assert_clean();
 }
 
-#[test]
-fn a_period_too_short_for_an_automatic_budget_is_refused() {
-    let Some(lab) = Lab::as_root("brief") else {
+#[tokio::test]
+async fn a_period_too_short_for_an_automatic_budget_is_lengthened() {
+    if !needs_root("brief") {
         return;
+    }
+    let state = TestState::new("brief");
+    let spec = LocalSpec {
+        budget: BudgetSpec::AtMost("0.3cpu".parse().unwrap()),
+        budget_period: Some(Span::millis(3)),
+        ..small(1, 1, ModeSpec::Root)
     };
-    let file = lab.path().join("brief.yaml");
-    let text = "name: brief
-cluster: {local: {servers: 1, budget: {at_most: 0.3cpu}, budget_period: 3ms}}
-targets: [{depfast-raft: {}}]
-";
-    fs::write(&file, text).unwrap();
-    let ended = lab.depbench(&["check", file.to_str().unwrap()]).end();
-    assert!(!ended.status.success(), "{ended}");
-    ended.says(&["a `budget_period` of at least 4ms"]);
+    let cluster = state.up(spec).await;
+    let nodes = cluster.environment();
+    let budget = nodes.iter().find_map(|node| node.budget.clone());
+    assert_eq!(budget.unwrap(), "0.3cpu in periods of 4ms");
+    cluster.down().await.unwrap();
+    state.assert_clean();
 }
 
 #[tokio::test]

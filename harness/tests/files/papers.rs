@@ -24,7 +24,7 @@ fn each_figure_has_a_quick_and_a_full_scale_and_can_be_resumed() {
         let limit = if figure.name == "hotos21-fig1" {
             2400
         } else {
-            900
+            1800
         };
         assert!(
             Plan::longest(&quick)

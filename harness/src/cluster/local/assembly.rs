@@ -8,7 +8,7 @@ use tokio::task::JoinSet;
 use vocab::ids::{NodeName, RunName};
 
 use super::{ClusterMode, Local, SetupStep};
-use crate::agent::wire::{Budget, Prepared};
+use crate::agent::wire::Prepared;
 use crate::agent::{Isolation, Privilege, Uplink};
 use crate::cluster::environment;
 use crate::cluster::error::{ClusterError, NodeError};
@@ -16,7 +16,7 @@ use crate::cluster::link::{self, Launch};
 use crate::cluster::node::{Identity, Node, NodeKind};
 use crate::cluster::node_set::NodeSet;
 use crate::cluster::running;
-use crate::cluster::spec::{BudgetSpec, check_budget_period};
+use crate::cluster::spec::BudgetSpec;
 
 /// The base of the client nodes' subnet numbers.
 const FIRST_CLIENT: u8 = 100;
@@ -28,12 +28,6 @@ impl Local {
         progress: &mut impl FnMut(SetupStep),
         stop: impl Future<Output = ()>,
     ) -> Result<NodeSet, ClusterError> {
-        let server = self.shares.for_node(NodeKind::Server);
-        if let (Budget::Limited(cpus), Some(period)) = (server.budget, server.budget_period) {
-            // This is checked first, because an error from a node would cause a fallback to the next mode, which has no
-            // budgets at all.
-            check_budget_period(cpus, period).map_err(ClusterError::Impossible)?;
-        }
         let mut node_set = NodeSet::default();
         match self.build_into(&mut node_set, progress, stop).await {
             Ok(()) => Ok(node_set),

@@ -1,4 +1,4 @@
-use node::cgroup::{DiskBudget, DiskRates};
+use node::cgroup::{CpuBandwidth, DiskBudget, DiskRates};
 use node::cpus::HostCpus;
 use vocab::units::Cpus;
 
@@ -95,13 +95,22 @@ impl Shares {
             }
             _ => None,
         };
+        // A file cannot know how small an automatic budget gets, so its period yields to the kernel's minimum quota.
+        let budget_period = spec.budget_period.map(|period| match server_budget {
+            Budget::Limited(cpus) if !matches!(budget, BudgetSpec::Each(_)) => {
+                // The agent receives the amount with three decimals.
+                let cpus: Cpus = cpus.to_string().parse().unwrap_or(cpus);
+                period.max(CpuBandwidth::shortest_period(cpus.get()))
+            }
+            _ => period,
+        });
         let share = |budget, cpus: &[u32]| NodeRequirements {
             cpus: cpus.to_vec(),
             ..NodeRequirements::new(budget)
         };
         Shares {
             server: NodeRequirements {
-                budget_period: spec.budget_period,
+                budget_period,
                 disk: server_disk,
                 disk_budget,
                 machine: MachineSpec {
@@ -171,6 +180,18 @@ mod tests {
             shares.server.budget,
             Budget::Limited(Cpus::new(0.5).unwrap())
         );
+    }
+
+    #[test]
+    fn a_period_is_lengthened_only_on_a_machine_that_is_too_small_for_it() {
+        let spec = LocalSpec {
+            budget_period: "3ms".parse().ok(),
+            ..three()
+        };
+        for (cpus, period) in [(1, "6ms"), (2, "4ms"), (8, "3ms")] {
+            let shares = Shares::of_cpus(&spec, ClusterMode::Root, &HostCpus::uniform(cpus));
+            assert_eq!(shares.server.budget_period.unwrap().to_string(), period);
+        }
     }
 
     #[test]

@@ -180,7 +180,7 @@ impl Validate for LocalSpec {
         if let Some(period) = self.budget_period {
             let checked = match self.machine.cpu.map_or(self.budget, BudgetSpec::Each) {
                 BudgetSpec::Each(cpus) => check_budget_period(cpus, period),
-                // An automatic budget depends on the machine, so it is checked when the cluster comes up.
+                // An automatic budget depends on the machine, so its period is lengthened if need be.
                 BudgetSpec::Auto | BudgetSpec::AtMost(_) | BudgetSpec::None => {
                     CpuBandwidth::check_period(period).map_err(|error| error.to_string())
                 }
@@ -209,7 +209,7 @@ impl Validate for LocalSpec {
 }
 
 /// Checks that the kernel can enforce a budget in periods of this length.
-pub(in crate::cluster) fn check_budget_period(cpus: Cpus, period: Span) -> Result<(), String> {
+fn check_budget_period(cpus: Cpus, period: Span) -> Result<(), String> {
     // The agent receives the amount in its serialized form, which has three decimals.
     let cpus = cpus.to_string().parse().unwrap_or(cpus);
     match CpuBandwidth::new(cpus.get(), period) {

@@ -8,9 +8,9 @@ use super::RunSession;
 use crate::experiment::Cell;
 use crate::plan::PlannedTrial;
 
-/// Most trials are decided early, so an undecided one may take this many times as much of the spare time as it leaves
-/// for each later one.
-const SHARES: u32 = 6;
+/// Some trials are decided early, so an undecided one may take this many times as much of the spare time as it leaves
+/// for each later one. A larger factor leaves nothing for the last trials on a noisy machine.
+const SHARES: u32 = 3;
 
 /// The number of trials for which time is reserved in each cell that may add some.
 const ADDED_TRIALS: u32 = 2;
@@ -66,6 +66,6 @@ mod tests {
     #[test]
     fn a_trial_leaves_time_for_those_after_it() {
         let seconds = [1, 3, 7].map(|trials| share(Duration::from_secs(120), trials).as_secs());
-        assert_eq!(seconds, [120, 90, 60]);
+        assert_eq!(seconds, [120, 72, 40]);
     }
 }
