@@ -134,9 +134,9 @@ impl Preflight {
             shortage.consequence
         );
         if shortage.is_refused {
-            self.add(cell, problem)
+            self.add(cell, problem);
         } else {
-            self.warnings.extend([problem])
+            self.warnings.extend([problem]);
         }
     }
 

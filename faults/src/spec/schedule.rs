@@ -81,7 +81,7 @@ impl Schedule {
             Schedule::Step => {}
             Schedule::Ramp(ramp) => ramp.validate(kind, &at.key("ramp"), problems),
             Schedule::Intermittent(intermittent) => {
-                intermittent.validate(&at.key("intermittent"), problems)
+                intermittent.validate(&at.key("intermittent"), problems);
             }
         }
     }

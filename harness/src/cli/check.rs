@@ -156,9 +156,9 @@ async fn describe(
             };
             let tried = trial::try_out(cluster, cell, &mut tell).await?;
             if tried.works {
-                lines.extend(tried.seen)
+                lines.extend(tried.seen);
             } else {
-                problems.extend(tried.seen)
+                problems.extend(tried.seen);
             }
         }
     }

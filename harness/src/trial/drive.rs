@@ -215,9 +215,9 @@ pub(super) async fn drive(
                 }
             }
             Some((node, is_silent)) = second_polls.next() => if is_silent {
-                observer.service.hung(node)
+                observer.service.hung(node);
             } else {
-                drop(doubted.remove(node))
+                doubted.remove(node);
             },
             () = sleep_until(zero + phases.next_moment()) => match phases.begin_next() {
                 Some(phase) => {

@@ -41,9 +41,9 @@ fn files(folder: &Path) -> Vec<PathBuf> {
         let path = entry.unwrap().path();
         let name = Path::new(path.file_name().unwrap());
         if path.is_dir() {
-            found.extend(files(&path).iter().map(|file| name.join(file)))
+            found.extend(files(&path).iter().map(|file| name.join(file)));
         } else {
-            found.push(name.to_owned())
+            found.push(name.to_owned());
         }
     }
     found

@@ -91,7 +91,7 @@ impl Chart {
                             .map(|subject| point(panel, subject).ok_or_else(|| Gap::of(subject))),
                     ),
                     (PanelKind::Cdf, [subject, ..]) => {
-                        marks = distribution(&[subject], subject.phase())?
+                        marks = distribution(&[subject], subject.phase())?;
                     }
                     (_, [subject, ..]) => marks.push(
                         height(panel, subject)

@@ -169,9 +169,9 @@ impl<P: WireProtocol> ClientGroup for PipelinedClients<P> {
                 self.service.failed(server, &text);
                 // A member that is cut off never learns of the leader that the others have elected.
                 if kind == ErrorKind::ClusterDown && context.leader_watch.is_none() {
-                    self.move_to(members.after(server), now)
+                    self.move_to(members.after(server), now);
                 } else {
-                    self.pause(now)
+                    self.pause(now);
                 }
             }
             (None, None) if succeeded => {

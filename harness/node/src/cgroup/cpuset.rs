@@ -75,9 +75,9 @@ impl fmt::Display for CpuSet {
         for (position, (first, last)) in runs.iter().enumerate() {
             let comma = if position == 0 { "" } else { "," };
             if first == last {
-                write!(f, "{comma}{first}")?
+                write!(f, "{comma}{first}")?;
             } else {
-                write!(f, "{comma}{first}-{last}")?
+                write!(f, "{comma}{first}-{last}")?;
             }
         }
         Ok(())

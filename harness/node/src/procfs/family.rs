@@ -20,9 +20,9 @@ pub(super) fn trees(roots: &[i32]) -> Vec<Stat> {
     let (mut next, mut children) = (Vec::new(), HashMap::<i32, Vec<Stat>>::new());
     for stat in all_stats() {
         if roots.contains(&stat.process.pid) {
-            next.insert(0, stat)
+            next.insert(0, stat);
         } else {
-            children.entry(stat.parent).or_default().push(stat)
+            children.entry(stat.parent).or_default().push(stat);
         }
     }
     let mut found = Vec::new();

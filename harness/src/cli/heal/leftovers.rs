@@ -80,9 +80,9 @@ impl Leftovers {
             );
             // Leftovers of another account always count.
             if scope == HealScope::Machine || *account != me {
-                leftovers.blocking.push(line)
+                leftovers.blocking.push(line);
             } else {
-                leftovers.notes.push(line)
+                leftovers.notes.push(line);
             }
         }
         for other in others {

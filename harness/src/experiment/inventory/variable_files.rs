@@ -28,9 +28,9 @@ pub(super) fn refused(
                 continue;
             }
             if path.is_dir() {
-                files.extend(entries(&path))
+                files.extend(entries(&path));
             } else {
-                files.push(path)
+                files.push(path);
             }
         }
     }

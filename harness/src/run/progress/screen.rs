@@ -89,9 +89,9 @@ fn show(
             Ok(ScreenEvent::Line(line)) => {
                 last = Instant::now();
                 if has_bar {
-                    bar.println(line)
+                    bar.println(line);
                 } else {
-                    print(&line)
+                    print(&line);
                 }
             }
             Ok(ScreenEvent::Step(what)) => {

@@ -103,7 +103,7 @@ pub(super) fn kill_target(target: KillTarget, controller: i32) {
         KillTarget::Guardians => kill_together(&tree.guardians),
         KillTarget::Agents => kill_together(&tree.agents),
         KillTarget::ControllerAndAgents => {
-            kill_together(&[&tree.agents[..], &[controller]].concat())
+            kill_together(&[&tree.agents[..], &[controller]].concat());
         }
         KillTarget::All => {
             // A stopped process starts no others.

@@ -100,9 +100,9 @@ fn each_flaw_is_named_in_nine_of_ten_runs() {
             let (named, ended) = diagnose(&lab, flaw, "");
             println!("{flaw}: {named:?}");
             if named.first().map_or("none", String::as_str) == *flaw {
-                *count += 1
+                *count += 1;
             } else {
-                println!("{ended}")
+                println!("{ended}");
             }
         }
     }

@@ -13,9 +13,9 @@ pub(crate) fn critical_value(error: f64, freedom: f64) -> f64 {
     for _ in 0..50 {
         let middle = f64::midpoint(low, high);
         if probability_within(middle, freedom) < 1.0 - error {
-            low = middle
+            low = middle;
         } else {
-            high = middle
+            high = middle;
         }
     }
     high.tan() * f64::from(freedom).sqrt()
