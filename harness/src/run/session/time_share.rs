@@ -56,7 +56,7 @@ impl RunSession<'_> {
 /// the last trial may take all of it.
 fn share(spare: Duration, trials: u32) -> Duration {
     let shares = SHARES + trials.saturating_sub(1);
-    Duration::from_secs((spare / shares * SHARES).as_secs())
+    Duration::from_secs((spare * SHARES / shares).as_secs())
 }
 
 #[cfg(test)]
