@@ -4,7 +4,7 @@
 //! - `survey` learns the system's `profile`, from which lengths and severities follow;
 //! - `evidence` holds the trials so far, `judge` confirms or dismisses suspects, and `assessment` combines both;
 //! - `strategy` hands the next trial to the engine, and `progress` announces it;
-//! - `directory`, `reproducer` and `accepted` read and write the audit's files.
+//! - `directory`, `reproducer` and `accepted` read and write the audit's files, and `overview` combines several audits.
 
 mod accepted;
 mod assessment;
@@ -12,6 +12,7 @@ mod catalogue;
 mod directory;
 mod evidence;
 mod judge;
+pub mod overview;
 mod profile;
 mod progress;
 mod reproducer;
@@ -28,6 +29,7 @@ use std::time::Duration;
 
 use faults::{FaultType, LatencyNeeds};
 use results::RunDir;
+use results::audit::Overview;
 use results::stats::{Analysis, BoundVerdict};
 
 pub use accepted::Accepted;
@@ -129,12 +131,20 @@ impl AuditPlan {
             };
             self.audit(subject, &own, options)
         });
-        verdicts.collect::<Result<_, _>>().inspect_err(|_| {
+        let verdicts = verdicts.collect::<Result<Vec<_>, _>>().inspect_err(|_| {
             print_error(&format!(
                 "The audit is not complete. Continue it with: depbench audit --resume {}\n",
                 dir.display()
             ));
-        })
+        })?;
+        let audits = Vec::from_iter(self.subjects.iter().filter_map(|subject| {
+            let audit = directory::read_result(&dir.join(&subject.name)).ok()?;
+            Some((subject.name.clone(), audit))
+        }));
+        if audits.len() > 1 {
+            overview::report(&Overview(audits), dir)?;
+        }
+        Ok(verdicts)
     }
 
     fn audit(

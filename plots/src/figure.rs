@@ -14,7 +14,7 @@ mod throughput;
 mod timeline;
 mod waits;
 
-pub(crate) use audit_grid::audit_grid;
+pub(crate) use audit_grid::{audit_grid, audit_overview};
 pub(crate) use cell_label::{CellLabel, cell_labels};
 pub(crate) use changes::changes;
 pub(crate) use curve::latency_throughput;

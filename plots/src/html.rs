@@ -22,7 +22,7 @@ use crate::scene::printable;
 use claims::claim_class;
 use summary::{ExpectationRow, Row};
 
-pub use audit::write_audit;
+pub use audit::{write_audit, write_audit_overview};
 pub use claims::{ReproducedFigure, write_claims};
 pub use comparison::{comparison_page, write_comparison};
 pub use explanation::write_explanations;

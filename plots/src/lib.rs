@@ -24,6 +24,6 @@ mod svg;
 pub use error::PlotError;
 pub use html::{
     ListedRun, ReproducedFigure, comparison_page, incomparable_page, index_page, write_audit,
-    write_claims, write_comparison, write_explanations,
+    write_audit_overview, write_claims, write_comparison, write_explanations,
 };
 pub use report::{ReportFiles, report};

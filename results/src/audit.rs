@@ -1,8 +1,9 @@
 //! The result of `depbench audit`, with the outcome of each scenario. The module `words` formats it.
 
+mod overview;
 mod words;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use vocab::ids::TrialId;
 
 use crate::Assertion;
@@ -10,6 +11,7 @@ use crate::sheet::Sheet;
 use crate::stats::{BoundVerdict, Cause};
 use crate::string_enum::string_enum;
 
+pub use overview::Overview;
 pub use words::FindingGroup;
 
 string_enum! {
@@ -31,7 +33,7 @@ string_enum! {
 }
 
 /// The audit of one system, which is also the content of `audit.json`.
-#[derive(Debug, Clone, Default, PartialEq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Audit {
     /// The name of the system, without blanks.
     pub system: String,
@@ -50,11 +52,13 @@ pub struct Audit {
 }
 
 /// One entry of the catalogue on one role.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ScenarioResult {
     /// The role and the name together, such as `leader-disk-hangs`.
     pub id: String,
-    /// The name in the catalogue.
+    /// The name of its entry in the catalogue.
+    pub entry: String,
+    /// The name of the entry, followed by the file or the follower if the entry has a scenario for each.
     pub name: String,
     /// The role of the member that gets the fault.
     pub role: String,
@@ -71,7 +75,7 @@ pub struct ScenarioResult {
 }
 
 /// How completely a scenario was checked.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "state", content = "reason")]
 pub enum Coverage {
     /// Every check was decided.
@@ -87,7 +91,7 @@ pub enum Coverage {
 }
 
 /// A confirmed weakness.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Finding {
     /// The kind of harm.
     pub harm: Harm,

@@ -77,7 +77,7 @@ impl<'a> Assessment<'a> {
             reproducers: Vec::new(),
         };
         if let Some(healthy) = survey.wrong_when_healthy {
-            this.add("no", "fault", Ok(healthy));
+            this.add("no", "fault", "fault", Ok(healthy));
         }
         for template in &catalogue.scenarios {
             for &role in &template.roles {
@@ -103,15 +103,16 @@ impl<'a> Assessment<'a> {
     }
 
     fn add_template(&mut self, template: &Template, role: Role, profile: &Profile) {
+        let entry = template.name.as_str();
         let files = match &profile.files {
             _ if !template.uses("file") => vec![String::new()],
             Ok(files) => files.clone(),
             Err(gap) => {
-                return self.add(&role.to_string(), template.name.as_str(), Err(gap.clone()));
+                return self.add(&role.to_string(), entry, entry, Err(gap.clone()));
             }
         };
         for file in files {
-            let name = format!("{}-{}", template.name, slug(&file));
+            let name = format!("{entry}-{}", slug(&file));
             let name = &(name.trim_end_matches('-').to_owned() + &profile.suffix());
             let mut scenario = template
                 .instantiate(self.subject, profile, role, &file)
@@ -132,13 +133,14 @@ impl<'a> Assessment<'a> {
                 scenario.cell.id = CellId::new(&format!("{role}-{name}"));
                 scenario.may_miss = role == Role::Follower && profile.followers_swap;
             }
-            self.add(&role.to_string(), name, scenario);
+            self.add(&role.to_string(), entry, name, scenario);
         }
     }
 
-    fn add(&mut self, role: &str, name: &str, scenario: Result<Scenario, Coverage>) {
+    fn add(&mut self, role: &str, entry: &str, name: &str, scenario: Result<Scenario, Coverage>) {
         let mut result = ScenarioResult {
             id: format!("{role}-{name}"),
+            entry: entry.to_owned(),
             name: name.to_owned(),
             role: role.to_owned(),
             faults: scenario

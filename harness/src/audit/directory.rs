@@ -1,7 +1,7 @@
 //! The directory of an audit, which holds its plan for resuming and its results.
 
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use results::audit::Audit;
 use results::{ResultsError, RunDir, replace_file};
@@ -14,6 +14,7 @@ use crate::experiment;
 use crate::run::RunError;
 
 const PLAN: &str = "plan.json";
+pub(super) const RESULT: &str = "audit.json";
 
 #[derive(Serialize, Deserialize)]
 struct StoredPlan {
@@ -67,6 +68,24 @@ pub(super) fn create(dir: &Path) -> Result<(), ResultsError> {
     })
 }
 
+/// Reads the result of one system.
+pub(super) fn read_result(dir: &Path) -> io::Result<Audit> {
+    Ok(serde_json::from_slice(&fs::read(dir.join(RESULT))?)?)
+}
+
+/// A resumed audit may no longer have a finding. Files that the user has added stay.
+fn remove_earlier_reproducers(dir: &Path) {
+    let earlier = read_result(dir).unwrap_or_default();
+    let findings = earlier
+        .scenarios
+        .iter()
+        .flat_map(|scenario| &scenario.findings);
+    for name in findings.filter_map(|finding| Path::new(&finding.file).file_name()) {
+        // The user may have moved it.
+        let _ = fs::remove_file(dir.join("findings").join(name));
+    }
+}
+
 /// Writes all results of one system, and returns the path of their page.
 pub(super) fn write_results(
     dir: &Path,
@@ -75,6 +94,7 @@ pub(super) fn write_results(
     reproducers: &[(String, serde_json::Value)],
     run: &RunDir,
 ) -> Result<PathBuf, RunError> {
+    remove_earlier_reproducers(dir);
     for (scenario, finding) in audit.groups().into_iter().flat_map(|group| group.0) {
         for (file, document) in reproducers.iter().filter(|(file, _)| *file == finding.file) {
             create(&dir.join("findings"))?;
@@ -91,7 +111,7 @@ pub(super) fn write_results(
     }
     let mut json = json!(audit);
     (json["format"], json["verdict"]) = (json!(1), json!(audit.verdict().outcome()));
-    replace_file(&dir.join("audit.json"), format!("{json:#}\n").as_bytes())?;
+    replace_file(&dir.join(RESULT), format!("{json:#}\n").as_bytes())?;
     replace_file(
         &dir.join("accept.yaml"),
         Accepted::file_of(audit).as_bytes(),

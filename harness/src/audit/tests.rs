@@ -268,6 +268,45 @@ fn unchecked_scenarios_do_not_pass() {
 }
 
 #[test]
+fn an_overview_shows_the_worst_scenario_of_each_entry() {
+    let root = tempfile::tempdir().unwrap();
+    let (flawed, _) = audit(&["file-hangs", "follower-frozen"], None, |id, trial| {
+        if id == "leader-file-hangs-db" {
+            serve(trial, 0.0);
+        }
+    });
+    let (unchecked, _) = audit(&["file-hangs", "deaf"], None, |id, trial| {
+        trial.invalid =
+            (id == "leader-file-hangs-db").then(|| (InvalidCause::Unhealthy, String::new()));
+    });
+    let dirs = [("<old>", flawed), ("new", unchecked)].map(|(name, audit)| {
+        let dir = root.path().join(name);
+        directory::create(&dir).unwrap();
+        std::fs::write(
+            dir.join(directory::RESULT),
+            serde_json::to_vec(&audit).unwrap(),
+        )
+        .unwrap();
+        dir
+    });
+    let audits = overview::read(&dirs).unwrap();
+    assert_eq!(
+        Vec::from_iter(audits.sheet().lines().cloned()),
+        [
+            ["scenario", "<old>", "new"],
+            ["leader-file-hangs", "outage", "undecided"],
+            ["leader-deaf", "", "fine"],
+            ["follower-frozen", "fine", ""],
+        ]
+    );
+    overview::report(&audits, root.path()).unwrap();
+    let page = std::fs::read_to_string(root.path().join("report.html")).unwrap();
+    assert!(page.contains("Outage with each sync of db") && !page.contains("<old>"));
+    let refusal = overview::read(&[root.path().to_owned()]).unwrap_err();
+    assert!(refusal.contains("does not hold the audit"), "{refusal}");
+}
+
+#[test]
 fn mistakes_in_a_catalogue_name_their_scenario() {
     for (from, to, expected) in [
         ("\"{delay}\"", "\"{dealy}\"", "did you mean `delay`"),

@@ -7,7 +7,7 @@ use vocab::time::Wall;
 use vocab::units::Span;
 
 use super::{CliError, Exit, heal, output};
-use crate::audit::{AuditOptions, AuditPlan, Catalogue, DEFAULT_CATALOGUE};
+use crate::audit::{AuditOptions, AuditPlan, Catalogue, DEFAULT_CATALOGUE, overview};
 use crate::experiment::{
     LoadOptions, LoadPurpose, Override, from_bytes_as, load_as, load_document, read_document,
 };
@@ -24,12 +24,13 @@ use crate::run::ReservedName;
   depbench audit my.yaml --within 10m
   depbench audit my.yaml --only disk-hangs,follower-cpu-slow
   depbench audit my.yaml --accept known.yaml
+  depbench audit --overview runs/before runs/after
 
 Exit codes: 0 no new finding, 1 a new finding, 2 no new finding but something was not checked,
 3 a file or the command line is invalid, 4 a system could not be measured")]
 pub(super) struct AuditArgs {
     /// The experiment file that describes the system. Use --target for a system that depbench knows.
-    #[arg(required_unless_present_any = ["target", "resume", "print_catalogue"], conflicts_with = "target")]
+    #[arg(required_unless_present_any = ["target", "resume", "overview", "print_catalogue"], conflicts_with = "target")]
     file: Option<PathBuf>,
     /// Audit three members of this target on this machine, without an experiment file. Repeat the option or separate targets with
     /// commas.
@@ -59,6 +60,10 @@ pub(super) struct AuditArgs {
     /// Continue an audit that was interrupted or ran out of time.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["file", "target", "set", "only", "catalogue", "out"])]
     resume: Option<PathBuf>,
+    /// Show the finished audits in these directories side by side, without measuring or judging anything.
+    #[arg(long, value_name = "DIR", num_args = 1..)]
+    #[arg(conflicts_with_all = ["file", "target", "set", "within", "only", "catalogue", "accept", "resume"])]
+    overview: Vec<PathBuf>,
     /// Confirm that this device of this node may be formatted, which destroys all data on it. See `depbench run --help`.
     #[arg(long, value_name = "NODE:DEVICE", value_delimiter = ',')]
     yes_format: Vec<String>,
@@ -74,6 +79,16 @@ impl AuditArgs {
             return Ok(Exit::Pass);
         }
         output::refuse_used_directory(self.out.as_deref())?;
+        let reserve_name = || {
+            ReservedName::reserve("audit", Wall::now())
+                .map_err(CliError::system("reserve a name for the audit"))
+        };
+        if !self.overview.is_empty() {
+            let audits = overview::read(&self.overview).map_err(CliError::Refused)?;
+            let name = reserve_name()?;
+            overview::report(&audits, &self.out.unwrap_or_else(|| name.dir()))?;
+            return Ok(Exit::Pass);
+        }
         let plan = match &self.resume {
             Some(dir) => AuditPlan::open(dir)?,
             None => self.plan()?,
@@ -90,8 +105,7 @@ impl AuditArgs {
             quiet: self.quiet,
         };
         heal::before_a_run();
-        let name = ReservedName::reserve("audit", Wall::now())
-            .map_err(CliError::system("reserve a name for the audit"))?;
+        let name = reserve_name()?;
         let verdicts = plan.execute(
             &self.resume.or(self.out).unwrap_or_else(|| name.dir()),
             &options,

@@ -1,9 +1,9 @@
-//! The page of `depbench audit`, and its files for continuous integration.
+//! The pages of `depbench audit`, and its files for continuous integration.
 
 use std::path::{Path, PathBuf};
 
 use askama::Template;
-use results::audit::{Audit, Finding};
+use results::audit::{Audit, Finding, Overview};
 use results::sheet::{Sheet, markdown_text};
 use results::stats::TrialData;
 use results::{RunDir, replace_file};
@@ -22,6 +22,27 @@ struct AuditPage<'a> {
     findings: Vec<(String, &'a Finding, Vec<WrittenFigure>)>,
     sheet: Sheet,
     limitations: &'a [String],
+}
+
+#[derive(Template)]
+#[template(path = "audits.html")]
+struct OverviewPage<'a> {
+    audits: &'a [(String, Audit)],
+    grid: WrittenFigure,
+}
+
+/// Writes the page and the figure of an overview into `dir`, and returns the path of the page.
+///
+/// # Errors
+/// A file cannot be written.
+pub fn write_audit_overview(dir: &Path, overview: &Overview) -> Result<PathBuf, PlotError> {
+    let page = OverviewPage {
+        audits: &overview.0,
+        grid: WrittenFigure::write(&figures_folder(dir)?, &figure::audit_overview(overview))?,
+    };
+    let path = dir.join("report.html");
+    replace_file(&path, super::render(&page)?.as_bytes())?;
+    Ok(path)
 }
 
 /// Writes the page, its figures, `junit.xml` and `summary.md` into `dir`, and returns the path of the page.

@@ -108,14 +108,18 @@ impl Coverage {
 }
 
 impl ScenarioResult {
-    /// The outcome in a few words, with the share of the throughput that was left.
-    pub fn label(&self) -> String {
-        let outcome = self
-            .findings
+    /// The worst harm, or how far the scenario was checked.
+    pub fn outcome(&self) -> String {
+        self.findings
             .first()
-            .map_or(self.coverage.title(), |finding| finding.harm.title());
+            .map_or(self.coverage.title(), |finding| finding.harm.title())
+            .to_lowercase()
+    }
+
+    /// The outcome, with the share of the throughput that was left.
+    pub fn label(&self) -> String {
         let kept = self.kept.map(|share| format!(" ({:.0} %)", 100.0 * share));
-        outcome.to_lowercase() + &kept.unwrap_or_default()
+        self.outcome() + &kept.unwrap_or_default()
     }
 
     /// Describes all findings of the scenario, and the reason for any gap in coverage.
