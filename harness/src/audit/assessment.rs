@@ -114,6 +114,8 @@ impl<'a> Assessment<'a> {
         for file in files {
             let name = format!("{entry}-{}", slug(&file));
             let name = &(name.trim_end_matches('-').to_owned() + &profile.suffix());
+            let id = CellId::new(&format!("{role}-{name}"));
+            let profile = &profile.after(self.evidence.trials(&id));
             let mut scenario = template
                 .instantiate(self.subject, profile, role, &file)
                 .map_err(Coverage::NotPossible);
@@ -130,7 +132,7 @@ impl<'a> Assessment<'a> {
                 ));
             }
             if let Ok(scenario) = &mut scenario {
-                scenario.cell.id = CellId::new(&format!("{role}-{name}"));
+                scenario.cell.id = id;
                 scenario.may_miss = role == Role::Follower && profile.followers_swap;
             }
             self.add(&role.to_string(), entry, name, scenario);
@@ -180,7 +182,7 @@ impl<'a> Assessment<'a> {
                 })
         });
         for phase in BTreeSet::from_iter(hints.map(Symptom::phase)) {
-            scenario.double(phase);
+            scenario.lengthen(phase);
         }
         scenario
     }

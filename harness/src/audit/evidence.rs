@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use results::stats::{Analysis, Cause, Diagnosis, LateService, TrialAnalysis, Turn};
+use results::stats::{Analysis, Cause, Diagnosis, LateService, MedianRange, TrialAnalysis, Turn};
 use results::{Crash, HistoryVerdict, InvalidCause, Ops};
 use vocab::ids::{CellId, Phase};
 use vocab::units::Span;
@@ -22,6 +22,8 @@ pub(super) struct Evidence(pub(super) BTreeMap<CellId, Vec<Observation>>);
 pub(super) struct Observation {
     pub(super) number: u32,
     pub(super) took: Duration,
+    /// The time outside its phases, which is mostly spent starting the servers.
+    pub(super) overhead: Duration,
     pub(super) invalid: Option<(InvalidCause, String)>,
     pub(super) crash: Option<Crash>,
     pub(super) history: Option<HistoryVerdict>,
@@ -79,6 +81,12 @@ impl Evidence {
         self.executed().map(|trial| trial.took).sum()
     }
 
+    /// The median overhead of the trials so far.
+    pub(super) fn overhead(&self) -> Option<Duration> {
+        let seconds = self.executed().map(|trial| trial.overhead.as_secs_f64());
+        MedianRange::of(seconds).map(|all| Duration::from_secs_f64(all.median))
+    }
+
     /// The first valid trial of a cell, or its last one if another attempt would not help.
     pub(super) fn require(&self, cell: &Cell) -> Measured<&Observation> {
         let trials = self.trials(&cell.id);
@@ -96,9 +104,15 @@ impl Evidence {
 impl Observation {
     fn of(trial: &TrialAnalysis, cause: Option<Cause>) -> Observation {
         let (record, validity) = (&trial.record, trial.record.validity());
+        let phases = record
+            .setup
+            .phases
+            .iter()
+            .map(|phase| phase.length.duration());
         Observation {
             number: record.setup.id.number,
             took: record.time_spent(),
+            overhead: record.time_spent().saturating_sub(phases.sum()),
             invalid: validity.cause().zip(validity.reason().map(str::to_owned)),
             crash: record.crash.clone(),
             history: record.history.clone(),
@@ -127,7 +141,7 @@ impl Observation {
         matches!(self.diagnosis.slow[..], [(_, true)])
     }
 
-    /// Returns whether the slow member remained the leader until the fault ended.
+    /// Returns whether the slow member remained the leader for most of the fault.
     pub(super) fn keeps_slow_leader(&self) -> bool {
         let length = self
             .service()
@@ -135,7 +149,7 @@ impl Observation {
         self.hit_leader()
             && self
                 .leader_changed_after
-                .is_none_or(|after| after.as_secs_f64() > length)
+                .is_none_or(|after| after.as_secs_f64() > length / 2.0)
     }
 
     pub(super) fn service(&self) -> Option<&LateService> {

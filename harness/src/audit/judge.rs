@@ -204,6 +204,8 @@ impl<'a> Tally<'a> {
         trials()
             .find_map(|trial| trial.cause)
             .or(signed)
+            // An election that comes this late ends the loss instead of causing it.
+            .filter(|cause| !(kept_leader && *cause == Cause::Election))
             .or(kept_leader.then_some(Cause::SlowLeader))
     }
 

@@ -1,9 +1,11 @@
 //! The measured properties of a system, and the fault lengths and severities that are derived from them.
 
+use results::InvalidCause;
 use results::audit::Coverage;
 use serde_json::{Value, json};
 use vocab::ids::Role;
 
+use super::evidence::Observation;
 use super::subject::Subject;
 use crate::cluster::spec::SshRole;
 use crate::terminal::not_one_of;
@@ -94,6 +96,18 @@ impl Profile {
             follower: member(1),
             crowd: CROWDS[usize::from(!target.driver().capabilities().shares_connections)],
         }
+    }
+
+    /// The profile for the next trial of a scenario. If its load overwhelmed the system even before the fault, the capacity was
+    /// overestimated, and the same load would only do that again.
+    pub(super) fn after(&self, trials: &[Observation]) -> Profile {
+        let mut profile = self.clone();
+        if let Some((InvalidCause::Unhealthy, _)) =
+            trials.first().and_then(|first| first.invalid.as_ref())
+        {
+            profile.capacity /= 2.0;
+        }
+        profile
     }
 
     pub(super) fn member(&self, role: Role) -> &Member {

@@ -135,15 +135,19 @@ fn complete_fault(
 }
 
 impl Scenario {
-    /// Doubles the length of the fault or of the recovery.
-    pub(super) fn double(&mut self, phase: Phase) {
+    /// Lengthens the fault or the recovery, to follow up a hint of lasting damage.
+    pub(super) fn lengthen(&mut self, phase: Phase) {
+        /// In the default catalogue, about 70 MB then pile up, so a buffer that is bounded at tens of megabytes levels off.
+        const FAULT_FACTOR: u32 = 4;
+        /// The judged part of the longer recovery begins after the first one had ended.
+        const RECOVERY_FACTOR: u32 = 2;
         let phases = &mut self.cell.phases;
-        let length = if phase == Phase::Fault {
-            &mut phases.fault
+        let (length, factor) = if phase == Phase::Fault {
+            (&mut phases.fault, FAULT_FACTOR)
         } else {
-            &mut phases.recovery
+            (&mut phases.recovery, RECOVERY_FACTOR)
         };
-        *length = length.map(|length| (2 * length.duration()).into());
+        *length = length.map(|length| (factor * length.duration()).into());
         self.document["phases"] = json!(phases);
     }
 

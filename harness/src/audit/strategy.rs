@@ -31,9 +31,10 @@ impl AuditStrategy<'_> {
     pub(super) fn choose(&self, evidence: &Evidence) -> Option<Cell> {
         let assessment = Assessment::of(self.subject, self.catalogue, evidence);
         let spent = evidence.time_spent();
-        let estimate = |cell: &Cell| {
-            cell.phases.total().duration() + self.subject.target().overhead().duration()
-        };
+        let overhead = evidence
+            .overhead()
+            .unwrap_or(self.subject.target().overhead().duration());
+        let estimate = |cell: &Cell| cell.phases.total().duration() + overhead;
         let fits = |(purpose, cell): &&(Purpose, Cell)| {
             let limit = self
                 .within

@@ -1,7 +1,7 @@
 //! Audits of model systems, whose trials take no time.
 
 use results::audit::{Audit, Coverage, Harm};
-use results::stats::{Diagnosis, LateService, Sighting, Symptom, Turn};
+use results::stats::{Cause, Diagnosis, LateService, Sighting, Symptom, Turn};
 use results::{HistoryVerdict, InvalidCause, Ops};
 use vocab::ids::Role;
 use vocab::units::Span;
@@ -18,6 +18,7 @@ fn sound_trial(cell: &Cell, number: u32) -> Observation {
     let mut trial = Observation {
         number,
         took: cell.phases.total().duration() + Duration::from_secs(3),
+        overhead: Duration::from_secs(3),
         diagnosis: Diagnosis {
             symptoms: Symptom::ALL
                 .map(|symptom| (symptom, Sighting::Absent))
@@ -242,6 +243,58 @@ fn faults_scale_with_failover_and_cover_each_differing_follower() {
         scenario::in_words(cell),
         "each sync on the disk of follower number 2 delayed by 500 ms"
     );
+}
+
+#[test]
+fn the_time_limit_holds_for_a_system_that_starts_slowly() {
+    for limit in [300, 330, 360] {
+        let (audit, _) = audit(&["leader"], Some(limit), |_, trial| {
+            trial.took += Duration::from_secs(70);
+            trial.overhead += Duration::from_secs(70);
+        });
+        assert!(audit.seconds <= limit, "{} of {limit}", audit.seconds);
+    }
+}
+
+#[test]
+fn a_load_that_overwhelms_the_healthy_system_is_halved() {
+    let (audit, order) = audit(&["retry-storm"], None, |id, trial| {
+        if id == "leader-retry-storm" && trial.number == 1 {
+            trial.invalid = Some((InvalidCause::Unhealthy, String::new()));
+        }
+    });
+    let last = order.last_chunk::<2>().unwrap().each_ref();
+    let rates = last.map(|cell| serde_json::json!(cell.workload)["mode"]["open"]["rate"].take());
+    assert_eq!(rates, ["100/s", "50/s"]);
+    assert_eq!(audit.verdict(), BoundVerdict::Inside);
+}
+
+#[test]
+fn a_buffer_gets_time_to_reach_its_bound() {
+    let (audit, order) = audit(&["backlog"], None, |id, trial| {
+        if id == "follower-backlog" && trial.took < Duration::from_secs(60) {
+            let symptoms = &mut trial.diagnosis.symptoms;
+            symptoms.insert(Symptom::MemoryGrowth, Sighting::Seen(String::new()));
+        }
+    });
+    assert_eq!(order.last().unwrap().phases.fault, Some(Span::seconds(80)));
+    assert_eq!(audit.verdict(), BoundVerdict::Inside);
+}
+
+#[test]
+fn a_late_election_is_not_the_cause_of_the_loss_before_it() {
+    for (after, cause) in [(2, Cause::Election), (8, Cause::SlowLeader)] {
+        let (audit, _) = audit(&["deaf"], None, |id, trial| {
+            if id == "leader-deaf" {
+                serve(trial, 0.2);
+                trial.diagnosis.late_service.as_mut().unwrap().fault_seconds = 10.0;
+                trial.diagnosis.slow = vec![("s1".parse().unwrap(), true)];
+                trial.leader_changed_after = Some(Span::seconds(after));
+                trial.cause = Some(Cause::Election);
+            }
+        });
+        assert_eq!(audit.scenarios[0].findings[0].cause, Some(cause));
+    }
 }
 
 #[test]

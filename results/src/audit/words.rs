@@ -33,7 +33,7 @@ fn because(cause: Cause) -> &'static str {
     match cause {
         Cause::SharedMachine => "the fault also slows the other nodes of this machine",
         Cause::Election => "the leader changes",
-        Cause::SlowLeader => "the slow leader is not replaced",
+        Cause::SlowLeader => "the slow leader is not replaced in time",
         Cause::AttachedClients => "clients keep using the slow member",
         Cause::WaitsForSlowMember => "every request waits for the slow member",
         Cause::BlockedSender => "a full connection to the slow member blocks its sender",
