@@ -36,10 +36,11 @@ use futures_util::future::join_all;
 use tokio::sync::broadcast;
 use vocab::ids::NodeName;
 
+pub use crate::agent::wire::NodeEvent;
 pub use adopted::Adopted;
 pub use clock::ClockOffset;
 pub use error::{ClusterError, NodeError};
-pub use event::{ClusterEvent, NodeEvent};
+pub use event::ClusterEvent;
 pub use injection_sites::InjectionSites;
 pub use local::{ClusterMode, budget_of_twin, fit_as_twins};
 pub use node::{InjectionTimes, Node, NodeKind, ProgramOutput};

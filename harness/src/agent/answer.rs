@@ -20,9 +20,7 @@ use super::serve::Agent;
 use super::shutdown::ShutdownReason;
 use super::stdio::Channel;
 use super::uploads::UploadCache;
-use super::wire::{
-    AgentEvent, AgentRequest, AgentResponse, LogPiece, MAX_PAYLOAD, ProcessNumber, RequestId,
-};
+use super::wire::{AgentRequest, AgentResponse, LogPiece, MAX_PAYLOAD, ProcessNumber, RequestId};
 
 /// More frequent samples would mostly measure the sampling itself.
 const MIN_SAMPLE_INTERVAL: Duration = Duration::from_millis(10);
@@ -294,9 +292,7 @@ fn connect_stdio(process: ProcessNumber, spawned: SpawnedProcess, outbox: &Outbo
         loop {
             // A read error also ends the output.
             let length = stdout.read(&mut piece).await.unwrap_or(0);
-            let told = outbox
-                .output(AgentEvent::Output { process }, piece[..length].to_vec())
-                .await;
+            let told = outbox.output(process, piece[..length].to_vec()).await;
             if length == 0 || told == Err(ControllerLost) {
                 return;
             }

@@ -21,7 +21,7 @@ use super::interfaces;
 use super::options::Isolation;
 use super::serve::Agent;
 use super::setup::disk_dir;
-use super::wire::{AgentEvent, AgentResponse, FaultOrder, ProcessGroup, RequestId};
+use super::wire::{AgentResponse, FaultOrder, NodeEvent, ProcessGroup, RequestId};
 use slot::FaultSlot;
 
 /// Why network faults are refused on a machine.
@@ -148,7 +148,7 @@ impl Agent {
             let (fault, victim) = (fault.clone(), victim.clone());
             tokio::task::spawn_local(async move {
                 let cleared = on_a_thread(move || slot.clear()).await;
-                let event = AgentEvent::FaultCleared {
+                let event = NodeEvent::FaultCleared {
                     fault,
                     victim,
                     at: clock::now(),

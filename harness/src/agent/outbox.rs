@@ -3,7 +3,7 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 
 use super::stdio::Channel;
-use super::wire::{AgentEvent, AgentResponse, FromAgent, RequestId, write_frame};
+use super::wire::{AgentResponse, FromAgent, NodeEvent, ProcessNumber, RequestId, write_frame};
 
 /// The number of frames that are buffered for a slow controller, not counting process output.
 const CONTROL_FRAMES: usize = 256;
@@ -65,7 +65,7 @@ impl Outbox {
     }
 
     /// Sends an event that must not be lost.
-    pub(super) async fn send_event(&self, event: AgentEvent) -> Result<(), ControllerLost> {
+    pub(super) async fn send_event(&self, event: NodeEvent) -> Result<(), ControllerLost> {
         let event = Box::new(FromAgent::Event(event));
         self.send(OutgoingFrame::Message(event, Vec::new())).await
     }
@@ -79,12 +79,12 @@ impl Outbox {
     /// Forwards a piece of a process's output; waits for room.
     pub(super) async fn output(
         &self,
-        event: AgentEvent,
+        process: ProcessNumber,
         payload: Vec<u8>,
     ) -> Result<(), ControllerLost> {
         self.output
             .send(OutgoingFrame::Message(
-                Box::new(FromAgent::Event(event)),
+                Box::new(FromAgent::Output { process }),
                 payload,
             ))
             .await

@@ -24,7 +24,7 @@ use super::shutdown::{self, ShutdownReason};
 use super::stdio::{Channel, ControllerPipes};
 use super::usage;
 use super::wire::{
-    AgentEvent, ExitCause, FromAgent, Greeting, Hello, ProcessGroup, ToAgent, WireError, read_frame,
+    ExitCause, FromAgent, Greeting, Hello, NodeEvent, ProcessGroup, ToAgent, WireError, read_frame,
 };
 use crate::runtime::StopSignals;
 
@@ -193,7 +193,7 @@ impl Agent {
                 exit.cause = ExitCause::OutOfMemory;
             }
             self.outbox
-                .send_event(AgentEvent::Exited { process, exit })
+                .send_event(NodeEvent::Exited { process, exit })
                 .await?;
         }
         Ok(())
@@ -211,14 +211,14 @@ impl Agent {
         let (node, resources) = (&self.setup.options.purpose.node, self.resources.as_ref());
         for sample in usage::sample(node, resources, &self.processes) {
             self.outbox
-                .offer(FromAgent::Event(AgentEvent::Sample(sample.into())));
+                .offer(FromAgent::Event(NodeEvent::Sample(sample.into())));
         }
     }
 
     async fn leave(self, reason: ShutdownReason) -> ExitCode {
         if let Some(told) = reason.message() {
             self.outbox
-                .offer(FromAgent::Event(AgentEvent::Leaving(told)));
+                .offer(FromAgent::Event(NodeEvent::AgentLost { reason: told }));
         }
         let outbox = self.outbox.clone();
         let goodbye = match reason {

@@ -15,7 +15,7 @@ mod request;
 mod upload;
 
 pub use children::{ChildExit, ChildReport};
-pub use event::{AgentEvent, CanaryRun, ExitCause, LogLengths, ProcessExit, Sample};
+pub use event::{CanaryRun, ExitCause, LogLengths, NodeEvent, ProcessExit, Sample};
 pub use frame::{MAX_PAYLOAD, WireError, read_frame, write_frame};
 pub use hello::{Greeting, Hello, HelloError, read_hello};
 pub use log_piece::LogPiece;
@@ -60,6 +60,11 @@ pub enum FromAgent {
         /// The result. An error says what failed, where, and what would help.
         result: Result<AgentResponse, String>,
     },
+    /// The payload is the next piece of a process's standard output; an empty one ends it.
+    Output {
+        /// The process that wrote the output.
+        process: ProcessNumber,
+    },
     /// Something happened on the node.
-    Event(AgentEvent),
+    Event(NodeEvent),
 }

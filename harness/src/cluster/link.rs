@@ -9,10 +9,10 @@ use vocab::ids::NodeName;
 
 use super::clock::ClockOffset;
 use super::error::NodeError;
-use super::event::{ClusterEvent, NodeEvent};
+use super::event::ClusterEvent;
 use crate::agent::clock;
 use crate::agent::wire::{
-    AgentEvent, AgentRequest, AgentResponse, FromAgent, ProcessExit, ProcessNumber, RequestId,
+    AgentRequest, AgentResponse, FromAgent, NodeEvent, ProcessExit, ProcessNumber, RequestId,
     ToAgent,
 };
 use crate::terminal::escape_control;
@@ -194,7 +194,7 @@ impl LinkShared {
         match message {
             FromAgent::Heartbeat => {}
             FromAgent::Response { id, result } => self.answer(id, result, payload),
-            FromAgent::Event(AgentEvent::Output { process }) => {
+            FromAgent::Output { process } => {
                 let is_end = payload.is_empty();
                 let output = |sink: &mut ProcessSink| {
                     if is_end {
@@ -210,34 +210,25 @@ impl LinkShared {
                 }
                 self.forget_if_done(process);
             }
-            FromAgent::Event(AgentEvent::Exited { process, mut exit }) => {
-                exit.at = self.state().clock.local(exit.at);
-                if let Some(sink) = self.state().processes.get(&process) {
-                    sink.exit.send_replace(Some(exit));
-                }
-                self.forget_if_done(process);
-                self.publish(NodeEvent::Exited { process, exit });
-            }
-            FromAgent::Event(AgentEvent::Sample(mut sample)) => {
-                sample.at = self.state().clock.local(sample.at);
-                self.publish(NodeEvent::Sample(sample));
-            }
-            FromAgent::Event(AgentEvent::FaultCleared {
-                fault,
-                victim,
-                at,
-                problem,
-            }) => {
-                let at = self.state().clock.local(at);
-                self.publish(NodeEvent::FaultCleared {
-                    fault,
-                    victim,
-                    at,
-                    problem,
-                });
-            }
-            FromAgent::Event(AgentEvent::Leaving(reason)) => self.lose(escape_control(&reason)),
+            FromAgent::Event(event) => self.receive_event(event),
         }
+    }
+
+    /// Converts the time of an event to the controller's clock, and publishes the event.
+    fn receive_event(&self, mut event: NodeEvent) {
+        match &mut event {
+            NodeEvent::Exited { process, exit } => {
+                exit.at = self.state().clock.local(exit.at);
+                if let Some(sink) = self.state().processes.get(process) {
+                    sink.exit.send_replace(Some(*exit));
+                }
+                self.forget_if_done(*process);
+            }
+            NodeEvent::Sample(sample) => sample.at = self.state().clock.local(sample.at),
+            NodeEvent::FaultCleared { at, .. } => *at = self.state().clock.local(*at),
+            NodeEvent::AgentLost { reason } => return self.lose(escape_control(reason)),
+        }
+        self.publish(event);
     }
 
     /// Drops the sink of a finished process. Sinks would otherwise pile up, because a status command may run every

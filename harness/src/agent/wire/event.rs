@@ -9,14 +9,9 @@ use vocab::time::{Monotonic, TrialTime};
 
 use super::ProcessNumber;
 
-/// An unsolicited message from an agent.
+/// An event on a node. The agent sends times of its own clock, and the controller converts them on arrival.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub enum AgentEvent {
-    /// The payload is the next piece of a process's standard output; an empty one ends it.
-    Output {
-        /// The process that wrote the output.
-        process: ProcessNumber,
-    },
+pub enum NodeEvent {
     /// A process has ended.
     Exited {
         /// The process that exited.
@@ -37,8 +32,12 @@ pub enum AgentEvent {
         /// The error if the fault could not be undone, in which case the guardian retries.
         problem: Option<String>,
     },
-    /// The agent is shutting down on its own, for this reason.
-    Leaving(String),
+    /// The agent is shutting down on its own, has exited or has stopped responding. The node's processes are gone, its
+    /// changes are being undone, and any measurement in progress is invalid.
+    AgentLost {
+        /// Why the agent was lost, as far as that is known.
+        reason: String,
+    },
 }
 
 /// When and how a process ended.

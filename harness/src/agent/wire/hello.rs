@@ -2,7 +2,7 @@ use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncReadExt};
 
 /// The protocol version, which changes whenever the meaning of a frame does.
-const PROTOCOL: u32 = 2;
+const PROTOCOL: u32 = 3;
 
 /// The prefix of the hello line, chosen so that no login shell prints it.
 const MAGIC: &[u8] = b"\n\x02DEPBENCH-AGENT\x03 ";

@@ -165,7 +165,7 @@ pub enum AgentRequest {
         /// The description of the fault that the request refers to.
         order: FaultOrder,
     },
-    /// Report usage at this interval from now on, as [`super::AgentEvent::Sample`].
+    /// Report usage at this interval from now on, as [`super::NodeEvent::Sample`].
     Sample {
         /// The sampling interval.
         every: Span,
@@ -407,7 +407,7 @@ pub enum StdoutTarget {
     /// The output is written to the process's log. Neither log is trimmed, because they carry the output of `depbench
     /// exec`.
     WholeLog,
-    /// The output is sent to the controller, as [`super::AgentEvent::Output`].
+    /// The output is sent to the controller, as [`super::FromAgent::Output`].
     Stream,
 }
 
