@@ -1,13 +1,12 @@
 //! Writes `locality.csv`, which has the flush times and CPU waits of each cell's healthy nodes, with and without the faults.
 
 use crate::columns::{Columns, milliseconds, number};
-use crate::disk::{RunDir, write_atomically};
+use crate::disk::RunDir;
 use crate::error::ResultsError;
-use crate::sheet::Sheet;
 use crate::stats::{Analysis, CellAnalysis, HealthyNodes};
 
 /// Writes a row for each cell and resource. No file is written if no healthy node was measured.
-pub(crate) fn write(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsError> {
+pub(super) fn write(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsError> {
     let columns = Columns::<(&CellAnalysis, HealthyNodes)>::new()
         .with("cell", |(cell, _)| cell.id.to_string())
         .with("measure", |(_, nodes)| nodes.resource.to_string())
@@ -26,15 +25,14 @@ pub(crate) fn write(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsErro
         .with("slowed_by_fault", |(_, nodes)| {
             nodes.slowed_by_fault.to_string()
         });
-    let mut sheet = Sheet::new(columns.names());
+    let mut rows = Vec::new();
     for cell in &analysis.cells {
         for nodes in cell.healthy_nodes() {
-            sheet.push(columns.fields(&(cell, nodes)));
+            rows.push((cell, nodes));
         }
     }
-    if sheet.rows.is_empty() {
-        Ok(())
-    } else {
-        write_atomically(&run.path().join("locality.csv"), &sheet.csv())
+    if rows.is_empty() {
+        return Ok(());
     }
+    super::write(run, "locality.csv", &columns, rows.into_iter())
 }

@@ -1,6 +1,8 @@
 //! The numbers of a run as CSV: `trials.csv`, `summary.csv`, `effects.csv`, `crashes.csv`; of paired windows also
 //! `pairs.csv` and `tolerance.csv`.
 
+mod locality;
+
 use vocab::units::Span;
 
 use crate::columns::{Columns, milliseconds, number, or_empty};
@@ -33,7 +35,7 @@ pub fn write_tables(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsErro
     write(run, "summary.csv", &summary_columns(), phases)?;
     let crashes = cells().filter_map(|cell| Some((cell, cell.crashes()?)));
     write(run, "crashes.csv", &crash_columns(), crashes)?;
-    crate::locality_table::write(run, analysis)?;
+    locality::write(run, analysis)?;
     if trials().all(|trial| trial.pairs.is_empty()) {
         return Ok(());
     }
