@@ -13,7 +13,7 @@ use askama::Template;
 use results::answer::Answer;
 use results::figure::FigureData;
 use results::stats::{Analysis, CellDiagnosis};
-use results::{Environment, NodeClock, RunDir};
+use results::{Environment, NodeClock, RunDir, TrialOutcome};
 
 use crate::error::PlotError;
 use crate::figure::CellLabel;
@@ -40,7 +40,7 @@ pub(crate) fn page(
 ) -> Result<String, PlotError> {
     let count =
         |wanted: fn(&DrawnTrial) -> bool| trials.iter().filter(|trial| wanted(trial)).count();
-    let crashed = count(|trial| trial.outcome == "crashed");
+    let crashed = count(|trial| trial.outcome == TrialOutcome::Crashed);
     let published = analysis
         .figures
         .iter()

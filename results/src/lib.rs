@@ -56,9 +56,9 @@ pub use metric::Metric;
 pub use record::{
     Crash, ErrorKind, EventKind, FailureDetail, HistoryVerdict, Interval, IntervalRow,
     InvalidCause, Latency, LatencyError, LatencyFigures, LoadStart, NodeSample, OpKind, Ops,
-    Parameters, PhaseSpan, ProbeMoment, ProbeReading, SampleScope, TrialEvent, TrialRecord,
-    TrialSetup, TrialState, Validity, WaitCount, WaitEdge, WaitGraph, WaitNode, WindowRecord,
-    WindowSeries,
+    Parameters, PhaseSpan, ProbeMoment, ProbeReading, SampleScope, TrialEvent, TrialOutcome,
+    TrialRecord, TrialSetup, TrialState, Validity, WaitCount, WaitEdge, WaitGraph, WaitNode,
+    WindowRecord, WindowSeries,
 };
 pub use search::{Search, SearchAnswer, SearchPoint};
 pub use stopping::{Blocks, Goal, StoppingRule};

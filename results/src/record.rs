@@ -26,6 +26,6 @@ pub use trial::{
     AllowedExit, Crash, HistoryVerdict, LoadStart, Parameters, PhaseSpan, TrialRecord, TrialSetup,
     TrialState,
 };
-pub use validity::{InvalidCause, Validity};
+pub use validity::{InvalidCause, TrialOutcome, Validity};
 pub use waits::{WaitCount, WaitEdge, WaitGraph, WaitNode};
 pub use window::{WindowRecord, WindowSeries, WindowSummary};

@@ -115,7 +115,7 @@ fn twins_are_tried_again_together() {
     let found = Vec::from_iter(
         trials
             .iter()
-            .map(|trial| (trial.outcome(), trial.attempts())),
+            .map(|trial| (trial.outcome().as_str(), trial.attempts())),
     );
     assert_eq!(
         found,

@@ -46,7 +46,12 @@ pub(crate) fn timeline(
     let end = trial.slots.last()?.end();
     let validity = trial.record.validity();
     let mut scene = Scene::new(WIDTH, format!("{title}: throughput and latency over time"));
-    let top = heading(&mut scene, title, trial.record.outcome(), validity.reason());
+    let top = heading(
+        &mut scene,
+        title,
+        trial.record.outcome().as_str(),
+        validity.reason(),
+    );
 
     let bands = bands::of(&trial.events, end);
     let mut stretches = bands::stretches(&bands);

@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 
 use results::stats::{MedianRange, Ops, Quantiles, Recovery, TrialAnalysis, TrialData};
 use results::table::{UNKNOWN, failed, significant, thousands};
-use results::{EventKind, ProbeMoment, ProbeReading, TrialEvent};
+use results::{EventKind, ProbeMoment, ProbeReading, TrialEvent, TrialOutcome};
 use vocab::units::Span;
 
 use super::summary::latency;
@@ -12,7 +12,7 @@ use crate::files::WrittenFigure;
 pub(crate) struct DrawnTrial {
     pub(super) title: String,
     /// The outcome of the trial in one word.
-    pub(super) outcome: &'static str,
+    pub(super) outcome: TrialOutcome,
     pub(super) invalid: Option<String>,
     /// The timeline, and the graph of waits.
     pub(crate) pictures: Vec<WrittenFigure>,

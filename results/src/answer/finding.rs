@@ -9,8 +9,8 @@ use super::change::{Change, number};
 use super::{Paragraph, counted, listed, losses, names, sentence};
 use crate::Metric;
 use crate::stats::{
-    Analysis, BoundVerdict, CellAnalysis, CellPhase, MedianRange, Ratio, Recovery, Symptom,
-    TrialAnalysis,
+    Analysis, BoundVerdict, CellAnalysis, CellDiagnosis, CellPhase, MedianRange, Ratio, Recovery,
+    Symptom, TrialAnalysis,
 };
 use crate::table::{about, significant, thousands};
 
@@ -112,6 +112,8 @@ fn unused_members(cell: &CellAnalysis) -> Option<String> {
 /// sentence connects the two where that is needed.
 fn diagnosis(cell: &CellAnalysis, condition: &str) -> Vec<String> {
     let found = cell.diagnosis();
+    let introduced = found.as_ref().and_then(CellDiagnosis::introduced_member);
+    let introduced = introduced.map(ToString::to_string);
     let mut sentences = found.map(|found| found.sentences()).unwrap_or_default();
     let slow_members = |trial: &TrialAnalysis| {
         Vec::from_iter(
@@ -126,9 +128,7 @@ fn diagnosis(cell: &CellAnalysis, condition: &str) -> Vec<String> {
     placements.retain(|nodes| !nodes.is_empty());
     let text = sentences.join(" ");
     let is_unexplained = |node: &String| {
-        text.contains(node)
-            && !text.contains(&format!("slow member {node}"))
-            && !condition.contains(node)
+        text.contains(node) && introduced.as_ref() != Some(node) && !condition.contains(node)
     };
     if placements.iter().flatten().any(is_unexplained) {
         let nodes = Vec::from_iter(placements.iter().map(|nodes| listed(nodes)));

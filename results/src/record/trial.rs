@@ -6,7 +6,7 @@ use vocab::ids::{FaultName, NodeName, Phase, TrialId};
 use vocab::time::{Monotonic, TrialTime, Wall};
 use vocab::units::Span;
 
-use super::{InvalidCause, Validity};
+use super::{InvalidCause, TrialOutcome, Validity};
 use crate::stopping::StoppingRule;
 
 /// The settings that a cell overrides, as field paths and values in the order of the sweep.
@@ -194,12 +194,12 @@ impl TrialRecord {
         self.earlier_attempts.len() + 1
     }
 
-    /// Returns `valid`, `crashed` or `invalid`.
-    pub fn outcome(&self) -> &'static str {
+    /// Returns how the trial ended.
+    pub fn outcome(&self) -> TrialOutcome {
         match (self.validity(), &self.crash) {
-            (Validity::Valid, _) => "valid",
-            (_, Some(_)) => "crashed",
-            (_, None) => "invalid",
+            (Validity::Valid, _) => TrialOutcome::Valid,
+            (_, Some(_)) => TrialOutcome::Crashed,
+            (_, None) => TrialOutcome::Invalid,
         }
     }
 

@@ -38,6 +38,18 @@ string_enum! {
     }
 }
 
+string_enum! {
+    /// How a trial ended, in one word.
+    pub enum TrialOutcome {
+        /// The trial's measurements may be used.
+        Valid = "valid",
+        /// A member crashed. That is a result, although the measurements must not be used.
+        Crashed = "crashed",
+        /// The measurements must not be used for another reason.
+        Invalid = "invalid",
+    }
+}
+
 /// Whether a trial's numbers may be used.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", from = "StoredValidity")]

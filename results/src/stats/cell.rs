@@ -186,17 +186,21 @@ impl CellAnalysis {
 
     /// Groups the invalid trials by reason, in pairs such as `("trials 1, 3", "an agent was lost")`.
     pub fn invalid_by_reason(&self) -> Vec<(String, String)> {
-        let mut joined: Vec<(String, String)> = Vec::new();
+        let mut groups: Vec<(Vec<String>, String)> = Vec::new();
         for (number, reason) in self.invalid() {
-            match joined.iter_mut().find(|(_, same)| *same == reason) {
-                Some((trials, _)) => {
-                    let before = trials.replace("trial ", "trials ");
-                    *trials = format!("{before}, {number}");
-                }
-                None => joined.push((format!("trial {number}"), reason)),
+            match groups.iter_mut().find(|(_, same)| *same == reason) {
+                Some((numbers, _)) => numbers.push(number.to_string()),
+                None => groups.push((vec![number.to_string()], reason)),
             }
         }
-        joined
+        Vec::from_iter(groups.into_iter().map(|(numbers, reason)| {
+            let noun = if numbers.len() == 1 {
+                "trial"
+            } else {
+                "trials"
+            };
+            (format!("{noun} {}", numbers.join(", ")), reason)
+        }))
     }
 
     /// Returns the number and reason of each invalid trial, except those that [crashed](CellAnalysis::crashes).

@@ -1,7 +1,7 @@
 //! Combines the signatures of single trials into the diagnosis of a cell.
 
 use serde::Serialize;
-use vocab::ids::Phase;
+use vocab::ids::{NodeName, Phase};
 
 use super::harm::NOTICEABLE_SPEED;
 use super::{Cause, Diagnosis, Sighting, Symptom};
@@ -213,6 +213,14 @@ impl<T> Repeated<T> {
 }
 
 impl CellDiagnosis<'_> {
+    /// The only slow member, if the cause itself says that this member is the slow one.
+    pub(crate) fn introduced_member(&self) -> Option<&NodeName> {
+        match (self.causes.first()?.name, &self.example.diagnosis.slow[..]) {
+            (Cause::SlowLeader | Cause::WaitsForSlowMember, [(node, _)]) => Some(node),
+            _ => None,
+        }
+    }
+
     /// Describes the causes and symptoms. The result is empty if the fault did no harm.
     pub fn sentences(&self) -> Vec<String> {
         let causes = self
