@@ -18,6 +18,10 @@ use crate::stats::{
 };
 use crate::stopping::{Blocks, Goal, are_twins, effort_to_decide, more_time, took};
 
+/// A latency that has certainly risen by more than this factor counts for the verdict, even if it was not chosen. A lower
+/// factor would let the noisy tail fail more candidates.
+const MAX_UNJUDGED_RISE: f64 = 2.0;
+
 /// The result of comparing two cells.
 #[derive(Debug, Clone, PartialEq)]
 pub struct CandidateComparison {
@@ -186,7 +190,8 @@ impl CandidateComparison {
                 .ratio
                 .and_then(|ratio| ratio.interval)
                 .map_or(0.0, |(low, _)| low);
-            metric.is_judged |= metric.outcome == ComparisonOutcome::Worse && least > 2.0;
+            metric.is_judged |=
+                metric.outcome == ComparisonOutcome::Worse && least > MAX_UNJUDGED_RISE;
         }
     }
 

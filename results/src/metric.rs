@@ -10,6 +10,14 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use crate::stats::{Bound, PhaseSummary};
 use crate::table::{significant, thousands};
 
+/// The default share by which throughput may fall. A smaller tolerance takes more trials to decide. Users' verdicts depend
+/// on this released default.
+const THROUGHPUT_TOLERANCE: f64 = 0.05;
+
+/// The default share by which a latency may rise, which is released too. Queues make latency more sensitive to noise than
+/// throughput.
+const LATENCY_TOLERANCE: f64 = 0.1;
+
 /// A measured quantity. In all percentiles, a request that was not served counts as slower than any other.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Metric {
@@ -114,7 +122,11 @@ impl Metric {
 
     /// Returns the default share by which the metric may get worse before that counts as a difference.
     pub fn default_tolerance(&self) -> f64 {
-        if self.more_is_better() { 0.05 } else { 0.1 }
+        if self.more_is_better() {
+            THROUGHPUT_TOLERANCE
+        } else {
+            LATENCY_TOLERANCE
+        }
     }
 
     /// Returns the bound on a ratio that may be worse by at most the share `tolerance`. `None` selects the default tolerance.

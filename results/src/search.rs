@@ -12,6 +12,10 @@ use crate::{EventKind, InvalidCause, Ops, ResultsError, RunDir, TrialDir};
 const FOLDER: &str = "searches";
 const FILE: &str = "search.json";
 
+/// A load generator above this CPU usage may have limited the result. The usage is an average, so bursts reach the limit
+/// earlier.
+const SATURATED_GENERATOR_CPU: f64 = 0.9;
+
 /// A search that has ended.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Search {
@@ -234,7 +238,7 @@ impl Search {
             .into_iter()
             .flat_map(|answer| [answer.found, answer.beyond]);
         let mut edge = edge.filter_map(|place| self.points.get(place?));
-        if edge.any(|point| point.generator_cpu > Some(0.9)) {
+        if edge.any(|point| point.generator_cpu > Some(SATURATED_GENERATOR_CPU)) {
             sentences.push("the load generator was at its own limit there".to_owned());
         }
         sentences

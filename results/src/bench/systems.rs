@@ -8,10 +8,12 @@ use vocab::ids::Phase;
 use crate::stats::{Analysis, CellAnalysis, MedianRange};
 use crate::{Metric, table};
 
-/// If the largest number of clients raises the throughput by more than this factor, the peak has not been reached.
+/// If the largest number of clients raises the throughput by more than this factor, the peak has not been reached. A
+/// smaller rise is within the default tolerance of throughput.
 const STILL_RISING_FACTOR: f64 = 1.05;
 
-/// A system sustains a rate if it answers at least this share of the requests.
+/// A system sustains a rate if it answers at least this share of the requests. With fewer, the p99 would be a request that
+/// was not served.
 const MIN_SUSTAINED_SHARE: f64 = 0.99;
 
 /// The results of all systems, which are displayed with their ratios.

@@ -13,7 +13,8 @@ use crate::stats::ratio::student::{critical_value, moments, satterthwaite_freedo
 use crate::stats::{BoundVerdict, Looks, MedianRange, PhaseSummary};
 use crate::table::{significant, thousands};
 
-/// The candidate is worse if its share of failed requests is shown to exceed the reference's by more than this.
+/// The candidate is worse if its share of failed requests is shown to exceed the reference's by more than this. A lower
+/// value would fail builds for occasional errors.
 const MIN_HARMFUL_EXCESS: f64 = 0.001;
 
 /// A candidate that is not worse passes once this excess is ruled out. The gap between the two thresholds lets equal
@@ -27,7 +28,13 @@ const STRAY_FAILURES: u64 = 1;
 /// No interval is needed if there are at least this many trials, and each fails [`CLEAR_FACTOR`] times as often as
 /// every trial of the reference. Equal builds whose failures come in bursts do that at most once in 64 comparisons.
 const MIN_CLEAR_TRIALS: usize = 3;
+
+/// The factor of a clear case. A lower one would more often take a burst of failures for a regression.
 const CLEAR_FACTOR: f64 = 10.0;
+
+/// A candidate passes if no trial fails more than this share of its requests. The distance from the limit takes the place
+/// of an interval.
+const CLEARLY_FINE_SHARE: f64 = MAX_UNNOTICED_EXCESS / 2.0;
 
 /// The numbers of failed and total requests in a phase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -144,7 +151,7 @@ fn judge(tolerated: &[f64], found: &[f64], looks: Looks) -> Option<BoundVerdict>
     let is_clearly_worse =
         count >= MIN_CLEAR_TRIALS && new.min > MIN_HARMFUL_EXCESS + CLEAR_FACTOR * old.max;
     // Shares that are all far below the limit need no interval, whatever the reference does.
-    let is_clearly_fine = new.max <= MAX_UNNOTICED_EXCESS / 2.0;
+    let is_clearly_fine = new.max <= CLEARLY_FINE_SHARE;
     Some(if low > MIN_HARMFUL_EXCESS || is_clearly_worse {
         BoundVerdict::Outside
     } else if high <= MAX_UNNOTICED_EXCESS || is_clearly_fine {

@@ -8,10 +8,13 @@ use serde::Serialize;
 use super::Members;
 use crate::stats::ratio::student::{critical_value, moments};
 
+/// The number of values that an estimate needs. The interval of two is too wide to be useful.
 const MIN_WINDOWS: usize = 3;
+
+/// A gradient that is still unclear after this many windows stays undecided, which limits the measuring time.
 const MAX_WINDOWS: usize = 12;
 
-/// A request waits for a set whose gradient is above this.
+/// A request waits for a set whose gradient is above this. It is halfway between no wait and one wait.
 const WAIT_THRESHOLD: f64 = 0.5;
 
 /// The maximum distance at which a gradient counts as a whole number. Work that overlaps a delay hides a part of it.
@@ -19,6 +22,15 @@ const WHOLE_NUMBER_TOLERANCE: f64 = 0.4;
 
 /// Once a wait is certain, up to this many windows are used to count how often it occurs.
 const COUNTING_WINDOWS: usize = 6;
+
+/// The share of the windows that must have a value. A higher share would let one stall of the machine prevent an estimate.
+const MIN_ANSWERED_SHARE: f64 = 0.75;
+
+/// The accepted probability that an interval misses the true gradient, which is the same as for a ratio.
+const ERROR_PROBABILITY: f64 = 0.05;
+
+/// A smaller gradient is a partial wait. This is halfway between [`WAIT_THRESHOLD`] and the whole delay.
+const MIN_WHOLE_WAIT: f64 = 0.75;
 
 /// The windows in which one set was delayed.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -44,12 +56,14 @@ impl Gradient {
     /// Returns `None` if too few windows have a value. Windows without answers may be the slow ones, so they must be rare.
     pub fn estimate(&self) -> Option<Estimate> {
         let values: Vec<f64> = self.windows.iter().flatten().copied().collect();
-        if values.len() < MIN_WINDOWS || 4 * values.len() < 3 * self.windows.len() {
+        if values.len() < MIN_WINDOWS
+            || (values.len() as f64) < MIN_ANSWERED_SHARE * self.windows.len() as f64
+        {
             return None;
         }
         let (value, variance) = moments(&values)?;
         let count = values.len() as f64;
-        let reach = critical_value(0.05, count - 1.0) * (variance / count).sqrt();
+        let reach = critical_value(ERROR_PROBABILITY, count - 1.0) * (variance / count).sqrt();
         Some(Estimate {
             value,
             low: value - reach,
@@ -76,7 +90,7 @@ impl Gradient {
 }
 
 impl Estimate {
-    /// Returns whether the request waits, or `None` if the interval is inconclusive.
+    /// Returns whether the request waits, or `None` if the interval leaves that undecided.
     pub(super) fn waits(self) -> Option<bool> {
         (self.low > WAIT_THRESHOLD || self.high < WAIT_THRESHOLD)
             .then_some(self.low > WAIT_THRESHOLD)
@@ -84,7 +98,7 @@ impl Estimate {
 
     /// Whether clearly less than the whole delay reaches the client, as when a timeout cuts the wait short.
     pub(super) fn is_partial(self) -> bool {
-        self.value < 0.75
+        self.value < MIN_WHOLE_WAIT
     }
 
     /// Returns the number of sequential waits, if the interval is close to a whole number.

@@ -11,6 +11,9 @@ use crate::sheet::{Sheet, aligned};
 /// A member that adds more than this part of its delay is worth a remark, although the request does not wait for it.
 const NOTICEABLE_GRADIENT: f64 = 0.15;
 
+/// Waits are sequential if their total gradient exceeds the longest by more than this, which is halfway to one more wait.
+const MIN_EXTRA_WAIT: f64 = 0.5;
+
 /// One thing that a request waits for.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Statement {
@@ -244,7 +247,7 @@ impl RequestPath {
                 .map(|quorum| quorum.gradient.value)
                 .reduce(f64::max);
             if let Some((total, longest)) = found.total().zip(longest)
-                && total.low > longest + 0.5
+                && total.low > longest + MIN_EXTRA_WAIT
             {
                 remarks.push(format!(
                     "When all {component} are slow, it waits several times in sequence: {total}."

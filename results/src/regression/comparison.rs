@@ -67,7 +67,8 @@ fn verdict_of_crash(before: Option<&CellMetrics>) -> BoundVerdict {
     }
 }
 
-/// The share by which the failures of B may exceed those of A, unless the user names another.
+/// The share by which the failures of B may exceed those of A, unless the user names another. It equals the default
+/// tolerance of a latency.
 const DEFAULT_FAILURE_TOLERANCE: f64 = 0.1;
 
 /// Compares the failed requests of a cell wherever B has any.

@@ -7,8 +7,17 @@ use vocab::ids::Phase;
 use super::downtime::Downtime;
 use super::trial_data::TimeSlot;
 
-/// A pause this long that began in the baseline means that the service was down before the fault.
+/// A pause this long that began in the baseline means that the service was down before the fault. A busy disk can stall a
+/// sound system for a second, which must not make its trial invalid.
 const MIN_OUTAGE: Duration = Duration::from_secs(2);
+
+/// Normal throughput is at least this share of the baseline's mean, because the deviation of an uneven baseline may exceed
+/// its mean.
+const MIN_NORMAL_SHARE: f64 = 0.5;
+
+/// Normal throughput is at most this share of the mean, because a load at a fixed rate has no deviation and never exceeds
+/// its mean.
+const MAX_NORMAL_SHARE: f64 = 0.98;
 
 /// Returns the reason why a trial's baseline cannot serve as a reference, if any.
 pub(super) fn unusable_reason(slots: &[TimeSlot]) -> Option<String> {
@@ -35,8 +44,7 @@ pub(super) fn unusable_reason(slots: &[TimeSlot]) -> Option<String> {
 }
 
 /// Returns the throughput above which the service counts as back to normal. It is the mean of the baseline's intervals
-/// less one standard deviation. It is at least half of the mean, because the deviation of an uneven baseline may exceed
-/// its mean, and at most 98 % of the mean, because a load at a fixed rate has no deviation and never exceeds its mean.
+/// less one standard deviation, between [`MIN_NORMAL_SHARE`] and [`MAX_NORMAL_SHARE`] of that mean.
 ///
 /// Partial intervals at the end of a phase are too noisy to count if they are shorter than half of the longest.
 pub(super) fn normal_throughput(slots: &[TimeSlot]) -> Option<f64> {
@@ -51,7 +59,7 @@ pub(super) fn normal_throughput(slots: &[TimeSlot]) -> Option<f64> {
     let mean = rates.iter().sum::<f64>() / count;
     let squares: f64 = rates.iter().map(|rate| (rate - mean).powi(2)).sum();
     let deviation = (squares / (count - 1.0).max(1.0)).sqrt();
-    (mean > 0.0).then(|| (mean - deviation).clamp(mean / 2.0, 0.98 * mean))
+    (mean > 0.0).then(|| (mean - deviation).clamp(MIN_NORMAL_SHARE * mean, MAX_NORMAL_SHARE * mean))
 }
 
 fn of(slots: &[TimeSlot]) -> Vec<&TimeSlot> {

@@ -48,7 +48,7 @@ string_enum! {
         Inside = "inside",
         /// The interval straddles the bound, there is only one value, some could not be compared, or noise could explain the result.
         /// Result files have always called it "inconclusive".
-Undecided = "inconclusive",
+        Undecided = "inconclusive",
         /// The whole interval violates the bound, or a few values all miss it by a wide margin.
         Outside = "outside",
     }

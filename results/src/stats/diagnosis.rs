@@ -4,6 +4,9 @@
 //! of the fault with the baseline. A signature alone proves little: a thread may be blocked without harm, and a noisy neighbour may
 //! slow a sound system. So a cause is named only for a cell whose clients were hurt by more than noise (`harm`), only if it
 //! accounts for the size of that harm (`size`), and only if most trials show it.
+//!
+//! Unless its comment names a source, a threshold in these modules is a judgement: a stricter one misses more real flaws, and a looser
+//! one reports more that are not there. After changing one, measure both rates again as `docs/evidence/error-rates.md` describes.
 
 mod availability;
 mod causes;

@@ -7,6 +7,8 @@ use super::trial_data::TimeSlot;
 /// A pause counts only if at least this many requests would have been served in it, because a slow service also has
 /// gaps between answers.
 const MIN_MISSED_REQUESTS: f64 = 10.0;
+
+/// A shorter pause is not downtime. A lower value would count the brief stalls of a sound system.
 const MIN_DOWNTIME: Duration = Duration::from_secs(1);
 
 /// How long no client was served, in consecutive intervals of load.

@@ -20,14 +20,30 @@ const WASHOUT_NANOS: i64 = 50_000_000;
 /// Readings within this many nanoseconds of a fault's onset show whether a slowdown began with it.
 const ONSET_WINDOW_NANOS: i64 = 1_000_000_000;
 
-/// The minimum number of readings, both with and without the faults, for blaming a fault.
+/// The minimum number of readings, both with and without the faults, for blaming a fault. More would give steadier medians,
+/// but leave short phases unchecked.
 const MIN_READINGS: usize = 10;
 
-/// The minimum number of readings on each side of an onset.
+/// The minimum number of readings on each side of an onset. The median of three withstands one outlier.
 const MIN_ONSET_READINGS: usize = 3;
 
 /// With fewer onsets than this, another program may have started at the same moments by chance.
 const MIN_CONCLUSIVE_ONSETS: usize = 3;
+
+/// The factor and the milliseconds by which a flush must become slower. The factor alone would count tiny changes on a fast
+/// disk.
+const MIN_DISK_SLOWDOWN: (f64, f64) = (1.5, 0.25);
+
+/// The factor and the milliseconds by which a wait for a CPU must grow. On an idle machine that wait is nearly zero, so the
+/// factor alone says little.
+const MIN_CPU_SLOWDOWN: (f64, f64) = (2.0, 1.0);
+
+/// A slowdown lasted as long as the fault if this share of the readings shows it. Some readings are fast by luck.
+const MIN_LASTING_SHARE: f64 = 0.75;
+
+/// The share of the onsets at which the healthy nodes must become slower. Noise may thus hide one of
+/// [`MIN_CONCLUSIVE_ONSETS`].
+const MIN_SLOWED_ONSET_SHARE: f64 = 2.0 / 3.0;
 
 string_enum! {
     /// What the canary of a node measures.
@@ -52,8 +68,8 @@ impl Resource {
     /// but the effect of that on the canary stays below these margins.
     fn is_slower(self, with_ms: f64, without_ms: f64) -> bool {
         let (factor, least_ms) = match self {
-            Resource::Disk => (1.5, 0.25),
-            Resource::Cpu => (2.0, 1.0),
+            Resource::Disk => MIN_DISK_SLOWDOWN,
+            Resource::Cpu => MIN_CPU_SLOWDOWN,
         };
         with_ms >= without_ms * factor && with_ms >= without_ms + least_ms
     }
@@ -226,7 +242,8 @@ impl HealthyNodes {
         let slowed_onsets = times.onsets.iter().filter(|slower| **slower).count();
         let is_slow = |with_ms: &&f64| resource.is_slower(**with_ms, without_ms);
         // Where a coincidence is likelier, the slowdown must also have lasted about as long as the fault.
-        let lasted = 4 * times.with.iter().filter(is_slow).count() >= 3 * times.with.len();
+        let lasted = times.with.iter().filter(is_slow).count() as f64
+            >= MIN_LASTING_SHARE * times.with.len() as f64;
         Some(HealthyNodes {
             resource,
             without_ms,
@@ -236,7 +253,7 @@ impl HealthyNodes {
             slowed_onsets,
             slowed_by_fault: readings.0.min(readings.1) >= MIN_READINGS
                 && resource.is_slower(with_ms, without_ms)
-                && 3 * slowed_onsets >= 2 * onsets.max(1)
+                && slowed_onsets as f64 / onsets.max(1) as f64 >= MIN_SLOWED_ONSET_SHARE
                 && (onsets >= MIN_CONCLUSIVE_ONSETS || lasted),
         })
     }

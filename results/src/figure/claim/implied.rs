@@ -13,6 +13,16 @@ use crate::figure::{ClaimScope, Metric, PanelKind, PanelSpec, waits};
 use crate::record::Parameters;
 use crate::stats::{BoundVerdict, Ratio};
 
+/// The default factor by which a ratio of throughputs may differ from the published one. A narrower margin would judge the
+/// machine rather than the system.
+const THROUGHPUT_MARGIN: f64 = 1.25;
+
+/// The default factor for a mean or a median, which queues make more sensitive to the machine.
+const LATENCY_MARGIN: f64 = 1.5;
+
+/// The default factor for the other metrics, which depend on few requests and so vary most.
+const TAIL_MARGIN: f64 = 2.0;
+
 /// The ratio that is compared. A subject is `None` if the panel lacks it.
 #[derive(Clone, Copy)]
 enum Quotient<'a> {
@@ -215,9 +225,9 @@ impl<'a> ImpliedClaim<'a> {
         let (low, high) = published?;
         let within = match (self.panel.within, metric) {
             (Some(within), _) => within.ratio(),
-            (None, Metric::Throughput) => 1.25,
-            (None, Metric::Mean | Metric::P50 | Metric::Trace(_)) => 1.5,
-            (None, _) => 2.0,
+            (None, Metric::Throughput) => THROUGHPUT_MARGIN,
+            (None, Metric::Mean | Metric::P50 | Metric::Trace(_)) => LATENCY_MARGIN,
+            (None, _) => TAIL_MARGIN,
         };
         let (at_least, at_most) = match ours {
             Quotient::Growth(..) if low > within => (Factor::rounded(1.0), None),

@@ -7,13 +7,15 @@ use super::symptoms::{end_of, is_long_enough, undecided, worst};
 use crate::record::{EventKind, IntervalRow};
 use crate::stats::operation::{OperationSeries, seconds, served};
 
-/// A kind of operation that has less than this share of its normal throughput is down.
+/// A kind of operation that has less than this share of its normal throughput is down. It is above zero so that a few stray
+/// successes cannot hide an outage.
 const DOWN_THROUGHPUT: f64 = 0.01;
 
 /// A busy disk can stall a sound system for a second. An outage of this many seconds at the end may be one that stays.
 const MIN_FINAL_OUTAGE: f64 = 2.0;
 
-/// A member may take this many seconds to report its term.
+/// A member may take this many seconds to report its term. A longer time could hide a late election, and a shorter one
+/// would leave the check undecided after a few missed answers.
 const MAX_TERM_AGE: f64 = 5.0;
 
 /// These targets always report terms, also in results from before `term_seen` was recorded.

@@ -116,26 +116,31 @@ fn slow_majority(scene: &Scene<'_>) -> Option<String> {
     })
 }
 
-/// The median latency counts as unaffected if it rises by less than this factor.
+/// The median latency counts as unaffected if it rises by less than this factor. A shared machine can halve its speed
+/// without any fault.
 const MAX_MEDIAN_RISE: f64 = 2.0;
 
 fn keeps_median(scene: &Scene<'_>) -> bool {
     scene.faulty.p50_ms() < MAX_MEDIAN_RISE * scene.normal.p50_ms()
 }
 
-/// If the slow member normally takes this share of the requests, its clients explain the harm without further evidence.
+/// If the slow member normally takes this share of the requests, its clients explain the harm without further evidence. Too
+/// few other clients are left to compare with.
 const DOMINANT_CLIENT_SHARE: f64 = 0.9;
 
-/// The minimum share of the requests that the slow member must normally take for its clients to explain the harm.
+/// The minimum share of the requests that the slow member must normally take for its clients to explain the harm. A lower
+/// share would blame a member that gets only status queries and stray requests.
 const MIN_CLIENT_SHARE: f64 = 0.1;
 
 /// Slow requests leave the median unaffected only if their share is below this.
 const MEDIAN_CLIENT_SHARE: f64 = 0.5;
 
-/// The clients of healthy members count as unaffected if they keep this share of their normal request rate.
+/// The clients of healthy members count as unaffected if they keep this share of their normal request rate. It allows for
+/// noise, but not for a cause that slows every client.
 const MIN_HEALTHY_CLIENT_RATE: f64 = 0.7;
 
 /// The slow member's clients count as affected if they keep at most this fraction of the share that the other clients keep.
+/// A value near 1 would take chance differences between the two groups for a cause.
 const MAX_ATTACHED_CLIENT_RATE: f64 = 0.6;
 
 fn attached_clients(scene: &Scene<'_>, slow: &NodeName) -> Option<String> {
@@ -186,10 +191,12 @@ fn unbounded_buffer(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Op
     ))
 }
 
-/// Bytes from `read` calls count as additional only above this multiple of the expected amount.
+/// Bytes from `read` calls count as additional only above this multiple of the expected amount. That amount is estimated
+/// from the traffic, and its error must not look like a backlog.
 const READ_MARGIN: f64 = 1.1;
 
-/// Bytes from the disk count as additional only above this multiple of the baseline's.
+/// Bytes from the disk count as additional only above this multiple of the baseline's. The margin is wide because these
+/// reads depend on the page cache, and cannot be estimated from the traffic.
 const DISK_READ_MARGIN: f64 = 2.0;
 
 /// The bytes per second that a member read beyond what its traffic accounts for. Some runtimes read sockets by the same calls as
@@ -207,14 +214,23 @@ pub(super) fn added_reads(normal: MemberPeriod<'_>, faulty: MemberPeriod<'_>) ->
     (now - READ_MARGIN * expected).max(disk_now - DISK_READ_MARGIN * disk_before)
 }
 
-/// The additional reads must amount to this share of the data that is sent to the slow member.
+/// The additional reads must amount to this share of the data that is sent to the slow member. Some of that data may still
+/// come from memory, but far smaller reads cannot be its source.
 const MIN_READ_SHARE_OF_SENT: f64 = 0.4;
 
-/// The minimum rate of additional reads, however little is sent to the slow member.
+/// The minimum rate of additional reads, however little is sent to the slow member. Without it, any read would count while
+/// that member is stopped.
 const MIN_READ_BYTES_PER_SECOND: f64 = 10e3;
 
 /// The sender's additional reads must be this many times those of a healthy peer, which has no backlog to read.
 const MIN_READS_OVER_PEER: f64 = 3.0;
+
+/// A pair of observations shows the reads if it has this share of the minimum rate. A log is read in blocks, so the rate
+/// varies.
+const MIN_STEADY_RATE: f64 = 0.5;
+
+/// Reads are steady if this share of the pairs of observations shows them. A lower share would accept a single burst.
+const MIN_STEADY_SHARE: f64 = 0.5;
 
 fn backlog_from_disk(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Option<String> {
     let (normal, faulty) = (scene.normal.member(sender), scene.faulty.member(sender));
@@ -225,9 +241,9 @@ fn backlog_from_disk(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> O
     let steady = faulty
         .0
         .chunks(2)
-        .filter(|some| added_reads(normal, MemberPeriod(some)) >= least / 2.0);
-    // At least half of the pairs of observations must show half of the minimum rate.
-    let is_steady = 4 * steady.count() >= faulty.0.len();
+        .filter(|some| added_reads(normal, MemberPeriod(some)) >= MIN_STEADY_RATE * least);
+    let pairs = faulty.0.len() as f64 / 2.0;
+    let is_steady = steady.count() as f64 >= MIN_STEADY_SHARE * pairs;
     let of_peer = scene.peer().filter(|peer| *peer != sender);
     let of_peer = of_peer.map_or(0.0, |peer| {
         added_reads(scene.normal.member(peer), scene.faulty.member(peer))
@@ -260,16 +276,20 @@ const CONCLUSIVE_CPU_PER_REQUEST: f64 = 3.0;
 /// For a smaller rise, the sender's relative CPU usage must be this many times a healthy peer's, to rule out a slower machine.
 const MIN_CPU_OVER_PEER: f64 = 1.4;
 
-/// A catch-up is costly if the slow member is sent this many times the data that the new writes need.
+/// A catch-up is costly if the slow member is sent this many times the data that the new writes need. At least half of its
+/// traffic is then additional work.
 const MIN_CATCH_UP_PACE: f64 = 2.0;
 
-/// That traffic must also reach this share of the baseline's traffic to the slow member.
+/// That traffic must also reach this share of the baseline's traffic to the slow member. When the writes nearly stop,
+/// heartbeats alone would otherwise give a high pace.
 const MIN_CATCH_UP_TRAFFIC: f64 = 0.5;
 
-/// A sender that is busy with a catch-up keeps at least this share of its normal CPU usage.
+/// A sender that is busy with a catch-up keeps at least this share of its normal CPU usage. One whose usage falls with the
+/// throughput is more likely waiting than working.
 const MIN_RELATIVE_CPU: f64 = 0.8;
 
-/// A catch-up is costly if it multiplies the sender's CPU time per request by this factor.
+/// A catch-up is costly if it multiplies the sender's CPU time per request by this factor. A lower factor would blame the
+/// smaller batches that come with a lower throughput.
 const MIN_CPU_PER_REQUEST: f64 = 2.0;
 
 fn costly_catch_up(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Option<String> {
@@ -303,25 +323,30 @@ fn costly_catch_up(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Opt
     }
 }
 
-/// A healthy member's pauses count as pre-existing if the fault multiplies its share of silence by at most this factor.
+/// A healthy member's pauses count as pre-existing if the fault multiplies its share of silence by at most this factor. The
+/// factor is generous because few samples fall into a pause, so both shares are rough.
 const MAX_SILENCE_RISE: f64 = 4.0;
 
 /// The write rate that the baseline must exceed for silence to mean a pause, and not a lack of messages to answer.
 const MIN_WRITES_PER_SECOND: f64 = 100.0;
 
-/// Pauses explain a loss of throughput of up to this many times their share of the time, plus [`UNEXPLAINED_LOSS`].
+/// Pauses explain a loss of throughput of up to this many times their share of the time, plus [`UNEXPLAINED_LOSS`]. The
+/// start of each pause does not yet count as silence, so that share is too low.
 const MAX_LOSS_PER_SILENCE: f64 = 2.0;
 
-/// The share of the throughput that may be lost in addition to what the pauses explain.
+/// The share of the throughput that may be lost in addition to what the pauses explain. It allows for noise between the
+/// baseline and the fault.
 const UNEXPLAINED_LOSS: f64 = 0.1;
 
 /// Pauses delay only some requests, so the median latency must rise by less than this factor.
 const MAX_MEDIAN_RISE_WITH_PAUSES: f64 = 3.0;
 
-/// The minimum number of samples in which the healthy member was silent during the fault.
+/// The minimum number of samples in which the healthy member was silent during the fault. Fewer could come from one brief
+/// stall of the machine.
 const MIN_SILENT_SAMPLES: f64 = 4.0;
 
-/// The minimum share of the samples in which the healthy member was silent during the fault.
+/// The minimum share of the samples in which the healthy member was silent during the fault. A long fault would otherwise
+/// gather enough samples from pauses that are too rare to matter.
 const MIN_SILENT_SHARE: f64 = 0.05;
 
 fn no_spare_member(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Option<String> {

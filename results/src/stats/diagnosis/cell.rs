@@ -9,7 +9,8 @@ use crate::Metric;
 use crate::stats::{BoundVerdict, CellAnalysis, TrialAnalysis};
 
 /// The ratios beyond which a fault has hurt. The first applies if the interval or all trials agree, and the second to a
-/// single trial.
+/// single trial. A single trial needs at least twice the harm, because nothing else guards it against noise. The p99
+/// depends on few requests, so it gets the widest margins.
 const HURT_THRESHOLDS: [(Metric, f64, f64); 4] = [
     (Metric::Throughput, NOTICEABLE_SPEED, 0.7),
     (Metric::Mean, 1.5, 3.0),

@@ -12,7 +12,8 @@ use crate::stats::MedianRange;
 use crate::stats::operation::{MIN_DUE_REQUESTS, OperationSeries, seconds};
 use crate::stats::ratio::student::moments;
 
-/// By how many standard deviations of single seconds a period must be worse than the baseline.
+/// By how many standard deviations of single seconds a period must be worse than the baseline. This is about the usual 95 %
+/// range of a normal distribution.
 const MIN_DEVIATIONS: f64 = 2.0;
 
 /// Smaller losses are not worth explaining, however steady the seconds are.
@@ -23,6 +24,13 @@ pub(super) const SEVERE_THROUGHPUT: f64 = 0.25;
 
 /// The factor by which latency must rise to count as severe. Queues make latency more sensitive to noise than throughput.
 pub(super) const SEVERE_LATENCY: f64 = 10.0;
+
+/// Harm is sustained if this share of the seconds shows it. A brief stall then does not count, and a few good seconds hide
+/// nothing.
+const SUSTAINED_SHARE: f64 = 0.75;
+
+/// Harm is over if this many seconds at the end are free of it. A single good second may lie between two stalls.
+const FINAL_SECONDS: usize = 2;
 
 /// How a period compares with the baseline. The variants are ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -112,10 +120,10 @@ impl Speeds {
             .values
             .iter()
             .rev()
-            .take(2)
+            .take(FINAL_SECONDS)
             .copied()
             .fold(f64::INFINITY, f64::min);
-        sorted[(3 * sorted.len()).div_ceil(4) - 1].max(at_end)
+        sorted[(SUSTAINED_SHARE * sorted.len() as f64).ceil() as usize - 1].max(at_end)
     }
 
     /// Whether any second was as good as the worst second of the baseline. The first second is skipped, because queues

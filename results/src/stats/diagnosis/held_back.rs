@@ -15,52 +15,67 @@ use crate::table::{significant, thousands};
 /// A member that receives this share of what is due keeps up. It gets larger batches, which need fewer bytes.
 const MIN_KEEP_UP_PACE: f64 = 0.6;
 
-/// A system with less than this share of its normal throughput has come to a standstill.
+/// A system with less than this share of its normal throughput has come to a standstill. Almost nothing is then due to the
+/// slow member, so its pace has no meaning.
 const STANDSTILL_THROUGHPUT: f64 = 0.01;
 
-/// A system counts as idle only if it has at most this share of its normal throughput.
+/// A system counts as idle only if it has at most this share of its normal throughput. With a smaller loss, the fall in
+/// activity is hard to tell from noise.
 const MAX_IDLE_THROUGHPUT: f64 = 0.7;
 
-/// Flow control is named only if at most this share of the normal throughput is left.
+/// Flow control is named only if at most this share of the normal throughput is left. Its signature is indirect, so it
+/// needs a clearer loss than a blocked write does.
 const MAX_FLOW_CONTROL_THROUGHPUT: f64 = 0.6;
 
-/// A sender counts as blocked if a thread is stuck in a write to the slow member in this share of the samples.
+/// A sender counts as blocked if a thread is stuck in a write to the slow member in this share of the samples. That matches
+/// the smallest loss that [`MAX_IDLE_THROUGHPUT`] accepts.
 const MIN_BLOCKED_SHARE: f64 = 0.3;
 
-/// The slow member is the bottleneck if it is silent in this share of the samples.
+/// The slow member is the bottleneck if it is silent in this share of the samples. This finds a member that is paused or
+/// throttled, and a lower share would count ordinary pauses.
 const BOTTLENECK_SILENT_SHARE: f64 = 0.3;
 
-/// The slow member is the bottleneck if it has a busy thread in this share of the samples.
+/// The slow member is the bottleneck if it has a busy thread in this share of the samples. This finds a member that is
+/// short of CPU or disk, and a lower share would count one with time to spare.
 const BOTTLENECK_BUSY_SHARE: f64 = 0.7;
 
-/// The slow member is the bottleneck if this share of the requests in flight is queued for it.
+/// The slow member is the bottleneck if this share of the requests in flight is queued for it. The share is low because
+/// only the queues in the kernel can be seen.
 const BOTTLENECK_QUEUED_SHARE: f64 = 0.25;
 
-/// The share of the samples in which the slow member must be silent for that alone to show a wait.
+/// The share of the samples in which the slow member must be silent for that alone to show a wait. It can be below
+/// [`BOTTLENECK_SILENT_SHARE`] because the latency must bear it out.
 const MIN_AWAITED_SILENT_SHARE: f64 = 0.2;
 
-/// Such a wait must add at least this many milliseconds of latency, multiplied by the share of silent samples.
+/// Such a wait must add at least this many milliseconds of latency, multiplied by the share of silent samples. A peer
+/// counts as silent only after that long.
 const MIN_ADDED_MS_PER_SILENCE: f64 = 20.0;
 
-/// An idle member has at most this share of its normal CPU usage and of its normal busy samples.
+/// An idle member has at most this share of its normal CPU usage and of its normal busy samples. It is above
+/// [`MAX_IDLE_THROUGHPUT`] because some work does not fall with the load.
 const MAX_IDLE_ACTIVITY: f64 = 0.8;
 
-/// CPU usage up to this level counts as idle, whatever the baseline was.
+/// CPU usage up to this level counts as idle, whatever the baseline was. Timers and heartbeats go on without any load.
 const IDLE_CPUS: f64 = 0.03;
 
-/// A share of busy samples up to this level counts as idle, whatever the baseline was.
+/// A share of busy samples up to this level counts as idle, whatever the baseline was. There are too few samples to compare
+/// small shares.
 const IDLE_BUSY_SHARE: f64 = 0.25;
 
-/// The write rate that a period needs for an estimate of the size of a write.
+/// The write rate that a period needs for an estimate of the size of a write. At a lower rate, heartbeats would inflate the
+/// estimate.
 const MIN_WRITES_PER_SECOND: f64 = 10.0;
 
-/// Writes count as a head start only above this multiple of their rate late in the fault.
+/// Writes count as a head start only above this multiple of their rate late in the fault. Without a margin, a small drift
+/// in that rate would add up to a large lead.
 const HEAD_START_MARGIN: f64 = 1.3;
 
-/// Below this share of the normal throughput, every client is assumed to have a request in flight.
+/// Below this share of the normal throughput, every client is assumed to have a request in flight. Even a load with a fixed
+/// rate has then used up its clients, or it would have kept that rate.
 const ALL_CLIENTS_WAITING_THROUGHPUT: f64 = 0.9;
 
-/// The system is ahead of the slow member if its lead exceeds this multiple of the requests in flight.
+/// The system is ahead of the slow member if its lead exceeds this multiple of the requests in flight. Both numbers are
+/// estimates. The price of the margin is that flow control with a smaller window looks like a wait.
 const MIN_LEAD_FACTOR: f64 = 2.0;
 
 pub(super) fn cause(

@@ -15,9 +15,12 @@ use crate::record::Ops;
 use crate::stats::operation::{MIN_DUE_REQUESTS, seconds, served};
 use crate::stats::{Analysis, MedianRange};
 
-/// A fault is worse than a dead member if it leaves less than this share of the service that the dead member leaves.
+/// A fault is worse than a dead member if it leaves less than this share of the service that the dead member leaves. The
+/// two come from different trials, and a shared machine can halve its speed.
 const WORSE_THAN_DEAD_RATIO: f64 = 0.5;
-/// A system has survived a fault if it keeps this share of its normal throughput.
+
+/// A system has survived a fault if it keeps this share of its normal throughput. A higher share would exclude systems that
+/// lose capacity with a member, and a lower one would compare two outages.
 const MIN_SURVIVING_THROUGHPUT: f64 = 0.2;
 
 /// The service that the clients got in the last part of a fault, after the system had time to react.

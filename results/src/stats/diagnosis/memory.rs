@@ -28,8 +28,20 @@ const MIN_OBSERVED_SECONDS: f64 = 2.5;
 /// share. The slack is needed because memory grows in steps.
 const MIN_RELATIVE_GROWTH: f64 = 0.4;
 
-/// No part counts as less than this share of the fault, however few writes it has.
+/// No part counts as less than this share of the fault, however few writes it has. Otherwise any growth at all would count
+/// as continuing once the writes have stopped.
 const MIN_PART: f64 = 0.1;
+
+/// Memory may grow this many times as fast as in the baseline. It grows in steps, so a short baseline gives only a rough
+/// rate.
+const BASELINE_GROWTH_MARGIN: f64 = 2.0;
+
+/// The share by which the expected growth may be wrong, since it is taken from another period or another member.
+const EXPECTED_GROWTH_ERROR: f64 = 0.5;
+
+/// A sender may be buffering what the slow member missed if it grew by this share of it. The rest may fit into memory that
+/// it already had.
+const MIN_BUFFERED_SHARE: f64 = 0.5;
 
 /// The course of the growth, judged by the first half of the fault and its last two quarters.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -120,7 +132,8 @@ impl MemoryGrowth {
             .peer()
             .filter(|peer| *peer != node)
             .map(|peer| Memory::of(scene, peer));
-        let by_baseline = 2.0 * usual * scale.max(length(&during) / length(&scene.baseline));
+        let by_baseline =
+            BASELINE_GROWTH_MARGIN * usual * scale.max(length(&during) / length(&scene.baseline));
         let expected = match peer {
             // A store that fills its key space grows ever more slowly, and the other member shows by how much.
             Some(peer) => {
@@ -163,9 +176,9 @@ impl MemoryGrowth {
         self.to - self.from - self.expected
     }
 
-    /// The smallest unexplained growth that can be seen. The expected growth is known only to within a half.
+    /// The smallest unexplained growth that can be seen.
     fn detection_limit(&self) -> f64 {
-        self.expected / 2.0 + MIN_GROWTH.0.max(MIN_GROWTH.1 * self.from)
+        EXPECTED_GROWTH_ERROR * self.expected + MIN_GROWTH.0.max(MIN_GROWTH.1 * self.from)
     }
 
     pub(super) fn is_leak(&self) -> bool {
@@ -186,7 +199,7 @@ impl MemoryGrowth {
             && self.unexplained()
                 >= self
                     .detection_limit()
-                    .min(MIN_LEAK_BYTES + self.expected / 2.0)
+                    .min(MIN_LEAK_BYTES + EXPECTED_GROWTH_ERROR * self.expected)
         {
             return Some(format!(
                 "the memory of {name} grew by {} and may not have levelled off, but only a longer fault can tell that from a heap that is \
@@ -200,7 +213,7 @@ impl MemoryGrowth {
             .find(|slow| scene.sender(slow) == Some(node) && scene.is_behind(slow, node))?;
         let missed =
             scene.due(slow, &scene.faulty) * (1.0 - scene.pace(slow)) * length(&scene.episode);
-        (missed > 0.0 && missed < self.detection_limit() && self.unexplained() >= missed / 2.0).then(|| {
+        (missed > 0.0 && missed < self.detection_limit() && self.unexplained() >= MIN_BUFFERED_SHARE * missed).then(|| {
             format!(
                 "{slow} fell behind by only {}, which would not stand out in the memory of {name}; write more data, or lengthen the fault",
                 bytes(missed)

@@ -15,57 +15,77 @@ use crate::stats::{Interference, MedianRange, PhaseSummary, TrialData};
 /// The seconds to cut from the end of each fault, which is recorded as cleared slightly after it has ended.
 const CLEARING_SECONDS: f64 = 0.1;
 
-/// A member with at least this pace counts as receiving as much as the others.
+/// A member with at least this pace counts as receiving as much as the others. It is below 1 because the bytes for each
+/// write vary with batching.
 pub(super) const FULL_PACE: f64 = 0.85;
 
 /// A request that waits for a delayed member takes at least this share of the delay. Work that overlaps with it hides the rest.
 pub(super) const MIN_SHARE_OF_DELAY: f64 = 0.6;
 
-/// A connection counts as full if its send buffer is full in this share of the samples.
+/// A connection counts as full if its send buffer is full in this share of the samples. A lower share would count bursts
+/// that the receiver soon drains.
 pub(super) const MIN_FULL_SHARE: f64 = 0.5;
 
-/// A span of the faults counts as one of the longest if it has this share of the maximum length.
+/// A span of the faults counts as one of the longest if it has this share of the maximum length. Holds that were planned
+/// alike differ slightly in their recorded lengths.
 const MIN_EPISODE_SHARE: f64 = 0.9;
 
 /// The final share of a fault that is normally compared with the baseline, when queues have filled.
 const LATE_SHARE: f64 = 0.7;
 
-/// The shorter final share that is compared instead if the harm begins late.
+/// The shorter final share that is compared instead if the harm begins late. It gives large buffers more time to fill, at
+/// the price of half the observations.
 const END_SHARE: f64 = 0.35;
 
-/// The harm begins late if the shorter period has less than this share of the longer one's throughput.
+/// The harm begins late if the shorter period has less than this share of the longer one's throughput. A smaller difference
+/// may be noise, and is not worth the lost observations.
 const LATE_HARM_THROUGHPUT: f64 = 0.5;
 
-/// The shorter period is used only if it lasts at least this long.
+/// The shorter period is used only if it lasts at least this long. There are about two observations a second, and a
+/// comparison needs [`MIN_OBSERVATIONS`] whole ones.
 const MIN_END_SECONDS: f64 = 1.7;
 
-/// If no leader is reported, a member that sends more than this share of the traffic between members is taken to lead.
+/// If no leader is reported, a member that sends more than this share of the traffic between members is taken to lead. It
+/// is above a half so that neither of two equal senders qualifies.
 const MIN_LEADER_TRAFFIC_SHARE: f64 = 0.6;
 
-/// With a single leader, the followers send each other at most this share of what the leader sends.
+/// With a single leader, the followers send each other at most this share of what the leader sends. That leaves room for
+/// heartbeats, but not for a second member that replicates.
 const MAX_FOLLOWER_TRAFFIC: f64 = 0.25;
 
-/// A healthy member is starved if it gets less than this share of its normal CPU time, although it is runnable as often.
+/// A healthy member is starved if it gets less than this share of its normal CPU time, although it is runnable as often. A
+/// value near 1 would withhold causes for ordinary variation.
 const STARVED_RELATIVE_CPU: f64 = 0.7;
 
-/// A starved member must also be runnable in at least this share of the samples.
+/// A starved member must also be runnable in at least this share of the samples. One that mostly sleeps is not held up by a
+/// lack of CPU time.
 const MIN_STARVED_RUNNING_SHARE: f64 = 0.6;
 
 /// Interference may explain a loss if it covers this share of a phase. In the fault phase, only the excess over the
-/// baseline counts.
+/// baseline counts. Briefer interference can hardly cause the sustained harm that a cause or a symptom needs.
 const MIN_DISTURBED_SHARE: f64 = 0.3;
 
-/// The fraction of the fault after which successful writes show that they do not need the slow member.
+/// The fraction of the fault after which successful writes show that they do not need the slow member. Earlier writes may
+/// succeed only because a buffer is not full yet.
 const FINAL_WRITES_START: f64 = 0.6;
 
-/// The margin that is added to the onset of a disk delay.
+/// The margin that is added to the onset of a disk delay. It allows for writes that had already passed the disk.
 const ONSET_MARGIN_SECONDS: f64 = 0.05;
 
-/// The maximum time for which writes may be counted at full speed after a fault has begun.
+/// The maximum time for which writes may be counted at full speed after a fault has begun. A longer time would hide the
+/// head start of flow control, and a shorter one would take a limit that is not used up yet for one.
 const MAX_ONSET_SECONDS: f64 = 0.3;
 
-/// A smaller rise in a probe's time does not count as a delay.
+/// A smaller rise in a probe's time does not count as a delay. Scheduling alone can cause it.
 const MIN_DELAY_MS: f64 = 1.0;
+
+/// The number of observations that each member needs in each period. One shows no change, and more would exclude short
+/// faults.
+const MIN_OBSERVATIONS: usize = 2;
+
+/// A span of the faults is compared only if it has this share of the episode's length. Short windows end before queues have
+/// filled.
+const MIN_COMPARED_SPAN_SHARE: f64 = 0.5;
 
 pub(super) struct Scene<'a> {
     pub(super) trial: &'a TrialData,
@@ -119,7 +139,7 @@ impl<'a> Scene<'a> {
         let last = |share: f64| {
             let long = spans
                 .iter()
-                .filter(|span| 2.0 * length(span) >= length(&episode));
+                .filter(|span| length(span) >= MIN_COMPARED_SPAN_SHARE * length(&episode));
             Period::of(trial, long.map(|span| part(span, 1.0 - share, 1.0)))
         };
         let (most, end) = (last(LATE_SHARE), last(END_SHARE));
@@ -185,7 +205,7 @@ impl<'a> Scene<'a> {
         self.members().all(|node| {
             [&self.normal, &self.faulty]
                 .iter()
-                .all(|period| period.member(node).0.len() >= 2)
+                .all(|period| period.member(node).0.len() >= MIN_OBSERVATIONS)
         })
     }
 

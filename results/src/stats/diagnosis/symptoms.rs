@@ -14,28 +14,33 @@ use super::{Sighting, Symptom, availability};
 use crate::record::EventKind;
 use crate::stats::operation::{OperationSeries, seconds, served};
 
-/// A system gets this share of a phase to react, and is judged by the rest.
+/// A system gets this share of a phase to react, and is judged by the rest. A smaller share would report a failover or a
+/// catch-up that is still in progress, and a larger one would leave too few seconds to judge.
 pub(super) const GRACE: f64 = 0.55;
 
 /// A system is slow below this share of its normal throughput. Catching up a member commonly costs less.
 const SLOW_THROUGHPUT: f64 = 0.6;
 
-/// A system is slow above this multiple of its normal latency.
+/// A system is slow above this multiple of its normal latency. A shared machine can double the latency by itself.
 const SLOW_LATENCY: f64 = 3.0;
 
 /// A lower write rate cannot show whether a member keeps up.
 const MIN_WRITES_PER_SECOND: f64 = 10.0;
 
-/// A member is behind if it receives less than this share of the data that the new writes need.
+/// A member is behind if it receives less than this share of the data that the new writes need. The margin allows for
+/// larger batches, which need fewer bytes.
 const MIN_CAUGHT_UP_PACE: f64 = 0.5;
 
-/// A member is still catching up if it receives more than this multiple of the data that the new writes need.
+/// A member is still catching up if it receives more than this multiple of the data that the new writes need. Most of its
+/// traffic is then something other than new writes.
 const MAX_CAUGHT_UP_PACE: f64 = 2.0;
 
-/// A catch-up has paused if the member receives less than this share of the data that the new writes need.
+/// A catch-up has paused if the member receives less than this share of the data that the new writes need. It is above zero
+/// because heartbeats may still arrive.
 const PAUSED_PACE: f64 = 0.1;
 
-/// A member is behind if more than this many seconds' worth of writes lie unread in its sockets.
+/// A member is behind if more than this many seconds' worth of writes lie unread in its sockets. A lower value would count
+/// a batch that has only just arrived.
 const MAX_UNREAD_SECONDS: f64 = 0.5;
 
 impl Symptom {

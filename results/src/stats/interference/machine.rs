@@ -7,16 +7,19 @@ use vocab::units::Span;
 use super::{InterferenceSource, TimeRange};
 use crate::record::{NodeSample, SampleScope};
 
-/// The CPU utilisation at which a machine counts as saturated.
+/// The CPU utilisation at which a machine counts as saturated. Below it, other programs can use CPU time that the nodes
+/// leave idle.
 const SATURATION: f64 = 0.9;
 
 /// The minimum share of a saturated machine that other programs must use. The kernel's own work for the nodes stays below it.
 const MIN_OTHERS_CPU: f64 = 0.2;
 
-/// The minimum share of a machine's CPU time that the hypervisor must steal.
+/// The minimum share of a machine's CPU time that the hypervisor must steal. A lower share would mark more trials on
+/// virtual machines as disturbed, for losses within the usual tolerances.
 const MIN_STEAL: f64 = 0.05;
 
-/// The minimum share of the time that a node must wait for a disk.
+/// The minimum share of the time that a node must wait for a disk. The traffic of other programs does little harm to a node
+/// that hardly waits.
 const MIN_IO_WAIT: f64 = 0.2;
 
 /// The minimum disk traffic of other programs, in bytes per second and as a multiple of the nodes' own traffic. File

@@ -10,14 +10,19 @@ use crate::metric::Metric;
 use crate::record::{Ops, RequestSlice, WindowRecord, WindowSeries};
 use crate::stats::Looks;
 
-/// The number of pairs of a hold and a rest that can replace the result of the short windows.
+/// The number of pairs of a hold and a rest that can replace the result of the short windows. Holds are slow, but the
+/// interval of two pairs is too wide to be useful.
 pub const HELD_PAIRS: usize = 3;
 
-/// How many pairs the test for carry-over needs on each side.
+/// How many pairs the test for carry-over needs on each side. It compares intervals, and those of fewer pairs say little.
 const MIN_TESTED_PAIRS: usize = 3;
 
 /// The factors by which carry-over must change a metric to be worth longer windows. The holds catch a smaller one.
 const MIN_CARRY_OVER: [(Metric, f64); 2] = [(Metric::Throughput, 1.1), (Metric::P50, 1.25)];
+
+/// If a smaller share of the pairs could be measured, the faults switch too slowly for the windows. A higher share would
+/// reject the windows for an occasional late switch.
+const MIN_MEASURED_SHARE: f64 = 0.75;
 
 /// The windows of a trial and their requests.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -140,7 +145,7 @@ impl WindowLog {
     pub fn too_short(&self, series: WindowSeries) -> Option<Outlasting> {
         let pairs = self.pairs(series);
         let begun = self.of(series).count() / 2;
-        if begun >= MIN_TESTED_PAIRS && 4 * pairs.len() < 3 * begun {
+        if begun >= MIN_TESTED_PAIRS && (pairs.len() as f64) < MIN_MEASURED_SHARE * begun as f64 {
             return Some(Outlasting::SlowSwitch);
         }
         // In a pair that begins with a switch, each window follows one of the other kind. In any other pair, both follow the

@@ -7,6 +7,9 @@ use crate::metric::Metric;
 /// More windows are unlikely to close a gap of this many noise margins.
 const FINAL_MARGINS: f64 = 1.5;
 
+/// A gap is major if it has this share of the harm on a logarithmic scale, because it then outweighs the rest.
+const MAJOR_SHARE_OF_HARM: f64 = 0.5;
+
 /// Why windows may misrepresent a lasting fault.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Outlasting {
@@ -56,7 +59,7 @@ impl Gap {
     }
 
     pub(super) fn as_part_of(self, harm: f64) -> Gap {
-        let is_major = 2.0 * self.ratio.ln().abs() >= harm.ln().abs();
+        let is_major = self.ratio.ln().abs() >= MAJOR_SHARE_OF_HARM * harm.ln().abs();
         Gap { is_major, ..self }
     }
 

@@ -15,6 +15,13 @@ const EQUAL_LOOKS: usize = 8;
 /// share two thirds of their values and so mostly err together.
 const ERROR_PER_LOOK: f64 = 0.007;
 
+/// The number of trials at the first look. An earlier look would spend a part of the error on a very wide interval.
+const FIRST_LOOK_TRIALS: usize = 3;
+
+/// The number of pairs of windows at the first look. They take far less time than trials, so an earlier look would save
+/// little.
+const FIRST_LOOK_PAIRS: usize = 10;
+
 /// When a ratio is judged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Looks {
@@ -28,7 +35,7 @@ impl Looks {
     /// The schedule for trials. A `sequential` measurement is one that may stop early.
     pub fn of_trials(sequential: bool) -> Looks {
         if sequential {
-            Looks::From(3)
+            Looks::From(FIRST_LOOK_TRIALS)
         } else {
             Looks::Once
         }
@@ -37,7 +44,7 @@ impl Looks {
     /// The schedule for pairs of windows. A `sequential` measurement is one that may stop early.
     pub fn of_windows(sequential: bool) -> Looks {
         if sequential {
-            Looks::From(10)
+            Looks::From(FIRST_LOOK_PAIRS)
         } else {
             Looks::Once
         }

@@ -10,7 +10,8 @@ use super::few::widen_for_small_sample;
 use super::student::{critical_value, moments};
 use super::{Looks, Ratio};
 
-/// In a geometric mean, a pair in which one side was not served at all counts as this factor.
+/// In a geometric mean, a pair in which one side was not served at all counts as this factor. The true factor is infinite,
+/// and would leave no interval.
 pub(super) const OUTAGE_FACTOR: f64 = 100.0;
 
 /// A value and what it is compared with.

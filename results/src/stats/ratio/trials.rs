@@ -13,7 +13,7 @@ use crate::metric::Metric;
 use crate::stats::interference::{heavier_by, max_noise_harm};
 use crate::stats::median_range::quantile;
 
-/// The factor by which a single undisturbed trial may be off.
+/// The factor by which a single undisturbed trial may be off. A shared machine can halve its speed for many seconds.
 const SINGLE_TRIAL_ERROR_FACTOR: f64 = 2.0;
 
 /// If a trial had an outage, an interval that extends this many times beyond all values is treated as unbounded.
