@@ -27,8 +27,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use faults::{FaultType, LatencyNeeds};
-use results::RunDir;
-use results::stats::{Analysis, BoundVerdict};
+use results::stats::BoundVerdict;
+use results::{Analysis, RunDir};
 
 pub use accepted::Accepted;
 pub use catalogue::{Catalogue, DEFAULT_CATALOGUE};

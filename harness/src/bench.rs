@@ -18,8 +18,7 @@ pub mod tolerance;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use results::RunDir;
-use results::stats::Analysis;
+use results::{Analysis, RunDir};
 use targets::TargetSpec;
 use vocab::time::Wall;
 

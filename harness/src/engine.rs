@@ -18,8 +18,7 @@ pub(crate) mod starved;
 mod step;
 mod trials;
 
-use results::stats::Analysis;
-use results::{Search, SearchPoint};
+use results::{Analysis, Search, SearchPoint};
 use vocab::ids::{CellId, TrialId};
 
 pub use outcomes::Outcomes;

@@ -12,8 +12,8 @@ mod trial;
 use askama::Template;
 use results::answer::Answer;
 use results::figure::FigureData;
-use results::stats::{Analysis, CellDiagnosis};
-use results::{Environment, NodeClock, RunDir, TrialOutcome};
+use results::stats::CellDiagnosis;
+use results::{Analysis, Environment, NodeClock, RunDir, TrialOutcome};
 
 use crate::error::PlotError;
 use crate::figure::CellLabel;

@@ -2,8 +2,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use results::answer::Answer;
-use results::stats::{Analysis, CellAnalysis, TrialData};
-use results::{RunDir, TrialDir, replace_file};
+use results::stats::{CellAnalysis, TrialData};
+use results::{Analysis, RunDir, TrialDir, replace_file};
 use vocab::ids::TrialId;
 
 use crate::ci::CiSummary;

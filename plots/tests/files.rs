@@ -10,8 +10,7 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 
 use depbench_plots::report;
-use results::Validity;
-use results::stats::Analysis;
+use results::{Analysis, Validity};
 use support::*;
 
 fn names(folder: &Path) -> Vec<String> {

@@ -6,7 +6,7 @@ mod support;
 use std::fs;
 
 use depbench_plots::report;
-use results::stats::Analysis;
+use results::Analysis;
 use support::*;
 use vocab::ids::Phase;
 

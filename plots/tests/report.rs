@@ -9,8 +9,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use depbench_plots::{PlotError, ReportFiles, report};
-use results::stats::Analysis;
-use results::{InvalidCause, RunDir, Validity};
+use results::{Analysis, InvalidCause, RunDir, Validity};
 use support::*;
 
 fn draw(run: &RunDir) -> Result<ReportFiles, PlotError> {

@@ -22,8 +22,9 @@ pub(crate) use terminal::wrapped;
 pub(crate) use finding::worst_first;
 
 use crate::Assertion;
+use crate::analysis::Analysis;
 use crate::search::Search;
-use crate::stats::{Analysis, BoundVerdict, Starvation};
+use crate::stats::{BoundVerdict, Starvation};
 
 /// The answer of a run. All its texts are whole sentences, and may quote what the user has written.
 #[derive(Debug, Clone, PartialEq)]

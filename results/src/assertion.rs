@@ -1,8 +1,9 @@
 //! The individual checks behind a verdict, in the form that CI systems expect.
 
+use crate::analysis::Analysis;
 use crate::candidate::CandidateComparison;
 use crate::record::HistoryVerdict;
-use crate::stats::{Analysis, BoundVerdict};
+use crate::stats::BoundVerdict;
 
 /// A condition that must hold for the run to pass.
 #[derive(Debug, Clone, PartialEq, Eq)]

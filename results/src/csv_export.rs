@@ -5,6 +5,7 @@ mod locality;
 
 use vocab::units::Span;
 
+use crate::analysis::Analysis;
 use crate::columns::{Columns, milliseconds, number, or_empty};
 use crate::disk::{RunDir, write_atomically};
 use crate::error::ResultsError;
@@ -12,8 +13,8 @@ use crate::metric::Metric;
 use crate::record::Parameters;
 use crate::sheet::Sheet;
 use crate::stats::{
-    Analysis, CellAnalysis, CellPhase, Crashes, Effects, MedianRange, PairedRatios, PhaseSummary,
-    Quantiles, Ratio, Recovery, TrialAnalysis, WindowPair,
+    CellAnalysis, CellPhase, Crashes, Effects, MedianRange, PairedRatios, PhaseSummary, Quantiles,
+    Ratio, Recovery, TrialAnalysis, WindowPair,
 };
 
 /// Writes `trials.csv` (one line for each trial, phase and kind of operation), `effects.csv` (one for each trial) and

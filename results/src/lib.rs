@@ -5,6 +5,7 @@
 //! - [`RunDir`], [`TrialWriter`], [`TrialDir`]: the files of a run, which are written incrementally and can be read at any time;
 //! - [`Metric`]: the quantities that can be measured and compared;
 //! - [`stats`]: statistics over phases, trials and cells, and their definitions;
+//! - [`Analysis`]: those statistics for a whole run, with its comparisons and figures;
 //! - [`Expectation`]: the bounds that an experiment sets on its results;
 //! - [`StoppingRule`]: the rule that ends a measurement;
 //! - [`CandidateComparison`]: the comparison of two builds or settings within one run;
@@ -18,6 +19,7 @@
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+mod analysis;
 pub mod answer;
 mod assertion;
 pub mod audit;
@@ -44,6 +46,7 @@ pub mod table;
 mod wall_text;
 pub mod windows;
 
+pub use analysis::Analysis;
 pub use assertion::Assertion;
 pub use candidate::{CandidateComparison, CandidateMetric};
 pub use comparison::{ComparisonOutcome, FailureComparison, FailureCount};

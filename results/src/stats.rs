@@ -24,9 +24,7 @@
 //! listed with their reason, and are excluded from all statistics over trials. A trial in which a member crashed after
 //! a fault was injected is excluded too, but the crash is a result of its cell ([`Crashes`]).
 
-mod analysis;
 mod baseline;
-
 mod bound;
 mod caveats;
 mod cell;
@@ -47,11 +45,11 @@ pub(crate) mod ratio;
 mod resource_loss;
 mod starvation;
 mod tail;
+mod trial;
 mod trial_data;
 mod turns;
 mod warmup;
 
-pub use analysis::{Analysis, TrialAnalysis};
 pub use bound::{Bound, BoundVerdict};
 pub(crate) use cell::looks;
 pub use cell::{CellAnalysis, CellPhase};
@@ -75,6 +73,7 @@ pub use ratio::{Average, Looks, Pair, Ratio};
 pub use resource_loss::{LimitedResource, ResourceLoss};
 pub use starvation::Starvation;
 pub use tail::SteadyTail;
+pub use trial::TrialAnalysis;
 pub use trial_data::{TimeSlot, TrialData};
 pub use turns::Turn;
 

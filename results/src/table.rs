@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use vocab::ids::Phase;
 
+use crate::analysis::Analysis;
 use crate::answer::worst_first;
 use crate::metric::Metric;
 use crate::sheet::Sheet;
-use crate::stats::{Analysis, CellAnalysis, CellPhase, MedianRange, PairedRatios, Ratio};
+use crate::stats::{CellAnalysis, CellPhase, MedianRange, PairedRatios, Ratio};
 
 /// More cells than these would flood a terminal.
 const MAX_CELLS: usize = 40;

@@ -6,8 +6,8 @@ mod support;
 
 use depbench_results as results;
 
+use results::Analysis;
 use results::answer::Answer;
-use results::stats::Analysis;
 use results::*;
 use support::*;
 use vocab::ids::Phase;

@@ -7,8 +7,8 @@ mod support;
 
 use depbench_results as results;
 
+use results::Analysis;
 use results::regression::{RunComparison, RunMetrics};
-use results::stats::Analysis;
 use results::stats::BoundVerdict::{Inside, Outside};
 use results::*;
 use support::*;

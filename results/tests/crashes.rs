@@ -7,9 +7,9 @@ mod support;
 
 use depbench_results as results;
 
+use results::Analysis;
 use results::answer::Answer;
 use results::regression::{Calibration, RunComparison, RunMetrics};
-use results::stats::Analysis;
 use results::stats::BoundVerdict::{Inside, Outside, Undecided};
 use results::*;
 use support::*;

@@ -13,7 +13,8 @@ use hdrhistogram::serialization::Deserializer;
 use hdrhistogram::serialization::interval_log::{
     IntervalLogHistogram, IntervalLogIterator, LogEntry,
 };
-use results::stats::{Analysis, TrialData};
+use results::Analysis;
+use results::stats::TrialData;
 use results::*;
 use support::*;
 use vocab::ids::Phase;

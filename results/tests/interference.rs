@@ -7,8 +7,9 @@ mod support;
 
 use depbench_results as results;
 
+use results::Analysis;
 use results::answer::Answer;
-use results::stats::{Analysis, BoundVerdict};
+use results::stats::BoundVerdict;
 use results::*;
 use support::*;
 use vocab::ids::Phase;

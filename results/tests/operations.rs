@@ -7,7 +7,7 @@ mod support;
 
 use depbench_results as results;
 
-use results::stats::Analysis;
+use results::Analysis;
 use results::*;
 use support::*;
 use vocab::ids::Phase;

@@ -6,7 +6,8 @@ mod support;
 
 use depbench_results as results;
 
-use results::stats::{Analysis, BoundVerdict, Ops, Recovery, TrialAnalysis};
+use results::Analysis;
+use results::stats::{BoundVerdict, Ops, Recovery, TrialAnalysis};
 use results::*;
 use support::*;
 use vocab::ids::Phase;

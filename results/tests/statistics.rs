@@ -7,7 +7,8 @@ mod support;
 use depbench_results as results;
 
 use proptest::prelude::*;
-use results::stats::{Analysis, Ops, Recovery, TrialData};
+use results::Analysis;
+use results::stats::{Ops, Recovery, TrialData};
 use results::*;
 use support::*;
 use vocab::ids::Phase;

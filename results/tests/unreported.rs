@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use depbench_results as results;
 
+use results::Analysis;
 use results::answer::Answer;
-use results::stats::{Analysis, BoundVerdict, TrialData};
+use results::stats::{BoundVerdict, TrialData};
 use results::*;
 use support::*;
 use vocab::ids::Phase;

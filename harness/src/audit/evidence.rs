@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use results::stats::{Analysis, Cause, Diagnosis, LateService, TrialAnalysis, Turn};
-use results::{Crash, HistoryVerdict, InvalidCause, Ops};
+use results::stats::{Cause, Diagnosis, LateService, TrialAnalysis, Turn};
+use results::{Analysis, Crash, HistoryVerdict, InvalidCause, Ops};
 use vocab::ids::{CellId, Phase};
 use vocab::units::Span;
 

@@ -1,4 +1,5 @@
-use results::stats::{Analysis, CellAnalysis};
+use results::Analysis;
+use results::stats::CellAnalysis;
 use serde_json::{Map, Value, json};
 use targets::TargetSpec;
 

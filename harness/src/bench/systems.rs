@@ -5,9 +5,9 @@ use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use results::RunDir;
 use results::bench::{AtRate, Conditions, SystemComparison, SystemResult, WithClients};
-use results::stats::{Analysis, CellAnalysis};
+use results::stats::CellAnalysis;
+use results::{Analysis, RunDir};
 use serde::Deserialize as _;
 use serde::de::IntoDeserializer as _;
 use serde_json::json;

@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use results::stats::Analysis;
-use results::{Search, SearchPoint, TrialRecord};
+use results::{Analysis, Search, SearchPoint, TrialRecord};
 use vocab::ids::{CellId, TrialId};
 use workloads::Workload;
 

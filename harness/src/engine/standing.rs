@@ -6,8 +6,8 @@ mod whole_trials;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use results::stats::{Analysis, BoundVerdict, CellAnalysis};
-use results::{Blocks, CandidateComparison, ExpectEntry, Goal, StoppingRule};
+use results::stats::{BoundVerdict, CellAnalysis};
+use results::{Analysis, Blocks, CandidateComparison, ExpectEntry, Goal, StoppingRule};
 use vocab::ids::CellId;
 
 use crate::experiment::{Cell, Experiment};

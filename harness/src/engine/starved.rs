@@ -3,8 +3,7 @@
 //! It only sets them aside, and the other strategies then find them missing. That happens after the whole batch, because a busy
 //! spell of a host often outlasts a trial. The choice does not depend on throughput or latency, so it favours no verdict.
 
-use results::stats::Analysis;
-use results::{Goal, HistoryVerdict};
+use results::{Analysis, Goal, HistoryVerdict};
 use vocab::ids::TrialId;
 
 use super::{Outcomes, Step, Strategy};

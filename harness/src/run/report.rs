@@ -3,8 +3,7 @@ use std::path::PathBuf;
 use results::answer::Answer;
 use results::figure::FigureData;
 use results::regression::RunMetrics;
-use results::stats::Analysis;
-use results::{ResultsError, RunDir, table};
+use results::{Analysis, ResultsError, RunDir, table};
 use vocab::ids::{CellId, Phase};
 
 use super::{RunError, cell_settings};

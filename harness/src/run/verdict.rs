@@ -1,9 +1,9 @@
 use std::fs;
 
-use results::stats::{Analysis, BoundVerdict, CellAnalysis, CellDiagnosis, Crashes, TrialAnalysis};
+use results::stats::{BoundVerdict, CellAnalysis, CellDiagnosis, Crashes, TrialAnalysis};
 use results::{
-    AbsenceResult, Assertion, CandidateComparison, ComparisonOutcome, Expectation, HistoryVerdict,
-    Metric, ResultsError, RunDir,
+    AbsenceResult, Analysis, Assertion, CandidateComparison, ComparisonOutcome, Expectation,
+    HistoryVerdict, Metric, ResultsError, RunDir,
 };
 use serde::Serialize;
 use vocab::ids::{CellId, Phase, TrialId};

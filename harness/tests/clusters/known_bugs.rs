@@ -1,7 +1,7 @@
 //! The two quickest experiments of `experiments/known-bugs`, and the link by role that another one needs.
 
-use results::Absence;
-use results::stats::{Analysis, BoundVerdict, CellAnalysis, Symptom};
+use results::stats::{BoundVerdict, CellAnalysis, Symptom};
+use results::{Absence, Analysis};
 
 use crate::support::lab::{LIGHT, Lab, MAX_ATTEMPTS, report_repeat};
 use crate::support::needs_program;

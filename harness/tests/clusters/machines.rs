@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use depbench::agent::wire::FaultOrder;
 use depbench::cluster::Node;
 use depbench::cluster::spec::{BudgetSpec, LocalSpec, ModeSpec};
-use results::ProbeMoment;
-use results::stats::{Analysis, Resource};
+use results::stats::Resource;
+use results::{Analysis, ProbeMoment};
 use vocab::ids::Phase;
 use vocab::units::Span;
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::{MetadataExt, chown, symlink};
 
-use results::stats::Analysis;
+use results::Analysis;
 
 use crate::support::lab::{LIGHT, Lab, QUICK};
 use crate::support::program::{Ended, Program};

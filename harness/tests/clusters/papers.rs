@@ -32,7 +32,7 @@ fn the_leader_is_traced_and_missing_systems_leave_gaps() {
         data.contains("published,\"zookeeper, 3 replicas\",first reply (µs),67.0"),
         "{data}"
     );
-    let analysis = results::stats::Analysis::of(&lab.results()).unwrap();
+    let analysis = results::Analysis::of(&lab.results()).unwrap();
     let traced = &analysis.cells[0].trials[0].traced_ms;
     assert!(
         [

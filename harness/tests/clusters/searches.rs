@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use results::stats::Analysis;
+use results::Analysis;
 
 use crate::runs::assert_figures;
 use crate::support::lab::Lab;

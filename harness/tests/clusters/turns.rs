@@ -1,7 +1,6 @@
 //! A fault that takes each follower in turn.
 
-use results::Ops;
-use results::stats::Analysis;
+use results::{Analysis, Ops};
 use vocab::ids::Phase;
 
 use crate::support::lab::Lab;

@@ -10,8 +10,10 @@ use depbench::experiment::{Cell, Experiment};
 use depbench::plan::PlannedTrial;
 use futures_util::FutureExt;
 use rand::prelude::*;
-use results::stats::{Analysis, CellAnalysis, PhaseSummary, Quantiles, TrialAnalysis};
-use results::{InvalidCause, OpKind, Ops, PhaseSpan, Search, SearchPoint, TrialState, Validity};
+use results::stats::{CellAnalysis, PhaseSummary, Quantiles, TrialAnalysis};
+use results::{
+    Analysis, InvalidCause, OpKind, Ops, PhaseSpan, Search, SearchPoint, TrialState, Validity,
+};
 use vocab::ids::{CellId, Phase, TrialId};
 use vocab::time::Wall;
 

@@ -5,8 +5,8 @@ use std::fmt;
 
 use depbench::experiment::Experiment;
 use rand::prelude::*;
-use results::stats::{Analysis, BoundVerdict, Ratio};
-use results::{Metric, OpKind, Ops};
+use results::stats::{BoundVerdict, Ratio};
+use results::{Analysis, Metric, OpKind, Ops};
 
 use crate::executor::SimulatedExecutor;
 use crate::model::{Harm, Model};

@@ -1,7 +1,8 @@
 use std::collections::BTreeMap;
 
+use results::Analysis;
 use results::sheet::Sheet;
-use results::stats::{Analysis, CellAnalysis};
+use results::stats::CellAnalysis;
 use vocab::ids::Phase;
 
 use super::{CellLabel, Figure, WIDTH, field, file_name, notes, per_figure};

@@ -1,7 +1,7 @@
-use results::Latency;
 use results::figure::Metric;
 use results::sheet::Sheet;
-use results::stats::{Analysis, CellAnalysis, Ops, TrialAnalysis, TrialData};
+use results::stats::{CellAnalysis, Ops, TrialAnalysis, TrialData};
+use results::{Analysis, Latency};
 use vocab::ids::Phase;
 
 use super::{

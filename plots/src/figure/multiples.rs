@@ -1,7 +1,8 @@
 //! Small multiples: throughput over time under each fault, on the same axes.
 
+use results::Analysis;
 use results::sheet::Sheet;
-use results::stats::{Analysis, CellAnalysis, Ops, TrialAnalysis, TrialData};
+use results::stats::{CellAnalysis, Ops, TrialAnalysis, TrialData};
 use vocab::ids::Phase;
 
 use super::{CellLabel, Figure, cells_shown, field, file_name, notes, per_figure};

@@ -1,8 +1,7 @@
 //! Every point of a search, and its answer.
 
 use results::sheet::Sheet;
-use results::stats::Analysis;
-use results::{Search, SearchPoint};
+use results::{Analysis, Search, SearchPoint};
 
 use super::{Figure, WIDTH, field, file_name, notes};
 use crate::font;

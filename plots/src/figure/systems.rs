@@ -1,9 +1,9 @@
 //! Systems side by side: a row for each, a column without a fault and one for each fault.
 
-use results::Ops;
 use results::sheet::Sheet;
-use results::stats::{Analysis, CellAnalysis, Crashes, MedianRange, PhaseSummary};
+use results::stats::{CellAnalysis, Crashes, MedianRange, PhaseSummary};
 use results::table::{significant, thousands};
+use results::{Analysis, Ops};
 use vocab::ids::Phase;
 
 use super::{CellLabel, Figure, field, notes};

@@ -1,5 +1,6 @@
+use results::Analysis;
 use results::sheet::Sheet;
-use results::stats::{Analysis, CellAnalysis, CellPhase};
+use results::stats::{CellAnalysis, CellPhase};
 use results::table::thousands;
 use vocab::ids::Phase;
 

@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use askama::Template;
+use results::Analysis;
 use results::figure::{ClaimResult, ClaimTally, ClaimVerdict, FigureData};
 use results::replace_file;
 use results::sheet::Sheet;
-use results::stats::Analysis;
 
 use super::links;
 use crate::error::PlotError;

@@ -1,6 +1,5 @@
-use results::stats::{
-    Analysis, BoundVerdict, CellDiagnosis, CellPhase, MedianRange, PairedRatios, Ratio,
-};
+use results::Analysis;
+use results::stats::{BoundVerdict, CellDiagnosis, CellPhase, MedianRange, PairedRatios, Ratio};
 use results::table::{UNKNOWN, failed, significant, thousands};
 use vocab::ids::Phase;
 

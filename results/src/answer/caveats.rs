@@ -1,7 +1,7 @@
 //! The caveats of a whole run.
 
 use super::sentence;
-use crate::stats::Analysis;
+use crate::analysis::Analysis;
 
 /// The maximum number of topics in the summary line.
 const MAX_TOPICS: usize = 3;

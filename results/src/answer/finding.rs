@@ -8,9 +8,10 @@ use vocab::ids::Phase;
 use super::change::{Change, number};
 use super::{Paragraph, counted, listed, losses, names, sentence};
 use crate::Metric;
+use crate::analysis::Analysis;
 use crate::stats::{
-    Analysis, BoundVerdict, CellAnalysis, CellDiagnosis, CellPhase, MedianRange, Ratio, Recovery,
-    Symptom, TrialAnalysis,
+    BoundVerdict, CellAnalysis, CellDiagnosis, CellPhase, MedianRange, Ratio, Recovery, Symptom,
+    TrialAnalysis,
 };
 use crate::table::{about, significant, thousands};
 

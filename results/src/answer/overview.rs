@@ -5,8 +5,9 @@ use vocab::ids::Phase;
 use super::change::number;
 use super::finding::{Finding, biased, has_fault_phase, has_violation};
 use super::{counted, outcome};
+use crate::analysis::Analysis;
 use crate::sheet::Sheet;
-use crate::stats::{Analysis, BoundVerdict, CellAnalysis, Ratio};
+use crate::stats::{BoundVerdict, CellAnalysis, Ratio};
 use crate::table::{significant, thousands};
 use crate::{Assertion, Metric};
 

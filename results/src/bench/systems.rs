@@ -5,7 +5,8 @@ use std::path::PathBuf;
 
 use vocab::ids::Phase;
 
-use crate::stats::{Analysis, CellAnalysis, MedianRange};
+use crate::analysis::Analysis;
+use crate::stats::{CellAnalysis, MedianRange};
 use crate::{Metric, table};
 
 /// If the largest number of clients raises the throughput by more than this factor, the peak has not been reached. A

@@ -3,8 +3,9 @@
 use std::fmt;
 
 use super::budget::budgets;
+use crate::analysis::Analysis;
 use crate::sheet::Sheet;
-use crate::stats::{Analysis, Bound, BoundVerdict, CellAnalysis};
+use crate::stats::{Bound, BoundVerdict, CellAnalysis};
 use crate::{Metric, ResultsError, RunDir};
 
 /// The summary of a run that has one cell for each fault, with one trial of paired windows in each cell.

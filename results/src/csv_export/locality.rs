@@ -1,9 +1,10 @@
 //! Writes `locality.csv`, which has the flush times and CPU waits of each cell's healthy nodes, with and without the faults.
 
+use crate::analysis::Analysis;
 use crate::columns::{Columns, milliseconds, number};
 use crate::disk::RunDir;
 use crate::error::ResultsError;
-use crate::stats::{Analysis, CellAnalysis, HealthyNodes};
+use crate::stats::{CellAnalysis, HealthyNodes};
 
 /// Writes a row for each cell and resource. No file is written if no healthy node was measured.
 pub(super) fn write(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsError> {

@@ -5,13 +5,14 @@ use serde_json::Value;
 use vocab::ids::{CellId, Phase};
 
 use super::MetricSamples;
+use crate::analysis::Analysis;
 use crate::comparison::{FailureCount, compared_phase};
 use crate::disk::{read_json, write_json};
 use crate::environment::Environment;
 use crate::error::ResultsError;
 use crate::metric::Metric;
 use crate::record::{OpKind, Ops};
-use crate::stats::{Analysis, CellAnalysis, Crashes, Looks, looks};
+use crate::stats::{CellAnalysis, Crashes, Looks, looks};
 
 /// The mix fixes each kind's share of the throughput, so only latencies tell the kinds apart.
 const METRICS_BY_KIND: [Metric; 3] = [Metric::Mean, Metric::P50, Metric::P99];

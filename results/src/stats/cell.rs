@@ -2,12 +2,12 @@ use std::collections::BTreeSet;
 
 use vocab::ids::{CellId, Phase};
 
-use super::analysis::TrialAnalysis;
 use super::median_range::MedianRange;
 use super::paired::PairedRatios;
 use super::phase::{PhaseSummary, Quantiles};
 use super::ratio::{Looks, Ratio, TrialPair};
 use super::tail::SteadyTail;
+use super::trial::TrialAnalysis;
 use crate::expect::{AbsenceResult, ExpectationResult};
 use crate::metric::Metric;
 use crate::record::{HistoryVerdict, Ops, Parameters, TrialSetup};

@@ -26,8 +26,8 @@ pub use reading::{Reading, WindowChoice};
 pub(super) use rebuild::LogBuilder;
 pub(crate) use sample::p99_ms;
 
-use super::analysis::TrialAnalysis;
 use super::ratio::Ratio;
+use super::trial::TrialAnalysis;
 use crate::metric::Metric;
 use crate::record::{Ops, WindowSeries, WindowSummary};
 

@@ -10,8 +10,8 @@ mod evidence;
 use depbench_results as results;
 
 use results::record::{Activity, MemberObservation, ThreadSamples, Traffic};
-use results::stats::{Analysis, BoundVerdict, CellAnalysis, Symptom};
-use results::{Absence, EventKind, PhaseSpan, ProbeMoment, ProbeReading, Validity};
+use results::stats::{BoundVerdict, CellAnalysis, Symptom};
+use results::{Absence, Analysis, EventKind, PhaseSpan, ProbeMoment, ProbeReading, Validity};
 use vocab::ids::{FaultName, NodeName, Phase};
 use vocab::units::Span;
 

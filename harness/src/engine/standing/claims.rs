@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use results::Analysis;
 use results::figure::ClaimVerdict;
-use results::stats::Analysis;
 use vocab::ids::CellId;
 
 use crate::experiment::Experiment;

@@ -1,7 +1,6 @@
 //! Carries out the steps of the trial engine on real clusters.
 
-use results::stats::Analysis;
-use results::{RunDir, Search, SearchPoint};
+use results::{Analysis, RunDir, Search, SearchPoint};
 use vocab::ids::{CellId, TrialId};
 
 use super::clusters::Place;

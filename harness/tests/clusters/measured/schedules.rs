@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use results::stats::Analysis;
+use results::Analysis;
 use vocab::ids::Phase;
 use vocab::units::Span;
 

@@ -45,7 +45,7 @@ phases: {warmup: 1s, baseline: 3s, fault: 4s}
 faults: [{name: slow, type: {cpu.quota: {share: 10%, of: usage}}, on: {node: h1}}]
 ";
     let run = hosts.run_valid(&hosts.experiment("usage", rest));
-    let analysis = results::stats::Analysis::of(&run).unwrap();
+    let analysis = results::Analysis::of(&run).unwrap();
     let loss = &analysis.cells[0].trials[0].losses[0];
     assert!(loss.share() > 0.6, "{loss:?}");
     hosts.assert_clean();

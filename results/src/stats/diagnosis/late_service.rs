@@ -4,16 +4,16 @@
 
 use std::collections::BTreeMap;
 
-use vocab::ids::{CellId, Phase};
+use vocab::ids::Phase;
 
+use super::Sighting;
 use super::period::{Period, length};
 use super::scene::Scene;
 use super::symptoms::{GRACE, end_of, is_long_enough, undecided};
 use super::words::percent;
-use super::{Sighting, Symptom};
 use crate::record::Ops;
+use crate::stats::MedianRange;
 use crate::stats::operation::{MIN_DUE_REQUESTS, seconds, served};
-use crate::stats::{Analysis, MedianRange};
 
 /// A fault is worse than a dead member if it leaves less than this share of the service that the dead member leaves. The
 /// two come from different trials, and a shared machine can halve its speed.
@@ -145,24 +145,6 @@ impl DeadComparison {
             percent(self.kept),
             percent(self.dead)
         )
-    }
-}
-
-impl Analysis {
-    /// Adds [`Symptom::WorseThanDead`] to the trials of `cell`, given the cell in which the same member is `dead`.
-    pub fn compare_with_dead(&mut self, cell: &CellId, dead: &CellId) {
-        let dead = self.cells.iter().filter(|other| other.id == *dead);
-        let dead = dead.flat_map(crate::stats::CellAnalysis::valid_trials);
-        let dead = Vec::from_iter(dead.filter_map(|trial| trial.diagnosis.late_service.clone()));
-        let cells = self.cells.iter_mut().filter(|other| other.id == *cell);
-        for trial in cells.flat_map(|cell| &mut cell.trials) {
-            let diagnosis = &mut trial.diagnosis;
-            if !diagnosis.symptoms.is_empty() {
-                let sighting =
-                    LateService::judge(diagnosis.late_service.as_ref(), &Vec::from_iter(&dead));
-                diagnosis.symptoms.insert(Symptom::WorseThanDead, sighting);
-            }
-        }
     }
 }
 

@@ -1,8 +1,7 @@
 use std::collections::BTreeMap;
 
-use vocab::ids::{CellId, Phase};
+use vocab::ids::Phase;
 
-use super::cell::CellAnalysis;
 use super::cpu_usage::BaselineCpu;
 use super::diagnosis::Diagnosis;
 use super::effects::Effects;
@@ -12,33 +11,8 @@ use super::paired::{Reading, WindowChoice, WindowPair};
 use super::phase::{PhaseSummary, summarise};
 use super::resource_loss::ResourceLoss;
 use super::trial_data::TrialData;
-use crate::candidate::CandidateComparison;
-use crate::disk::RunDir;
 use crate::environment::Environment;
-use crate::error::ResultsError;
-use crate::expect::{Absence, Expectation};
-use crate::figure::FigureData;
 use crate::record::{Ops, TrialRecord, Validity, WaitGraph};
-use crate::search::Search;
-
-/// All statistics of a run.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Analysis {
-    /// The cells in the order of the experiment.
-    pub cells: Vec<CellAnalysis>,
-    /// Each candidate against its reference, if the experiment compares two sides.
-    pub comparisons: Vec<CandidateComparison>,
-    /// The searches that came before the trials.
-    pub searches: Vec<Search>,
-    /// Limitations of the machines that affect all numbers of the run, in words.
-    pub limitations: Vec<String>,
-    /// The figures that the experiment describes.
-    pub figures: Vec<FigureData>,
-    /// The faults of each cell in each phase, in words that can follow "With". It is empty if the experiment is not known.
-    pub faults: BTreeMap<(CellId, Phase), String>,
-    /// How many trials the experiment has, if it is known.
-    pub planned: Option<usize>,
-}
 
 /// The statistics of one trial.
 #[derive(Debug, Clone, PartialEq)]
@@ -77,76 +51,6 @@ pub struct TrialAnalysis {
     pub synced_files: Vec<String>,
     /// The mean duration of the members' traced waits by label, in milliseconds.
     pub traced_ms: BTreeMap<String, f64>,
-}
-
-impl Analysis {
-    /// Analyses the files of a run, loading one trial at a time.
-    ///
-    /// # Errors
-    /// Fails if a file cannot be read.
-    pub fn of(run: &RunDir) -> Result<Analysis, ResultsError> {
-        Analysis::continued(run, None)
-    }
-
-    /// Like [`Analysis::of`], but reuses the complete trials of an `earlier` analysis of the same run.
-    ///
-    /// # Errors
-    /// Fails if a file cannot be read.
-    pub fn continued(run: &RunDir, earlier: Option<Analysis>) -> Result<Analysis, ResultsError> {
-        let earlier = earlier.into_iter().flat_map(|earlier| earlier.cells);
-        let key = |record: &TrialRecord| (record.setup.id.clone(), record.began.unix_nanos());
-        let mut known: BTreeMap<_, _> = earlier
-            .flat_map(|cell| cell.trials)
-            .filter(|trial| trial.record.is_complete())
-            .map(|trial| (key(&trial.record), trial))
-            .collect();
-        let mut cells: Vec<Vec<TrialAnalysis>> = Vec::new();
-        for dir in run.trials()? {
-            let trial = match known.remove(&key(dir.record())) {
-                Some(trial) => trial,
-                None => TrialAnalysis::of(&TrialData::load(&dir)?, run.environment()),
-            };
-            match cells.last_mut() {
-                Some(cell) if cell[0].record.setup.id.cell == trial.record.setup.id.cell => {
-                    cell.push(trial);
-                }
-                _ => cells.push(vec![trial]),
-            }
-        }
-        let cells = cells.into_iter().filter_map(|trials| {
-            let setup = trials.first()?.record.setup.clone();
-            Some(CellAnalysis::new(&setup, trials))
-        });
-        Ok(Analysis {
-            cells: cells.collect(),
-            comparisons: Vec::new(),
-            searches: Search::all_of(run)?,
-            limitations: run.environment().limitations.clone(),
-            figures: Vec::new(),
-            faults: BTreeMap::new(),
-            planned: None,
-        })
-    }
-
-    /// Judges each expectation in every cell to which it applies.
-    pub fn expect(&mut self, expectations: &[Expectation]) {
-        for cell in &mut self.cells {
-            let judged = expectations
-                .iter()
-                .filter_map(|expectation| expectation.judge(cell));
-            cell.expectations = judged.collect();
-        }
-    }
-
-    /// Judges the `never` expectations in every cell.
-    pub fn expect_absences(&mut self, absences: &[Absence]) {
-        for cell in &mut self.cells {
-            cell.absences = absences
-                .iter()
-                .filter_map(|absence| absence.judge(cell))
-                .collect();
-        }
-    }
 }
 
 impl TrialAnalysis {
