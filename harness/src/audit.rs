@@ -28,9 +28,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use faults::{FaultType, LatencyNeeds};
-use results::RunDir;
 use results::audit::Overview;
-use results::stats::{Analysis, BoundVerdict};
+use results::stats::BoundVerdict;
+use results::{Analysis, RunDir};
 
 pub use accepted::Accepted;
 pub use catalogue::{Catalogue, DEFAULT_CATALOGUE};

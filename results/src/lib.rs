@@ -5,6 +5,7 @@
 //! - [`RunDir`], [`TrialWriter`], [`TrialDir`]: the files of a run, which are written incrementally and can be read at any time;
 //! - [`Metric`]: the quantities that can be measured and compared;
 //! - [`stats`]: statistics over phases, trials and cells, and their definitions;
+//! - [`Analysis`]: those statistics for a whole run, with its comparisons and figures;
 //! - [`Expectation`]: the bounds that an experiment sets on its results;
 //! - [`StoppingRule`]: the rule that ends a measurement;
 //! - [`CandidateComparison`]: the comparison of two builds or settings within one run;
@@ -18,6 +19,7 @@
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+mod analysis;
 pub mod answer;
 mod assertion;
 pub mod audit;
@@ -25,13 +27,13 @@ pub mod bench;
 mod candidate;
 mod columns;
 mod comparison;
+mod csv_export;
 mod disk;
 mod environment;
 mod error;
 mod expect;
 pub mod explain;
 pub mod figure;
-mod locality_table;
 mod metric;
 pub mod record;
 pub mod regression;
@@ -41,13 +43,14 @@ pub mod stats;
 mod stopping;
 mod string_enum;
 pub mod table;
-mod tables;
 mod wall_text;
 pub mod windows;
 
+pub use analysis::Analysis;
 pub use assertion::Assertion;
 pub use candidate::{CandidateComparison, CandidateMetric};
 pub use comparison::{ComparisonOutcome, FailureComparison, FailureCount};
+pub use csv_export::write_tables;
 pub use disk::{RunDir, TrialDir, TrialWriter, replace_file};
 pub use environment::{Environment, Machine, NodeClock, NodeEnvironment, ProgramVersion};
 pub use error::ResultsError;
@@ -56,10 +59,9 @@ pub use metric::Metric;
 pub use record::{
     Crash, ErrorKind, EventKind, FailureDetail, HistoryVerdict, Interval, IntervalRow,
     InvalidCause, Latency, LatencyError, LatencyFigures, LoadStart, NodeSample, OpKind, Ops,
-    Parameters, PhaseSpan, ProbeMoment, ProbeReading, SampleScope, TrialEvent, TrialRecord,
-    TrialSetup, TrialState, Validity, WaitCount, WaitEdge, WaitGraph, WaitNode, WindowRecord,
-    WindowSeries,
+    Parameters, PhaseSpan, ProbeMoment, ProbeReading, SampleScope, TrialEvent, TrialOutcome,
+    TrialRecord, TrialSetup, TrialState, Validity, WaitCount, WaitEdge, WaitGraph, WaitNode,
+    WindowRecord, WindowSeries,
 };
 pub use search::{Search, SearchAnswer, SearchPoint};
 pub use stopping::{Blocks, Goal, StoppingRule};
-pub use tables::write_tables;

@@ -1,7 +1,7 @@
 //! Combines the signatures of single trials into the diagnosis of a cell.
 
 use serde::Serialize;
-use vocab::ids::Phase;
+use vocab::ids::{NodeName, Phase};
 
 use super::harm::NOTICEABLE_SPEED;
 use super::{Cause, Diagnosis, Sighting, Symptom};
@@ -9,7 +9,8 @@ use crate::Metric;
 use crate::stats::{BoundVerdict, CellAnalysis, TrialAnalysis};
 
 /// The ratios beyond which a fault has hurt. The first applies if the interval or all trials agree, and the second to a
-/// single trial.
+/// single trial. A single trial needs at least twice the harm, because nothing else guards it against noise. The p99
+/// depends on few requests, so it gets the widest margins.
 const HURT_THRESHOLDS: [(Metric, f64, f64); 4] = [
     (Metric::Throughput, NOTICEABLE_SPEED, 0.7),
     (Metric::Mean, 1.5, 3.0),
@@ -213,6 +214,14 @@ impl<T> Repeated<T> {
 }
 
 impl CellDiagnosis<'_> {
+    /// The only slow member, if the cause itself says that this member is the slow one.
+    pub(crate) fn introduced_member(&self) -> Option<&NodeName> {
+        match (self.causes.first()?.name, &self.example.diagnosis.slow[..]) {
+            (Cause::SlowLeader | Cause::WaitsForSlowMember, [(node, _)]) => Some(node),
+            _ => None,
+        }
+    }
+
     /// Describes the causes and symptoms. The result is empty if the fault did no harm.
     pub fn sentences(&self) -> Vec<String> {
         let causes = self

@@ -1,8 +1,11 @@
 //! The numbers of a run as CSV: `trials.csv`, `summary.csv`, `effects.csv`, `crashes.csv`; of paired windows also
 //! `pairs.csv` and `tolerance.csv`.
 
+mod locality;
+
 use vocab::units::Span;
 
+use crate::analysis::Analysis;
 use crate::columns::{Columns, milliseconds, number, or_empty};
 use crate::disk::{RunDir, write_atomically};
 use crate::error::ResultsError;
@@ -10,8 +13,8 @@ use crate::metric::Metric;
 use crate::record::Parameters;
 use crate::sheet::Sheet;
 use crate::stats::{
-    Analysis, CellAnalysis, CellPhase, Crashes, Effects, MedianRange, PairedRatios, PhaseSummary,
-    Quantiles, Ratio, Recovery, TrialAnalysis, WindowPair,
+    CellAnalysis, CellPhase, Crashes, Effects, MedianRange, PairedRatios, PhaseSummary, Quantiles,
+    Ratio, Recovery, TrialAnalysis, WindowPair,
 };
 
 /// Writes `trials.csv` (one line for each trial, phase and kind of operation), `effects.csv` (one for each trial) and
@@ -33,7 +36,7 @@ pub fn write_tables(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsErro
     write(run, "summary.csv", &summary_columns(), phases)?;
     let crashes = cells().filter_map(|cell| Some((cell, cell.crashes()?)));
     write(run, "crashes.csv", &crash_columns(), crashes)?;
-    crate::locality_table::write(run, analysis)?;
+    locality::write(run, analysis)?;
     if trials().all(|trial| trial.pairs.is_empty()) {
         return Ok(());
     }
