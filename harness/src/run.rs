@@ -15,6 +15,7 @@
 
 mod background_load;
 mod cell_settings;
+mod conditions;
 mod control_server;
 mod environment;
 mod execute;

@@ -3,6 +3,7 @@
 mod candidates;
 mod caveats;
 mod change;
+mod estimates;
 mod exits;
 mod finding;
 mod losses;
@@ -15,6 +16,7 @@ mod verdict;
 
 pub use caveats::Caveats;
 pub use change::Change;
+pub use estimates::EstimateTable;
 pub use names::field_names;
 pub use overview::Overview;
 pub(crate) use terminal::wrapped;
@@ -46,6 +48,8 @@ pub struct Answer {
     has_conditions: bool,
     /// A line for each cell, if there are several.
     pub overview: Option<Overview>,
+    /// The absolute values and the ratios between cells in each phase, unless the overview has them.
+    pub estimates: Vec<EstimateTable>,
     /// The findings of each cell, the worst first.
     pub paragraphs: Vec<Paragraph>,
 }
@@ -96,6 +100,7 @@ impl Answer {
                     .iter()
                     .any(|cell| !cell.verdicts().is_empty()),
             overview: Overview::of(analysis, &assertions, &names, &findings),
+            estimates: EstimateTable::all_of(analysis, &names),
             paragraphs: findings.iter().map(finding::Finding::paragraph).collect(),
         }
     }

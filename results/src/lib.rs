@@ -28,6 +28,7 @@ mod comparison;
 mod disk;
 mod environment;
 mod error;
+mod estimate_tables;
 mod expect;
 pub mod explain;
 pub mod figure;

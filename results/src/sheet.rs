@@ -25,6 +25,21 @@ impl Sheet {
         self.rows.push(row);
     }
 
+    /// Removes the columns in which every field is one of `blank`.
+    pub(crate) fn remove_blank_columns(&mut self, blank: &[&str]) {
+        for column in (0..self.head.len()).rev() {
+            if self
+                .rows
+                .iter()
+                .all(|row| blank.contains(&row[column].as_str()))
+            {
+                for line in self.rows.iter_mut().chain([&mut self.head]) {
+                    line.remove(column);
+                }
+            }
+        }
+    }
+
     /// The head and the rows.
     pub fn lines(&self) -> impl Iterator<Item = &Vec<String>> {
         [&self.head].into_iter().chain(&self.rows)

@@ -35,6 +35,7 @@ mod crashes;
 mod diagnosis;
 mod downtime;
 mod effects;
+mod estimate;
 mod fault_activity;
 pub(crate) mod interference;
 mod locality;
@@ -61,6 +62,8 @@ pub use diagnosis::{
     Cause, CellDiagnosis, DeadComparison, Diagnosis, LateService, Repeated, Sighting, Symptom,
 };
 pub use effects::{Effects, Outage, Recovery};
+pub use estimate::Estimate;
+pub(crate) use estimate::TrialValues;
 pub use fault_activity::tolerated_overhang;
 pub use interference::{Interference, InterferenceSource};
 pub use locality::{HealthyNodes, Locality, Resource};

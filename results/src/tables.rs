@@ -33,6 +33,7 @@ pub fn write_tables(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsErro
     write(run, "summary.csv", &summary_columns(), phases)?;
     let crashes = cells().filter_map(|cell| Some((cell, cell.crashes()?)));
     write(run, "crashes.csv", &crash_columns(), crashes)?;
+    crate::estimate_tables::write(run, analysis)?;
     crate::locality_table::write(run, analysis)?;
     if trials().all(|trial| trial.pairs.is_empty()) {
         return Ok(());

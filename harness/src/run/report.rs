@@ -7,7 +7,7 @@ use results::stats::Analysis;
 use results::{ResultsError, RunDir, table};
 use vocab::ids::{CellId, Phase};
 
-use super::{RunError, cell_settings};
+use super::{RunError, cell_settings, conditions};
 use crate::engine::{standing, starved};
 use crate::experiment::{self, Cell, Experiment, ExperimentError};
 use crate::terminal;
@@ -31,6 +31,7 @@ impl RunReport {
         if let Ok(experiment) = &experiment {
             standing::judge(&mut analysis, experiment);
             analysis.faults = experiment.cells.iter().flat_map(faults_in_words).collect();
+            analysis.conditions = conditions::numbered(experiment, &analysis.searches);
             let planned = Vec::from_iter(experiment.cells.iter().map(Cell::labels));
             for figure in &experiment.spec.figures {
                 analysis
@@ -68,8 +69,9 @@ impl RunReport {
 
     /// The answer and the table, for standard output.
     pub fn text(&self) -> String {
-        let table = table::text(&self.analysis);
-        Answer::of(&self.analysis).for_terminal(&table, terminal::columns())
+        let (answer, columns) = (Answer::of(&self.analysis), terminal::columns());
+        let table = table::text(&self.analysis) + &answer.baseline_table(columns);
+        answer.for_terminal(&table, columns)
     }
 
     /// Returns the metrics by which runs are compared.

@@ -32,6 +32,13 @@ faults: [{{name: paused, type: {{process.pause: {{}}}}, on: {{role: follower}}}}
         let row = measured.iter().find(|row| row["phase"] == phase).unwrap();
         assert!(row["n"].parse::<u64>().unwrap() > 0, "{row:?}");
     }
+    let estimates = rows(&lab.out().join("estimates.csv"));
+    assert!(estimates[0]["median"].parse::<f64>().unwrap() > 0.0);
+    assert!(
+        estimates
+            .iter()
+            .all(|row| row["trials"] == "1" && row["low"].is_empty())
+    );
     assert_figures(&lab, &["latency-cdf"]);
     let report = fs::read_to_string(lab.out().join("report.html")).unwrap();
     assert!(report.contains(target) && report.contains("process.pause"));
@@ -45,4 +52,28 @@ fn raft_serves_with_a_paused_follower() {
 #[test]
 fn copilot_serves_with_a_paused_follower() {
     serves_with_a_paused_follower("e2e-copilot", "depfast-copilot");
+}
+
+#[test]
+fn targets_at_equal_load_are_compared() {
+    let lab = Lab::new("e2e-ratios");
+    let ended = lab.run_valid(
+        "cluster: {local: {servers: 3, clients: 1, budget: none, disk: shared}}
+targets: [{depfast-raft: {durability: memory}}, {depfast-copilot: {durability: memory}}]
+workload: {clients: 8, connections: 4, mode: {open: {rate: 200/s}}}
+phases: {warmup: 1s, baseline: 1s}
+trials: 2
+",
+    );
+    lab.assert_sound(&ended, 4);
+    ended.says(&["medians with 95 % intervals", "throughput ratio"]);
+    for file in ["report.html", "summary.md"] {
+        let text = fs::read_to_string(lab.out().join(file)).unwrap();
+        assert!(text.contains("throughput ratio"), "{file}");
+    }
+    // Both serve the rate that is offered, so the true ratio is 1.
+    let row = &rows(&lab.out().join("ratios.csv"))[0];
+    assert_eq!(row["reference"], "depfast-raft");
+    let [low, high] = ["low", "high"].map(|end| row[end].parse::<f64>().unwrap());
+    assert!(low < 1.0 && 1.0 < high, "{row:?}");
 }

@@ -32,6 +32,13 @@ impl Answer {
                 .map(|text| format!("- {}\n", markdown_text(text)));
             folded(&caveats.line, &limited(details))
         });
+        let estimates = self.estimates.iter().map(|table| {
+            let text = table.sheet.markdown();
+            folded(
+                &table.heading,
+                &limited(text.split_inclusive('\n').map(str::to_owned)),
+            )
+        });
         let parts = [
             why,
             paragraphs(&self.opening()),
@@ -39,6 +46,7 @@ impl Answer {
             passed,
             paragraphs(&self.advice),
             Vec::from_iter(caveats),
+            Vec::from_iter(estimates),
         ]
         .concat();
         let parts = parts

@@ -1,10 +1,10 @@
-//! Several cells at a glance: a table with one line for each, the worst first.
+//! Several cells at a glance: a table with one line for each, the worst first. Without faults, comparable cells stand together.
 
 use vocab::ids::Phase;
 
 use super::change::number;
 use super::finding::{Finding, biased, has_fault_phase, has_violation};
-use super::{counted, outcome};
+use super::{counted, estimates, outcome};
 use crate::sheet::Sheet;
 use crate::stats::{Analysis, BoundVerdict, CellAnalysis, Ratio};
 use crate::table::{significant, thousands};
@@ -13,7 +13,7 @@ use crate::{Assertion, Metric};
 /// The number of rows that fit on a screen together with the verdict.
 pub(super) const MAX_ROWS: usize = 20;
 
-const NOT_SERVED: &str = "not served";
+pub(super) const NOT_SERVED: &str = "not served";
 
 /// The table of a run with several cells.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,16 +34,22 @@ impl Overview {
         let [first, _, ..] = findings else {
             return None;
         };
-        let mut sheet = Sheet::new([
-            "cell",
-            "verdict",
-            "throughput",
-            "p99",
-            "likely cause",
-            "also seen",
-        ]);
-        for finding in findings.iter().take(MAX_ROWS) {
-            let cell = &analysis.cells[finding.cell];
+        let values = estimates::are_the_overview(analysis)
+            .then(|| estimates::rows(analysis, Phase::Baseline));
+        let rows = match &values {
+            Some(rows) => Vec::from_iter(rows.iter().map(|row| (row.cell, row.fields.clone()))),
+            None => Vec::from_iter(findings.iter().take(MAX_ROWS).map(|finding| {
+                let [throughput, p99] = numbers(&analysis.cells[finding.cell]);
+                (
+                    finding.cell,
+                    [throughput, p99, None, None].map(Option::unwrap_or_default),
+                )
+            })),
+        };
+        let head = ["cell", "verdict"].into_iter().chain(estimates::HEAD);
+        let mut sheet = Sheet::new(head.chain(["likely cause", "also seen"]));
+        for (index, fields) in rows {
+            let cell = &analysis.cells[index];
             let own = assertions
                 .iter()
                 .filter(|assertion| assertion.cell == cell.id.as_str());
@@ -51,28 +57,12 @@ impl Overview {
                 BoundVerdict::of_all(own.map(|assertion| assertion.verdict)),
                 !cell.verdicts().is_empty(),
             );
-            let [throughput, p99] = numbers(cell).map(Option::unwrap_or_default);
-            sheet.push([
-                names[finding.cell].clone(),
-                verdict.to_owned(),
-                throughput,
-                p99,
-                cause(cell),
-                observations(cell).join(", "),
-            ]);
+            let mut row = vec![names[index].clone(), verdict.to_owned()];
+            row.extend(fields);
+            row.extend([cause(cell), observations(cell).join(", ")]);
+            sheet.push(row);
         }
-        let blank = ["", outcome(BoundVerdict::Inside, false)];
-        for column in (1..sheet.head.len()).rev() {
-            if sheet
-                .rows
-                .iter()
-                .all(|row| blank.contains(&row[column].as_str()))
-            {
-                for line in sheet.rows.iter_mut().chain([&mut sheet.head]) {
-                    line.remove(column);
-                }
-            }
-        }
+        sheet.remove_blank_columns(&["", outcome(BoundVerdict::Inside, false)]);
         let condition = if findings
             .iter()
             .all(|finding| finding.condition == first.condition)
@@ -86,7 +76,7 @@ impl Overview {
             _ if analysis.cells.iter().any(has_fault_phase) => {
                 " (worst first; 1x is normal)".to_owned()
             }
-            _ => String::new(),
+            _ => estimates::legend(&values.unwrap_or_default()),
         };
         Some(Overview {
             heading: format!("{condition}{order}:"),
@@ -115,7 +105,7 @@ fn numbers(cell: &CellAnalysis) -> [Option<String>; 2] {
     ]
 }
 
-fn ratio(ratio: Ratio) -> String {
+pub(super) fn ratio(ratio: Ratio) -> String {
     match ratio.interval {
         _ if ratio.estimate.is_infinite() => NOT_SERVED.to_owned(),
         Some((low, high)) => format!(

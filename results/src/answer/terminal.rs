@@ -7,6 +7,18 @@ use crate::stats::BoundVerdict;
 const SCREEN: (usize, usize) = (80, 21);
 
 impl Answer {
+    /// Renders the intervals and ratios of the baseline, to follow the table of all phases. The text may be empty.
+    pub fn baseline_table(&self, columns: Option<usize>) -> String {
+        let table = self.estimates.iter().find(|table| table.is_for_terminal);
+        table.map_or_else(String::new, |table| {
+            let heading = wrapped(
+                &format!("{}:", table.heading),
+                columns.unwrap_or(usize::MAX),
+            );
+            format!("\n{heading}{}", table.sheet.text())
+        })
+    }
+
     /// Renders the answer and the `table` of all phases, in an order that leaves the answer on the screen. Text is
     /// wrapped to `columns`, which is `None` for a file or a pipe.
     pub fn for_terminal(&self, table: &str, columns: Option<usize>) -> String {

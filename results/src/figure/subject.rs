@@ -11,9 +11,8 @@ use super::labels::label_text;
 use super::published::PublishedRow;
 use crate::disk::TrialDir;
 use crate::record::{InvalidCause, Ops, Parameters};
-use crate::stats::ratio::TrialPair;
 use crate::stats::{
-    CellAnalysis, Crashes, Looks, MedianRange, Ratio, Starvation, TrialAnalysis, looks,
+    CellAnalysis, Crashes, Looks, MedianRange, Ratio, Starvation, TrialAnalysis, TrialValues, looks,
 };
 
 /// More series could not be distinguished in a panel.
@@ -33,9 +32,6 @@ pub(super) enum Origin<'a> {
     Published(&'a PublishedRow),
 }
 
-/// Maps the number of each trial to its value and the share of its time that other work disturbed.
-pub(super) type TrialValues = BTreeMap<u32, (f64, f64)>;
-
 impl<'a> Subject<'a> {
     /// Creates the subject for a cell, with those of its trials' files that `dirs` has.
     pub(super) fn of_cell(
@@ -44,8 +40,9 @@ impl<'a> Subject<'a> {
     ) -> Subject<'a> {
         let mut labels = cell.parameters.clone();
         labels.insert("target".to_owned(), cell.target.clone().into());
-        let trials =
-            counted(cell).filter_map(|trial| Some((trial, *dirs.get(&trial.record.setup.id)?)));
+        let trials = cell
+            .representative_trials()
+            .filter_map(|trial| Some((trial, *dirs.get(&trial.record.setup.id)?)));
         Subject {
             labels,
             origin: Origin::Cell(cell, trials.collect()),
@@ -60,7 +57,9 @@ impl<'a> Subject<'a> {
     }
 
     pub(super) fn valid_trials(&self) -> impl Iterator<Item = &'a TrialAnalysis> {
-        self.cell().into_iter().flat_map(counted)
+        self.cell()
+            .into_iter()
+            .flat_map(CellAnalysis::representative_trials)
     }
 
     pub(super) fn crashes(&self) -> Option<Crashes> {
@@ -142,24 +141,13 @@ impl<'a> Subject<'a> {
     }
 
     pub(super) fn values(&self, metric: &Metric, phase: Phase) -> TrialValues {
-        let measured = self.valid_trials().filter_map(|trial| {
-            let value = match metric {
-                Metric::Trace(label) => *trial.traced_ms.get(label)?,
-                _ => metric.of(trial
-                    .phase(phase, Ops::All)
-                    .filter(|summary| summary.comparable)?)?,
-            };
-            Some((
-                trial.record.setup.id.number,
-                (value, trial.interference.noise(phase)),
-            ))
-        });
-        measured
-            .chain(
+        match self.cell() {
+            Some(cell) => cell.trial_values(metric, phase),
+            None => TrialValues::from_iter(
                 self.published(metric, phase, "")
                     .map(|value| (1, (value, 0.0))),
-            )
-            .collect()
+            ),
+        }
     }
 
     fn published(&self, metric: &Metric, phase: Phase, suffix: &str) -> Option<f64> {
@@ -190,7 +178,8 @@ impl<'a> Subject<'a> {
         }
         let [fault, baseline] =
             [Phase::Fault, Phase::Baseline].map(|phase| self.values(metric, phase));
-        ratio(&fault, &baseline, metric, Looks::Once).filter(|_| self.phase() == Phase::Fault)
+        Ratio::by_block(&fault, &baseline, metric, Looks::Once)
+            .filter(|_| self.phase() == Phase::Fault)
     }
 
     /// Returns the standard deviation of a published ratio to the baseline, whose two values come from separate runs.
@@ -206,7 +195,7 @@ impl<'a> Subject<'a> {
 
     /// Returns the ratio to `other`. Trials are paired by block, within which their order is random.
     pub(super) fn to(&self, other: &Subject<'_>, metric: &Metric) -> Option<Ratio> {
-        ratio(
+        Ratio::by_block(
             &self.values(metric, self.phase()),
             &other.values(metric, other.phase()),
             metric,
@@ -229,7 +218,7 @@ impl<'a> Subject<'a> {
                 (start + part * (end - start), noise.max(more_noise)),
             ))
         });
-        ratio(
+        Ratio::by_block(
             &self.values(metric, self.phase()),
             &line.collect(),
             metric,
@@ -285,22 +274,6 @@ pub(super) fn pooled(
     Some(range)
 }
 
-fn ratio(
-    values: &TrialValues,
-    references: &TrialValues,
-    metric: &Metric,
-    looks: Looks,
-) -> Option<Ratio> {
-    let pairs = values.iter().filter_map(|(number, value)| {
-        let reference = references.get(number)?;
-        Some(TrialPair {
-            values: [value.0, reference.0],
-            noise: [value.1, reference.1],
-        })
-    });
-    Ratio::of_shuffled_trials(pairs.map(Some), metric, looks)
-}
-
 /// Leaves the starved trials out of a cell, unless it has no others to draw.
 pub(super) fn without_starved_trials(cell: &CellAnalysis) -> Cow<'_, CellAnalysis> {
     let (starved, others): (Vec<_>, Vec<_>) = cell
@@ -316,12 +289,6 @@ pub(super) fn without_starved_trials(cell: &CellAnalysis) -> Cow<'_, CellAnalysi
         }
         _ => Cow::Borrowed(cell),
     }
-}
-
-/// The valid trials, unless others crashed: the survivors alone would flatter the system.
-fn counted(cell: &CellAnalysis) -> impl Iterator<Item = &TrialAnalysis> {
-    let has_crashed = cell.crashes().is_some();
-    cell.valid_trials().filter(move |_| !has_crashed)
 }
 
 /// The subjects of a panel by their series and their place.

@@ -36,6 +36,8 @@ pub struct Analysis {
     pub figures: Vec<FigureData>,
     /// The faults of each cell in each phase, in words that can follow "With". It is empty if the experiment is not known.
     pub faults: BTreeMap<(CellId, Phase), String>,
+    /// Cells with the same number ran under the same conditions, and may be compared. A cell without one is not compared.
+    pub conditions: BTreeMap<CellId, usize>,
     /// How many trials the experiment has, if it is known.
     pub planned: Option<usize>,
 }
@@ -124,6 +126,7 @@ impl Analysis {
             limitations: run.environment().limitations.clone(),
             figures: Vec::new(),
             faults: BTreeMap::new(),
+            conditions: BTreeMap::new(),
             planned: None,
         })
     }
