@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the tables of docs/evidence/performance.md with one release build, and writes them into the page.
+"""Runs experiments/performance with one release build, and writes the results into docs/evidence/performance.md.
 
 Run it as root on an idle machine, with the programs of the other systems on the PATH.
 The exit code is 1 if a measurement is missing. Everything else is still measured and written.
@@ -12,17 +12,16 @@ import sys
 import time
 from pathlib import Path
 
-from performance import accuracy, builds, page, speed, tolerance
+from performance import accuracy, page, tables
 from performance.runner import NotMeasured, Runner
 
-# The last two run both builds at the same time, so they depend least on an idle machine.
 SECTIONS = {
-    "speed": speed.measure,
-    "slow-member": tolerance.slow_member,
-    "systems": tolerance.systems,
+    "speed": tables.speed,
+    "slow-member": tables.slow_member,
+    "systems": tables.systems,
     "faults": accuracy.measure,
-    "servers": builds.servers,
-    "drivers": builds.drivers,
+    "servers": tables.servers,
+    "drivers": tables.drivers,
 }
 NEED_OLD_BUILD = {"servers", "drivers"}
 PAGE = Path(__file__).resolve().parent.parent / "docs/evidence/performance.md"
@@ -49,7 +48,7 @@ def parse_options() -> argparse.Namespace:
     add("--reference-copilot", type=absolute, metavar="DIR", help="the folder with its `master` and `server`")
     add("--only", nargs="+", choices=SECTIONS, default=list(SECTIONS), help="the tables to measure (default: all)")
     add("--effort", type=float, default=1.0, help="multiplies the numbers of trials and windows (default: 1)")
-    add("--resume", action="store_true", help="reuse this build's finished experiments, and repeat invalid ones")
+    add("--resume", action="store_true", help="continue this build's runs, and repeat their invalid trials")
     add("--out", type=absolute, default="runs", metavar="DIR", help="where to keep the runs (default: runs)")
     add("--page", type=absolute, default=PAGE, help="the page to update (default: docs/evidence/performance.md)")
     options = parser.parse_args()

@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 
-from .page import Table
+from .page import Table, brief
 from .runner import NotMeasured, Row, Runner, read_csv
 
 
@@ -36,5 +36,5 @@ def amount(field: str) -> str:
 
 def reading(table: Table, row: Row) -> str:
     if not row["got"]:
-        return "none " + table.note(f"This was not measured: {row['reason']}")
+        return "none " + table.note(f"This was not measured: {brief(row['reason'])}")
     return amount(row["got"]) if row["judgement"] == "inside" else f"**{amount(row['got'])}**"

@@ -1,5 +1,6 @@
 """Markdown tables, and their places in the page."""
 
+import math
 import os
 import platform
 import re
@@ -43,7 +44,7 @@ class Table:
             row += ["crashed " + self.note(f"A member crashed: `{reason}`")] * (end - len(row))
         except NotMeasured as reason:
             self.gaps.append(f"{row[0]}, {self.head[len(row)]}: {reason}")
-            row += ["none " + self.note(f"There is no result: {brief(reason)}")] * (end - len(row))
+            row += ["none " + self.note(f"There is no result: {brief(str(reason))}")] * (end - len(row))
 
     def __str__(self) -> str:
         lines = ["| " + " | ".join(row) + " |" for row in [self.head, *self.rows]]
@@ -52,9 +53,19 @@ class Table:
         return "\n".join([*lines, "", *notes]).rstrip()
 
 
-def brief(reason: NotMeasured) -> str:
-    """Returns the first clause of a reason, without the log lines that follow it or the paths of this machine."""
-    return re.sub(r"(?<![\w)])/[^\s:)`]+", "…", str(reason).partition("; ")[0])
+def brief(reason: str) -> str:
+    """Returns the first clause of a reason, without log lines, errors of system calls or the paths of this machine."""
+    clause = re.sub(r": [^:]* \(os error \d+\)", "", reason.removeprefix("not possible: ").partition("; ")[0])
+    return re.sub(r"(?<![\w)])/(?!dev/)[^\s:)`]+", "…", clause)
+
+
+def number(value: float) -> str:
+    """Formats a value with at most three significant digits."""
+    if math.isinf(value):
+        return "∞"
+    value = float(f"{value:.3g}")
+    decimals = 0 if value >= 100 or value == 0 else 1 if value >= 10 else 2 if value >= 0.1 else 3
+    return f"{value:,.{decimals}f}"
 
 
 def machine() -> str:

@@ -1,18 +1,18 @@
-"""Runs experiments and reads their result files."""
+"""Runs the files of experiments/performance, and reads their results."""
 
 import csv
 import hashlib
 import json
+import re
 import shutil
 import subprocess
-import time
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
-Fields = Mapping[str, object]
+EXPERIMENTS = Path(__file__).resolve().parents[2] / "experiments/performance"
+# With these exit codes, depbench has measured and reached a verdict.
+VERDICTS = (0, 1, 2)
 Row = dict[str, str]
 
 
@@ -24,46 +24,30 @@ class Crashed(NotMeasured):
     """The system crashed under a fault. That is a result, so it is not measured again."""
 
 
-def read_csv(path: Path) -> list[Row]:
+def read_csv(path: Path, **wanted: str) -> list[Row]:
     if not path.exists():
         return []
     with path.open(newline="", encoding="utf-8") as file:
-        return list(csv.DictReader(file))
+        return [row for row in csv.DictReader(file) if wanted.items() <= row.items()]
 
 
 @dataclass(frozen=True)
 class Run:
     directory: Path
 
-    @property
-    def log(self) -> Path:
-        return Path(f"{self.directory}.log")
-
-    def failure(self) -> NotMeasured:
-        output = self.log.read_text("utf-8").strip()
-        return NotMeasured(output.rpartition("error: ")[2][-300:])
-
-    def is_finished(self) -> bool:
+    def cells(self) -> dict[str, Row]:
+        """Returns the labels of each cell, in the order of the experiment."""
         trials = read_csv(self.directory / "effects.csv")
-        return (self.directory / "report.html").exists() and all("true" in (row["valid"], row["crashed"]) for row in trials)
+        return {row["cell"]: {"target": row["target"], **json.loads(row["parameters"])} for row in trials}
 
-    def rows(self, file: str, **wanted: str) -> list[Row]:
-        """Returns the valid rows that have the wanted columns and labels, or raises the reason why there are none."""
-
-        def matching(name: str) -> list[Row]:
-            rows = (json.loads(row["parameters"]) | row for row in read_csv(self.directory / name))
-            return [row for row in rows if all(row.get(key, value) == value for key, value in wanted.items())]
-
-        if crashes := matching("crashes.csv"):
+    def rows(self, file: str, cell: str, **wanted: str) -> list[Row]:
+        """Returns the wanted rows of a cell, or raises the reason why there are none."""
+        if crashes := read_csv(self.directory / "crashes.csv", cell=cell):
             raise Crashed(crashes[0]["last_words"].replace("`", "'"))
-        if valid := [row for row in matching(file) if row.get("valid") != "false"]:
-            return valid
-        reasons = [row["reason"] for row in matching("effects.csv") if row["reason"]]
-        raise NotMeasured(reasons[0]) if reasons else self.failure()
-
-    def baselines(self, column: str, **labels: str) -> dict[str, float]:
-        """Returns a value of the baseline for each valid trial of a cell."""
-        return {row["trial"]: float(row[column]) for row in self.rows("trials.csv", phase="baseline", operation="all", **labels)}
+        if rows := read_csv(self.directory / file, cell=cell, **wanted):
+            return rows
+        invalid = read_csv(self.directory / "effects.csv", cell=cell, valid="false")
+        raise NotMeasured(invalid[0]["reason"] if invalid else "no trials could be compared")
 
 
 @dataclass
@@ -74,7 +58,6 @@ class Runner:
     out: Path
     effort: float
     resume: bool
-    started: set[Run] = field(default_factory=set)
 
     @cached_property
     def directory(self) -> Path:
@@ -83,51 +66,39 @@ class Runner:
         directory.mkdir(parents=True, exist_ok=True)
         return directory
 
-    def scaled(self, count: int, least: int = 2) -> int:
+    def scaled(self, count: int, least: int) -> int:
         return max(least, round(count * self.effort))
 
     def call(self, *arguments: str | Path) -> subprocess.CompletedProcess[str]:
         return subprocess.run([self.program, *arguments], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
 
-    def run(self, name: str, experiment: Fields) -> Run:
-        """Runs an experiment, unless its results exist already. A failure is raised when the results are read."""
-        run = self._place(name, experiment)
-        if run not in self.started and not (self.resume and run.is_finished()):
-            with self._start(run, name, experiment) as process:
-                process.wait()
-        return run
-
-    @contextmanager
-    def cluster(self, name: str, experiment: Fields) -> Iterator[tuple[str, list[str]]]:
-        """Keeps the servers of an experiment up. Yields the client node, as `depbench exec` names it, and their addresses."""
-        run = self._place(name, experiment)
-        with self._start(run, name, experiment, "--keep") as process:
-            while "depbench exec" not in run.log.read_text("utf-8", errors="replace"):
-                if process.poll() is not None:
-                    raise run.failure()
-                time.sleep(0.1)
-            environment = json.loads((run.directory / "environment.json").read_bytes())
-            yield f"{environment['run']}/c1", [node["address"] for node in environment["nodes"] if node["purpose"] == "server"]
-
-    def _place(self, name: str, experiment: Fields) -> Run:
-        return Run(self.directory / f"{name}-{digest(json.dumps(experiment).encode())}")
-
-    @contextmanager
-    def _start(self, run: Run, name: str, experiment: Fields, *options: str) -> Iterator[subprocess.Popen[bytes]]:
-        self.started.add(run)
-        shutil.rmtree(run.directory, ignore_errors=True)
-        file = Path(f"{run.directory}.yaml")
-        file.write_text(json.dumps({"name": name, **experiment}, indent=2))
-        command = [str(self.program), "run", str(file), f"--out={run.directory}", *options]
-        began = time.monotonic()
-        with run.log.open("w") as log, subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log) as process:
-            try:
-                yield process
-            finally:
-                # On SIGTERM, depbench undoes its changes before it exits.
-                process.terminate()
-                process.wait()
-        print(f"{run.directory.name}: {time.monotonic() - began:.0f} s", flush=True)
+    def run(self, name: str, paths: dict[str, Path | None] | None = None) -> Run:
+        """Runs or resumes an experiment, with the given fields set to these paths."""
+        file = EXPERIMENTS / f"{name}.yaml"
+        text = file.read_text("utf-8")
+        options = [f"--set={field}={json.dumps(str(path))}" for field, path in (paths or {}).items() if path]
+        for key, option, least in (("trials", "--trials", 2), ("windows", "--set=phases.paired.windows", 3)):
+            if count := re.search(rf"\s{key}: (\d+)", text):
+                options.append(f"{option}={self.scaled(int(count[1]), least)}")
+        directory = self.directory / f"{name}-{digest(repr([text, options]).encode())}"
+        if self.resume and directory.exists():
+            # depbench repeats the trials whose directories are missing.
+            for row in read_csv(directory / "effects.csv", valid="false", crashed="false"):
+                shutil.rmtree(directory / "trials" / row["cell"] / row["trial"], ignore_errors=True)
+            arguments = [f"--resume={directory}"]
+        else:
+            shutil.rmtree(directory, ignore_errors=True)
+            arguments = [str(file), f"--out={directory}", *options]
+        with open(f"{directory}.log", "w") as log:
+            process = subprocess.Popen([self.program, "run", *arguments], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        try:
+            if process.wait() not in VERDICTS:
+                raise NotMeasured(f"depbench failed; see {log.name}")
+        finally:
+            # On SIGTERM, depbench undoes its changes before it exits.
+            process.terminate()
+            process.wait()
+        return Run(directory)
 
 
 def digest(data: bytes) -> str:

@@ -42,6 +42,17 @@ fn every_known_bug_is_valid_and_on_its_page() {
 }
 
 #[test]
+fn every_performance_experiment_is_valid_and_on_its_page() {
+    let page = std::fs::read_to_string(repository("docs/evidence/performance.md")).unwrap();
+    let files = files("experiments/performance", "yaml");
+    assert!(files.len() >= 5, "{files:?}");
+    for path in files {
+        let link = format!("performance/{}.yaml", read(&path).spec.name);
+        assert!(page.contains(&link), "{link}");
+    }
+}
+
+#[test]
 fn a_resolved_experiment_is_the_same_experiment() {
     for path in files("experiments", "yaml") {
         let experiment = read(&path);
