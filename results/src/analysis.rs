@@ -28,6 +28,8 @@ pub struct Analysis {
     pub figures: Vec<FigureData>,
     /// The faults of each cell in each phase, in words that can follow "With". It is empty if the experiment is not known.
     pub faults: BTreeMap<(CellId, Phase), String>,
+    /// Cells with the same number ran under the same conditions, and may be compared. A cell without one is not compared.
+    pub conditions: BTreeMap<CellId, usize>,
     /// How many trials the experiment has, if it is known.
     pub planned: Option<usize>,
 }
@@ -77,6 +79,7 @@ impl Analysis {
             limitations: run.environment().limitations.clone(),
             figures: Vec::new(),
             faults: BTreeMap::new(),
+            conditions: BTreeMap::new(),
             planned: None,
         })
     }
@@ -115,5 +118,26 @@ impl Analysis {
                 .filter_map(|absence| absence.judge(cell))
                 .collect();
         }
+    }
+
+    /// Partitions the indices of all cells into groups that may be compared, in the order of the experiment. A cell
+    /// without results forms a group by itself, so that it is never the reference of others.
+    pub(crate) fn comparable_groups(&self) -> Vec<Vec<usize>> {
+        let mut groups: Vec<Vec<usize>> = Vec::new();
+        let mut positions = BTreeMap::new();
+        for (index, cell) in self.cells.iter().enumerate() {
+            let has_results = cell.representative_trials().next().is_some();
+            let position = match self.conditions.get(&cell.id) {
+                Some(conditions) if has_results => {
+                    *positions.entry(conditions).or_insert(groups.len())
+                }
+                _ => groups.len(),
+            };
+            match groups.get_mut(position) {
+                Some(group) => group.push(index),
+                None => groups.push(vec![index]),
+            }
+        }
+        groups
     }
 }

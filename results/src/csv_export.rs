@@ -1,6 +1,7 @@
 //! The numbers of a run as CSV: `trials.csv`, `summary.csv`, `effects.csv`, `crashes.csv`; of paired windows also
 //! `pairs.csv` and `tolerance.csv`.
 
+mod estimates;
 mod locality;
 
 use vocab::units::Span;
@@ -36,6 +37,7 @@ pub fn write_tables(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsErro
     write(run, "summary.csv", &summary_columns(), phases)?;
     let crashes = cells().filter_map(|cell| Some((cell, cell.crashes()?)));
     write(run, "crashes.csv", &crash_columns(), crashes)?;
+    estimates::write(run, analysis)?;
     locality::write(run, analysis)?;
     if trials().all(|trial| trial.pairs.is_empty()) {
         return Ok(());
