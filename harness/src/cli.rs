@@ -162,6 +162,46 @@ mod tests {
     }
 
     #[test]
+    fn no_argument_rejects_a_number_in_the_words_of_rust() {
+        const RAW: [&str; 6] = [
+            "non-zero type",
+            "invalid digit",
+            "invalid float",
+            "from empty string",
+            "to fit in target type",
+            " is not in ",
+        ];
+        let mut commands = vec![command()];
+        while let Some(command) = commands.pop() {
+            commands.extend(command.get_subcommands().cloned());
+            for arg in command.get_arguments() {
+                // On its own, the parser is reached whatever else the command requires.
+                let alone = clap::Arg::new("value").value_parser(arg.get_value_parser().clone());
+                let mut probe = clap::Command::new("probe").arg(alone);
+                for value in ["0", "-1", "1.5", "", "many", "99999999999999999999999"] {
+                    if let Err(error) = probe.try_get_matches_from_mut(["probe", "--", value]) {
+                        let error = error.to_string();
+                        let is_raw = RAW.iter().any(|raw| error.contains(raw));
+                        assert!(!is_raw, "{command} {}: {error}", arg.get_id());
+                    }
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_rejected_number_is_answered_with_its_range() {
+        let parse =
+            |trials| Cli::try_parse_from(["depbench", "bench", "targets", "--trials", trials]);
+        let error = parse("0").unwrap_err().to_string();
+        assert!(
+            error.contains("expected a whole number from 1 to"),
+            "{error}"
+        );
+        parse("1").unwrap();
+    }
+
+    #[test]
     fn help_lists_the_commands_in_groups() {
         let bench = command().find_subcommand("bench").unwrap().clone();
         for (mut command, groups) in [(command(), &GROUPS[..]), (bench, &bench::GROUPS[..])] {

@@ -14,6 +14,7 @@ pub mod control;
 pub mod engine;
 pub mod experiment;
 pub mod explain;
+mod flags;
 pub mod inject;
 pub mod open_files;
 pub mod papers;

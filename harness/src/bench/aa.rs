@@ -13,6 +13,7 @@ use vocab::units::{Cpus, Share, Span};
 use super::{incomparable, out_dir, run_experiment, target};
 use crate::cluster::budget_of_twin;
 use crate::cluster::spec::LocalSpec;
+use crate::flags;
 use crate::run::RunError;
 
 /// Compares a system with itself, to check that `compare` reports no false differences on this machine.
@@ -29,16 +30,16 @@ pub struct AaArgs {
     #[arg(long, value_name = "NAME", default_value = "depfast-raft", value_parser = target)]
     target: TargetSpec,
     /// The number of servers on each side.
-    #[arg(long, default_value = "3")]
+    #[arg(long, default_value = "3", value_parser = flags::whole(NonZeroU8::MIN..=NonZeroU8::MAX))]
     servers: NonZeroU8,
     /// The number of clients. Each sends its next request as soon as the previous one is answered.
-    #[arg(long, default_value = "64")]
+    #[arg(long, default_value = "64", value_parser = flags::count)]
     clients: NonZeroU32,
     /// The minimum number of trials for each side in a round.
-    #[arg(long, default_value = "3")]
+    #[arg(long, default_value = "3", value_parser = flags::count)]
     trials: NonZeroU32,
     /// How many times to repeat the whole comparison.
-    #[arg(long, default_value = "1")]
+    #[arg(long, default_value = "1", value_parser = flags::count)]
     rounds: NonZeroU32,
     /// How long one trial measures, after a second of warm-up.
     #[arg(long = "for", default_value = "2s", value_name = "TIME")]

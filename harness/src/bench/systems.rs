@@ -17,6 +17,7 @@ use workloads::Workload;
 
 use super::lineup::ComparedTargets;
 use super::{incomparable, limit, out_dir, run_experiment, target};
+use crate::flags;
 use crate::run::RunError;
 
 /// The share of the slowest system's peak that is offered to all.
@@ -39,7 +40,7 @@ pub struct SystemsArgs {
     #[arg(long = "target", value_name = "NAME", default_values = ["depfast-raft", "etcd"], value_parser = target)]
     targets: Vec<TargetSpec>,
     /// The number of servers in each system.
-    #[arg(long, default_value = "3")]
+    #[arg(long, default_value = "3", value_parser = flags::count)]
     servers: NonZeroU32,
     /// Where a quorum must hold a write before it is acknowledged: `fsync` (on disk) or `memory`. The default is the setting of
     /// each `--target`, or else `fsync`.
@@ -50,19 +51,19 @@ pub struct SystemsArgs {
     unpinned: bool,
     /// The numbers of clients to measure, separated by commas. By default depbench searches for the peak, with up to 1024
     /// clients.
-    #[arg(long, value_delimiter = ',')]
+    #[arg(long, value_delimiter = ',', value_parser = flags::count)]
     clients: Vec<NonZeroU32>,
     /// The number of connections that the clients share.
-    #[arg(long, default_value = "64")]
+    #[arg(long, default_value = "64", value_parser = flags::count)]
     connections: NonZeroU32,
     /// The size of each value.
     #[arg(long, default_value = "16B")]
     value: Bytes,
     /// The number of keys, which are chosen uniformly. Every new key takes memory, so use few keys with large values.
-    #[arg(long, default_value = "100000")]
+    #[arg(long, default_value = "100000", value_parser = flags::count)]
     keys: NonZeroU32,
     /// The number of trials for each measurement.
-    #[arg(long, alias = "rounds", default_value = "3")]
+    #[arg(long, alias = "rounds", default_value = "3", value_parser = flags::count)]
     trials: NonZeroU32,
     /// How long each trial measures.
     #[arg(long = "for", default_value = "8s", value_name = "TIME")]

@@ -17,6 +17,7 @@ use super::lineup::ComparedTargets;
 use super::{incomparable, out_dir, run_experiment, target};
 use crate::cluster::{Cluster, ClusterError, Settings, run_of};
 use crate::experiment;
+use crate::flags;
 use crate::run::RunError;
 use crate::runtime;
 use crate::terminal::not_one_of;
@@ -47,16 +48,16 @@ pub struct ToleranceArgs {
     #[arg(long, default_value = "follower", value_parser = role)]
     role: Role,
     /// The number of servers in each system.
-    #[arg(long, default_value = "3")]
+    #[arg(long, default_value = "3", value_parser = flags::count)]
     servers: NonZeroU32,
     /// The lowest acceptable throughput, as a share of the throughput without the fault.
     #[arg(long, value_name = "SHARE", default_value = "95%")]
     least_throughput: Share,
     /// The highest acceptable p99, as a multiple of the p99 without the fault.
-    #[arg(long, value_name = "RATIO", default_value = "1.1")]
+    #[arg(long, value_name = "RATIO", default_value = "1.1", value_parser = flags::ratio)]
     most_p99: f64,
     /// The number of pairs of windows for each fault.
-    #[arg(long, default_value = "10", value_parser = clap::value_parser!(u32).range(3..=1000))]
+    #[arg(long, default_value = "10", value_parser = flags::whole(3_u32..=1000))]
     windows: u32,
     /// The length of each window, at least 500ms.
     #[arg(long, default_value = "5s", value_name = "TIME")]

@@ -7,6 +7,7 @@ use workloads::compare::{ComparisonPlan, compare_with_redis_benchmark};
 
 use super::{CliError, Exit, heal, output};
 use crate::bench::{aa, generator, limit, systems, tolerance};
+use crate::flags;
 use crate::run::this_program;
 use crate::selftest::fidelity;
 use crate::sudo::Handover;
@@ -66,13 +67,13 @@ struct FaultsArgs {
 #[command(after_help = "Example:\n  depbench bench load --connections 64 --pipeline 16")]
 struct AgainstRedisBenchmark {
     /// The number of connections.
-    #[arg(long, default_value = "64")]
+    #[arg(long, default_value = "64", value_parser = flags::count)]
     connections: NonZeroU32,
     /// The number of requests in flight on each connection.
-    #[arg(long, default_value = "1")]
+    #[arg(long, default_value = "1", value_parser = flags::count)]
     pipeline: NonZeroU32,
     /// How many times each program runs.
-    #[arg(long, alias = "rounds", default_value = "5")]
+    #[arg(long, alias = "rounds", default_value = "5", value_parser = flags::count)]
     trials: NonZeroU32,
     /// How long each program runs in a trial.
     #[arg(long = "for", default_value = "3s", value_name = "TIME")]

@@ -10,6 +10,7 @@ use vocab::units::Span;
 use super::{CliError, Exit, heal, output};
 use crate::cluster::{Settings, StateDir, run_of, running};
 use crate::control::{FaultRequest, InjectionEvent};
+use crate::flags;
 use crate::inject;
 use crate::runtime::{self, StopSignals};
 use crate::terminal::not_one_of;
@@ -38,7 +39,7 @@ pub(super) struct InjectArgs {
     #[arg(long, value_name = "NODE")]
     node: Option<String>,
     /// The ID of a process on this machine.
-    #[arg(long, value_name = "PID", value_parser = clap::value_parser!(i32).range(2..))]
+    #[arg(long, value_name = "PID", value_parser = flags::whole(2..=i32::MAX))]
     pid: Option<i32>,
     /// The fault to inject, in one of the forms shown below.
     #[arg(long, value_name = "FAULT")]

@@ -11,6 +11,7 @@ use workloads::{
 };
 
 use super::{CliError, Exit};
+use crate::flags;
 use credentials::CredentialFiles;
 use printer::Printer;
 use server_list::ServerList;
@@ -43,10 +44,10 @@ pub(super) struct LoadArgs {
     #[arg(long)]
     to_leader: bool,
     /// The number of clients. Each has at most one request in flight.
-    #[arg(long, default_value_t = Workload::default().clients)]
+    #[arg(long, default_value_t = Workload::default().clients, value_parser = flags::count)]
     clients: NonZeroU32,
     /// The number of connections that the clients share.
-    #[arg(long, default_value_t = Workload::default().connections)]
+    #[arg(long, default_value_t = Workload::default().connections, value_parser = flags::count)]
     connections: NonZeroU32,
     /// The share of requests that are writes. The rest are reads.
     #[arg(long, default_value_t = Workload::default().write)]
@@ -55,7 +56,7 @@ pub(super) struct LoadArgs {
     #[arg(long, default_value_t = Workload::default().value)]
     value: Bytes,
     /// The number of keys. Requests are spread uniformly over them.
-    #[arg(long, default_value_t = 100_000)]
+    #[arg(long, default_value_t = 100_000, value_parser = flags::whole(0..=u64::MAX))]
     keys: u64,
     /// The total number of requests per second. By default each client sends its next request as soon as it has a reply.
     #[arg(long)]
@@ -74,7 +75,7 @@ pub(super) struct LoadArgs {
     #[arg(long = "for", default_value = "10s", value_name = "TIME")]
     length: Span,
     /// The seed for the random choice of keys.
-    #[arg(long, default_value_t = 42)]
+    #[arg(long, default_value_t = 42, value_parser = flags::whole(0..=u64::MAX))]
     seed: u64,
     #[command(flatten)]
     credentials: CredentialFiles,

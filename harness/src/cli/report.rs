@@ -5,6 +5,7 @@ use results::RunDir;
 
 use super::{CliError, Exit, output};
 use crate::archive::server;
+use crate::flags;
 use crate::run;
 use crate::runtime::{self, StopSignals};
 use crate::sudo::Handover;
@@ -22,7 +23,7 @@ pub(super) struct ReportArgs {
     #[arg(long)]
     serve: bool,
     /// The port to listen on at 127.0.0.1. The default is any free port.
-    #[arg(long, requires = "serve")]
+    #[arg(long, requires = "serve", value_parser = flags::whole(0..=u16::MAX))]
     port: Option<u16>,
 }
 

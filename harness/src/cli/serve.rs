@@ -10,6 +10,7 @@ use ::raft::{ClientLimits, Durability, MemberEndpoints, ReplicaId};
 use clap::{Args, Subcommand};
 
 use super::{CliError, Exit};
+use crate::flags;
 use crate::open_files;
 
 /// Runs one replica of a built-in system, by hand or for an experiment.
@@ -30,7 +31,7 @@ enum ServedSystem {
 #[derive(Debug, Args)]
 struct ReplicaArgs {
     /// The ID of this replica among the members.
-    #[arg(long)]
+    #[arg(long, value_parser = flags::whole(0..=u32::MAX))]
     id: u32,
     /// A member's ID, its address for peers and its address for clients. Give this option once for every member, including this
     /// replica.

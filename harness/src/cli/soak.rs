@@ -1,6 +1,7 @@
 use clap::Args;
 
 use super::{CliError, Exit, heal, output};
+use crate::flags;
 use crate::run::this_program;
 use crate::selftest::soak::{SoakRound, soak};
 
@@ -15,10 +16,10 @@ use crate::selftest::soak::{SoakRound, soak};
 #[command(after_help = "Example:\n  sudo depbench soak --rounds 300 --seed 7")]
 pub(super) struct SoakArgs {
     /// The number of rounds. Each takes a few seconds.
-    #[arg(long, default_value = "10", value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    #[arg(long, default_value = "10", value_parser = flags::whole(1_u32..=100_000))]
     rounds: u32,
     /// The random seed. The same seed kills the same processes at nearly the same moments.
-    #[arg(long, default_value = "42")]
+    #[arg(long, default_value = "42", value_parser = flags::whole(0..=u64::MAX))]
     seed: u64,
 }
 

@@ -139,7 +139,7 @@ fn rejects_invalid_injections_without_side_effects() {
         (
             vec!["--pid", "1", "--fault", "process.pause"],
             3,
-            "1 is not in 2..",
+            "expected a whole number from 2 to",
         ),
         (
             vec!["--pid", "999999999", "--fault", "process.pause"],

@@ -1,0 +1,37 @@
+//! Parsers for numeric flags. Their errors say what is expected, whereas clap's own pass on the messages of Rust's parsers.
+
+use std::fmt::Display;
+use std::num::NonZeroU32;
+use std::ops::RangeInclusive;
+use std::str::FromStr;
+
+/// Returns a parser for the whole numbers in `range`.
+pub(crate) fn whole<T>(range: RangeInclusive<T>) -> impl Fn(&str) -> Result<T, String> + Clone
+where
+    T: FromStr + PartialOrd + Display + Clone,
+{
+    move |text| {
+        let number = text
+            .parse::<T>()
+            .ok()
+            .filter(|number| range.contains(number));
+        number.ok_or_else(|| {
+            format!(
+                "expected a whole number from {} to {}",
+                range.start(),
+                range.end()
+            )
+        })
+    }
+}
+
+/// Parses a count of at least one.
+pub(crate) fn count(text: &str) -> Result<NonZeroU32, String> {
+    whole(NonZeroU32::MIN..=NonZeroU32::MAX)(text)
+}
+
+/// Parses a ratio without a unit.
+pub(crate) fn ratio(text: &str) -> Result<f64, String> {
+    let ratio = text.parse().ok().filter(|ratio| *ratio >= 0.0);
+    ratio.ok_or_else(|| "expected a number that is not negative, such as 1.1".to_owned())
+}
