@@ -4,18 +4,14 @@
 //! which points to its leader would seem to lead. This also keeps credentials from leaving the host that they were meant for.
 
 use std::collections::BTreeMap;
-use std::error::Error;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use http_body_util::{BodyExt, LengthLimitError, Limited};
-use hyper::client::conn::http1::Builder;
 use hyper::header::{CONTENT_ENCODING, HeaderName, HeaderValue, LOCATION};
 use hyper::{Request, Response, StatusCode, Uri};
-use hyper_util::rt::TokioIo;
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
 use serde::{Deserialize, Serialize};
-use tokio::net::TcpStream;
+use workloads::http_connection::{HttpError, connect, read_body};
 
 use crate::StatusError;
 
@@ -137,17 +133,11 @@ pub(crate) fn header_problem(name: &str, value: &str) -> Option<&'static str> {
 
 async fn exchange(uri: &Uri, request: Request<String>) -> Result<Response<String>, StatusError> {
     let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
-    let stream = TcpStream::connect((host, uri.port_u16().unwrap_or(80))).await?;
-    // Small servers often look for headers in exactly this spelling.
-    let handshake = Builder::new()
-        .title_case_headers(true)
-        .handshake(TokioIo::new(stream))
-        .await;
-    let (mut sender, connection) = handshake.map_err(|error| broken(&error))?;
-    // The connection task ends when the sender is dropped, and reports its errors through the sender.
-    tokio::spawn(connection);
+    let mut sender = connect((host, uri.port_u16().unwrap_or(80))).await?;
     let response = sender.send_request(request).await;
-    let (head, body) = response.map_err(|error| broken(&error))?.into_parts();
+    let (head, body) = response
+        .map_err(|error| HttpError::of(&error))?
+        .into_parts();
     if head.headers.get(CONTENT_ENCODING).is_some_and(|coding| {
         ["gzip", "deflate", "br", "zstd"]
             .iter()
@@ -155,8 +145,7 @@ async fn exchange(uri: &Uri, request: Request<String>) -> Result<Response<String
     }) {
         return Err(unexpected("the page is compressed"));
     }
-    let body = Limited::new(body, MAX_PAGE_MIB << 20).collect().await;
-    let body = body.map_err(|error| broken(&*error))?.to_bytes();
+    let body = read_body(body, MAX_PAGE_MIB << 20).await?;
     Ok(Response::from_parts(
         head,
         String::from_utf8_lossy(&body).into_owned(),
@@ -202,18 +191,19 @@ fn refusal(status: StatusCode, body: &str) -> StatusError {
     })
 }
 
-fn broken(error: &(dyn Error + 'static)) -> StatusError {
-    if error.is::<LengthLimitError>() {
-        unexpected(format!(
-            "the page is longer than {MAX_PAGE_MIB} MiB; ask for one that has only what is needed"
-        ))
-    } else if error.downcast_ref().is_some_and(hyper::Error::is_parse) {
-        unexpected(format!("it is not unencrypted HTTP/1: {error}"))
-    } else {
-        StatusError::Unreachable(format!(
-            "the page is incomplete: {}",
-            error.source().unwrap_or(error)
-        ))
+impl From<HttpError> for StatusError {
+    fn from(error: HttpError) -> StatusError {
+        match error {
+            HttpError::TooLong => unexpected(format!(
+                "the page is longer than {MAX_PAGE_MIB} MiB; ask for one that has only what is needed"
+            )),
+            HttpError::Malformed(reason) => {
+                unexpected(format!("it is not unencrypted HTTP/1: {reason}"))
+            }
+            HttpError::Connection(reason) => {
+                StatusError::Unreachable(format!("the page is incomplete: {reason}"))
+            }
+        }
     }
 }
 

@@ -7,7 +7,7 @@
 //! - `event_loop`: a single-threaded epoll loop; `pipelined`: its clients for protocols that answer in order;
 //! - `task_loop`: clients as tasks on one thread, for protocols that come with an asynchronous library;
 //! - `driver`: the interface of a driver; `drivers`: the protocols on those two loops, and their list;
-//! - `exchange`: single requests outside the load;
+//! - `exchange`: single requests outside the load; [`http_connection`]: the HTTP client;
 //! - `leader_watch`: tracking of the leader, for connections that should all go there;
 //! - [`read_back`]: reads of the stored values after the load;
 //! - [`compare`]: a check of the worker's speed; [`accuracy`]: a check of its accuracy.
@@ -23,6 +23,7 @@ mod drivers;
 mod error;
 mod event_loop;
 mod exchange;
+pub mod http_connection;
 pub mod job;
 mod json_pointer;
 mod leader_watch;

@@ -1,19 +1,16 @@
-use std::error::Error;
 use std::io;
 use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use http_body_util::{BodyExt, LengthLimitError, Limited};
 use hyper::Response;
-use hyper::client::conn::http1::{Builder, SendRequest};
-use hyper_util::rt::TokioIo;
+use hyper::client::conn::http1::SendRequest;
 use results::ErrorKind;
-use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::answers::Answers;
 use super::spec::HttpSpec;
+use crate::http_connection::{HttpError, connect, read_body};
 use crate::load::{Access, Found};
 use crate::task_loop::{Call, Failure, Route, TaskClient};
 
@@ -46,17 +43,7 @@ impl HttpClient {
     }
 
     async fn open(&self) -> io::Result<SendRequest<String>> {
-        let stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(self.route.current())).await??;
-        stream.set_nodelay(true)?;
-        // Small servers often look for `Content-Length` in exactly this spelling.
-        let handshake = Builder::new()
-            .title_case_headers(true)
-            .handshake(TokioIo::new(stream))
-            .await;
-        let (sender, connection) = handshake.map_err(io::Error::other)?;
-        // The task ends when the sender is dropped, and reports its errors through the sender.
-        tokio::spawn(connection);
-        Ok(sender)
+        timeout(CONNECT_TIMEOUT, connect(self.route.current())).await?
     }
 }
 
@@ -87,7 +74,10 @@ impl TaskClient for HttpClient {
             .map_err(|why| Failure::new(ErrorKind::Protocol, why))?;
         let (mut sender, is_reused) = match self.reusable().await {
             Some(sender) => (sender, true),
-            None => (self.open().await.map_err(|error| broken(&error))?, false),
+            None => (
+                self.open().await.map_err(|error| HttpError::of(&error))?,
+                false,
+            ),
         };
         let (head, body) = sender
             .send_request(request)
@@ -95,11 +85,10 @@ impl TaskClient for HttpClient {
             .map_err(|error| Failure {
                 // A server may close an idle connection at any time, also while a request is on its way (RFC 9112, 9.3.1).
                 is_retried: is_reused && !error.is_parse(),
-                ..broken(&error)
+                ..HttpError::of(&error).into()
             })?
             .into_parts();
-        let body = Limited::new(body, MAX_BODY_MIB << 20).collect().await;
-        let body = body.map_err(|error| broken(&*error))?.to_bytes();
+        let body = read_body(body, MAX_BODY_MIB << 20).await?;
         self.idle = Some((server, sender));
         answers.judge(
             call.op,
@@ -113,21 +102,18 @@ impl TaskClient for HttpClient {
     }
 }
 
-fn broken(error: &(dyn Error + 'static)) -> Failure {
-    if error.is::<LengthLimitError>() {
-        Failure::new(
-            ErrorKind::Protocol,
-            format!("the answer is longer than {MAX_BODY_MIB} MiB"),
-        )
-    } else if error.downcast_ref().is_some_and(hyper::Error::is_parse) {
-        Failure::new(
-            ErrorKind::Protocol,
-            format!("the answer is not unencrypted HTTP/1: {error}"),
-        )
-    } else {
-        Failure::new(
-            ErrorKind::Connection,
-            error.source().unwrap_or(error).to_string(),
-        )
+impl From<HttpError> for Failure {
+    fn from(error: HttpError) -> Failure {
+        match error {
+            HttpError::TooLong => Failure::new(
+                ErrorKind::Protocol,
+                format!("the answer is longer than {MAX_BODY_MIB} MiB"),
+            ),
+            HttpError::Malformed(reason) => Failure::new(
+                ErrorKind::Protocol,
+                format!("the answer is not unencrypted HTTP/1: {reason}"),
+            ),
+            HttpError::Connection(reason) => Failure::new(ErrorKind::Connection, reason),
+        }
     }
 }
