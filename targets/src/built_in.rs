@@ -8,6 +8,9 @@ use vocab::units::Span;
 
 use crate::{Layout, MemberCommand, REDIS_PORT};
 
+/// The servers refuse a shorter timeout.
+const MIN_HEARTBEATS_PER_TIMEOUT: u32 = 3;
+
 const PEER_PORT: u16 = 7000;
 
 /// Returns the `depbench serve SYSTEM` command for member `index`, using the build at `path` if one is given. Each
@@ -48,7 +51,7 @@ pub(crate) fn check_timeout(
     at: &FieldPath,
     problems: &mut Problems,
 ) {
-    if timeout.duration() < heartbeat.duration() * 3 {
+    if timeout.duration() < heartbeat.duration() * MIN_HEARTBEATS_PER_TIMEOUT {
         problems.add_with_help(
             at.key(name),
             format!("{timeout} is shorter than three heartbeats of {heartbeat}"),

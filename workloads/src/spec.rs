@@ -18,6 +18,9 @@ pub use self::mix::{Scans, ValueSizes, Ycsb};
 pub use self::timing::{Arrivals, Mode, RateChange};
 use crate::program::{self, CommandLoad};
 
+/// The worker keeps state for each client, so this limit keeps a mistyped number from exhausting its memory.
+const MAX_CLIENTS: u32 = 100_000;
+
 /// Longer values would measure the network's bandwidth, and some targets reject them.
 const MAX_VALUE: Bytes = Bytes(1 << 20);
 
@@ -133,7 +136,7 @@ impl Default for Workload {
 impl Validate for Workload {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         for (name, count, most) in [
-            ("clients", self.clients, 100_000),
+            ("clients", self.clients, MAX_CLIENTS),
             ("connections", self.connections, 10_000),
         ] {
             if count.get() > most {

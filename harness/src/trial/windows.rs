@@ -24,6 +24,9 @@ use crate::plan::ShuffleRng;
 pub(super) use results::windows::WindowMeter;
 pub(super) use rows::RowJoiner;
 
+/// A phase with no more than this left runs to its planned end, because the load could hardly end it sooner.
+const MIN_TIME_SAVED: Duration = Duration::from_secs(2);
+
 const SECOND: Duration = Duration::from_secs(1);
 
 /// The latest point within a second at which workers are told to end the phase. They end it with the current second, so
@@ -199,7 +202,7 @@ impl Conductor<'_> {
         }
         let may_vary =
             self.cell.longest_phases() != self.cell.phases.list() || self.cell.measure.is_some();
-        if may_vary && self.now() + 2 * SECOND < end {
+        if may_vary && self.now() + MIN_TIME_SAVED < end {
             self.cue(Cue::EndPhase);
         }
     }

@@ -9,6 +9,12 @@ pub use kv::{ClientLimits, Durability, MemberEndpoints};
 
 use crate::core::{FastQuorum, ReplicaId};
 
+/// In a larger group, recovery is not safe with a majority as the fast quorum.
+const MAX_SIZE_FOR_MAJORITY: usize = 5;
+
+/// With a shorter timeout, one late heartbeat would depose a healthy pilot.
+const MIN_HEARTBEATS_PER_TIMEOUT: u32 = 3;
+
 /// One replica and its group.
 #[derive(Clone, Debug)]
 pub struct Config {
@@ -186,7 +192,7 @@ impl Config {
         if size < 3 || size.is_multiple_of(2) {
             return Err(ConfigError::Size(size));
         }
-        if self.fast_quorum == FastQuorum::Majority && size > 5 {
+        if self.fast_quorum == FastQuorum::Majority && size > MAX_SIZE_FOR_MAJORITY {
             return Err(ConfigError::FastQuorum(size));
         }
         let timing = &self.timing;
@@ -198,7 +204,7 @@ impl Config {
         if let Some((name, _)) = times.iter().find(|(_, time)| time.is_zero()) {
             return Err(ConfigError::Zero(name));
         }
-        if timing.suspicion < timing.heartbeat * 3 {
+        if timing.suspicion < timing.heartbeat * MIN_HEARTBEATS_PER_TIMEOUT {
             return Err(ConfigError::Timing {
                 suspicion: timing.suspicion,
                 heartbeat: timing.heartbeat,

@@ -13,6 +13,9 @@ pub use kv::{ClientLimits, Durability, MemberEndpoints};
 pub use crate::storage::SEGMENT_BYTES;
 use crate::types::ReplicaId;
 
+/// With a shorter timeout, one late heartbeat would depose a healthy leader.
+const MIN_HEARTBEATS_PER_TIMEOUT: u32 = 3;
+
 /// One replica and its group.
 #[derive(Clone, Debug)]
 pub struct Config {
@@ -204,7 +207,7 @@ impl Config {
         } = &self.timing;
         if election_timeout.is_empty()
             || heartbeat.is_zero()
-            || election_timeout.start < *heartbeat * 3
+            || election_timeout.start < *heartbeat * MIN_HEARTBEATS_PER_TIMEOUT
         {
             return Err(ConfigError::Timing {
                 timeout: election_timeout.start,

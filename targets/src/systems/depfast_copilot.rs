@@ -9,6 +9,9 @@ use workloads::DriverKind;
 
 use crate::{Durability, Layout, MemberCommand, ReadGuarantee, Target, built_in};
 
+/// The servers refuse `fast_quorum: majority` in a larger group, where it is not safe.
+const MAX_SIZE_FOR_MAJORITY: usize = 5;
+
 /// DepFast-Copilot, served by depbench itself (`depbench serve copilot`); 3, 5 or 7 servers.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -116,7 +119,7 @@ impl Target for DepfastCopilot {
     /// There must be a majority without one of the two pilots, and an even size tolerates no more failures than the odd
     /// size below it.
     fn size_problem(&self, members: usize) -> Option<String> {
-        if self.fast_quorum == FastQuorum::Majority && members > 5 {
+        if self.fast_quorum == FastQuorum::Majority && members > MAX_SIZE_FOR_MAJORITY {
             return Some(format!(
                 "depfast-copilot with `fast_quorum: majority` runs on 3 or 5 servers, not on {members}"
             ));

@@ -11,6 +11,9 @@ use crate::{
     Durability, Endpoints, Layout, MemberCommand, ReadGuarantee, StatusFuture, Target, status,
 };
 
+/// etcd refuses a shorter election timeout.
+const MIN_HEARTBEATS_PER_TIMEOUT: u32 = 5;
+
 const CLIENT_PORT: u16 = 2379;
 const PEER_PORT: u16 = 2380;
 
@@ -71,7 +74,8 @@ impl Validate for Etcd {
                 ),
             );
         }
-        if self.election_timeout.duration() < self.heartbeat.duration() * 5 {
+        if self.election_timeout.duration() < self.heartbeat.duration() * MIN_HEARTBEATS_PER_TIMEOUT
+        {
             problems.add(
                 at.key("election_timeout"),
                 format!(

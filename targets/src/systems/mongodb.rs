@@ -13,6 +13,9 @@ use crate::{
     TargetSpec, status,
 };
 
+/// MongoDB's limit for a replica set.
+const MAX_VOTERS: usize = 7;
+
 const CLIENT_PORT: u16 = 27017;
 
 /// A replica set of MongoDB 5.0 or newer: writes wait for a majority, and replication is not chained.
@@ -90,8 +93,10 @@ impl Target for Mongodb {
     }
 
     fn size_problem(&self, members: usize) -> Option<String> {
-        (members > 7).then(|| {
-            format!("a replica set of mongodb has at most 7 members that vote, not {members}")
+        (members > MAX_VOTERS).then(|| {
+            format!(
+                "a replica set of mongodb has at most {MAX_VOTERS} members that vote, not {members}"
+            )
         })
     }
 

@@ -11,6 +11,9 @@ use crate::{
     Durability, Endpoints, Layout, MemberCommand, ReadGuarantee, StatusFuture, Target, status,
 };
 
+/// ZooKeeper may not start with less.
+const MIN_HEAP: Bytes = Bytes(64 << 20);
+
 const CLIENT_PORT: u16 = 2181;
 const PEER_PORT: u16 = 2888;
 const ELECTION_PORT: u16 = 3888;
@@ -72,7 +75,7 @@ impl Validate for Zookeeper {
                 format!("a tick of {} is not from 10ms to 60s", self.tick),
             );
         }
-        if self.heap < Bytes(64 << 20) {
+        if self.heap < MIN_HEAP {
             problems.add(
                 at.key("heap"),
                 format!(

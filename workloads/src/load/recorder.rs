@@ -18,6 +18,9 @@ use crate::clock;
 use crate::job::LoadJob;
 use crate::report::{LoadNotice, LoadReport, LoadTotals, NoticeKind, Unserved};
 
+/// The shortest time between notices of one kind. In an outage, every request would otherwise add an event.
+const NOTICE_INTERVAL: Duration = Duration::from_secs(1);
+
 /// A worker that uses more of a CPU than this is reported, because it may have been the bottleneck.
 const MAX_CPU_SHARE: f64 = 0.95;
 
@@ -381,9 +384,9 @@ fn is_out_of_space(error: &str) -> bool {
     error.starts_with("MISCONF") || phrases.iter().any(|phrase| error.contains(phrase))
 }
 
-/// Limits notices to one per second. Returns whether another is allowed, and if so sets `last` to `now`.
+/// Returns whether another notice is allowed, and if so sets `last` to `now`.
 fn is_due(last: &mut Option<Monotonic>, now: Monotonic) -> bool {
-    let due = last.is_none_or(|last| now.since(last) >= Duration::from_secs(1));
+    let due = last.is_none_or(|last| now.since(last) >= NOTICE_INTERVAL);
     if due {
         *last = Some(now);
     }

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems};
 use vocab::units::{Rate, Share, Span};
 
+use super::MAX_CLIENTS;
 use super::{Arrivals, Mode, Workload};
 
 /// The load that is searched for, before the trials and without faults.
@@ -157,9 +158,9 @@ pub(super) fn check(workload: &Workload, at: &FieldPath, problems: &mut Problems
             "`load` can only be used with `find`",
             "add `find: {p99: 10ms}`, or leave out `load`",
         ),
-        Some(Some(most)) if most.get() > 100_000 => problems.add(
+        Some(Some(most)) if most.get() > MAX_CLIENTS => problems.add(
             at.key("find"),
-            format!("{most} clients exceed the limit of 100000"),
+            format!("{most} clients exceed the limit of {MAX_CLIENTS}"),
         ),
         Some(Some(_)) if workload.mode != (Mode::Closed {}) => {
             problems.add_with_help(

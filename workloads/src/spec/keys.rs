@@ -5,6 +5,9 @@ use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Share;
 
+/// At this skew, one key already gets 99.9 % of the requests.
+const MAX_THETA: f64 = 10.0;
+
 /// Which keys are written and read; a key is `key:` and twelve digits.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", deny_unknown_fields)]
@@ -158,11 +161,11 @@ impl Validate for Keys {
             );
         }
         if let Keys::Zipfian { theta, .. } | Keys::Latest { theta, .. } = *self
-            && !(theta > 0.0 && theta <= 10.0)
+            && !(theta > 0.0 && theta <= MAX_THETA)
         {
             problems.add(
                 at.key("theta"),
-                format!("{theta} is out of range, expected above 0 and at most 10"),
+                format!("{theta} is out of range, expected above 0 and at most {MAX_THETA}"),
             );
         }
     }

@@ -7,6 +7,12 @@ use vocab::units::{Factor, Rate, Span};
 
 use super::Workload;
 
+/// Leaves a connection time to carry requests after its handshake.
+const MIN_CONNECTION_LIFE: Span = Span::millis(10);
+
+/// The gap between requests grows without bound as the rate approaches zero.
+const MIN_RATE_FACTOR: f64 = 0.001;
+
 /// The highest rate of one worker, in requests per second.
 const MAX_RATE: f64 = 5e6;
 
@@ -97,18 +103,21 @@ pub(super) fn check(workload: &Workload, at: &FieldPath, problems: &mut Problems
             );
         }
         let is_too_high = matches!(workload.mode, Mode::Open { rate, .. } if rate.per_second() * change.to.ratio() > MAX_RATE);
-        if change.to.ratio() < 0.001 || is_too_high {
+        if change.to.ratio() < MIN_RATE_FACTOR || is_too_high {
             problems.add(
                 at.key("to"),
-                format!("expected at least 0.001x, and at most {MAX_RATE}/s"),
+                format!("expected at least {MIN_RATE_FACTOR}x, and at most {MAX_RATE}/s"),
             );
         }
         free = (change.at.duration() + change.over.unwrap_or(Span::ZERO).duration()).into();
     }
     if workload
         .reconnect_every
-        .is_some_and(|life| life < Span::millis(10))
+        .is_some_and(|life| life < MIN_CONNECTION_LIFE)
     {
-        problems.add(at.key("reconnect_every"), "expected at least 10ms");
+        problems.add(
+            at.key("reconnect_every"),
+            format!("expected at least {MIN_CONNECTION_LIFE}"),
+        );
     }
 }

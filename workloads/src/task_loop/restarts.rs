@@ -6,6 +6,13 @@ use vocab::time::Monotonic;
 
 use crate::spec::{Mode, Workload};
 
+/// A closed loop may lack one client in this many. Each missing client lowers the load, but a stricter limit would discard more
+/// time.
+const CLOSED_LOOP_MISSING_ONE_IN: u32 = 10;
+
+/// An open loop can lack more of its clients, because the others take over their requests.
+const OPEN_LOOP_MISSING_ONE_IN: u32 = 2;
+
 /// A shorter gap is like the pause that any client makes after a failure.
 const MIN_GAP: Duration = Duration::from_millis(500);
 
@@ -22,9 +29,8 @@ impl Restarts {
         Restarts {
             missing: 0,
             max_missing: match workload.mode {
-                Mode::Closed {} => clients / 10,
-                // The other clients take over the requests.
-                Mode::Open { .. } => clients / 2,
+                Mode::Closed {} => clients / CLOSED_LOOP_MISSING_ONE_IN,
+                Mode::Open { .. } => clients / OPEN_LOOP_MISSING_ONE_IN,
             },
             gap_start: None,
         }

@@ -4,6 +4,12 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use vocab::units::{Share, Span};
 
+/// A larger quota is taken for a mistake, because it would limit nothing on any likely machine.
+const MAX_CPUS: f64 = 4096.0;
+
+/// The kernel rejects a shorter quota.
+const MIN_QUOTA_US: u64 = 1000;
+
 /// A CPU quota per period. For example, 0.66 CPUs with a period of 10 ms allow 6.6 ms in each period.
 ///
 /// The period is how long a group that used up its quota may have to sleep: with the kernel's default of 100 ms a busy
@@ -45,12 +51,12 @@ impl CpuBandwidth {
 
     /// Creates a quota of `cpus` CPUs, averaged over each period.
     pub fn new(cpus: f64, period: Span) -> Result<CpuBandwidth, QuotaError> {
-        if !(cpus > 0.0 && cpus <= 4096.0) {
+        if !(cpus > 0.0 && cpus <= MAX_CPUS) {
             return Err(QuotaError::Cpus(cpus));
         }
         CpuBandwidth::check_period(period)?;
         let quota = CpuBandwidth { cpus, period };
-        if quota.quota_us() < 1000 {
+        if quota.quota_us() < MIN_QUOTA_US {
             return Err(QuotaError::TooSmall { cpus, period });
         }
         Ok(quota)

@@ -5,6 +5,9 @@ use vocab::units::Cpus;
 
 use crate::cluster::spec::{BudgetSpec, ClusterSpec, LocalSpec, MIN_CPUS, ModeSpec, PinSpec};
 
+/// Absorbs rounding errors when the budgets fit exactly.
+const ROUNDING: f64 = 0.001;
+
 /// How much of the machine the servers of both clusters may have. The rest is for their clients and agents.
 const MAX_MACHINE_SHARE: f64 = 0.75;
 
@@ -58,8 +61,7 @@ fn fit(specs: [&ClusterSpec; 2], host: &HostCpus) -> bool {
         matches!(spec.mode, ModeSpec::Auto | ModeSpec::Root).then_some(all / room)
     };
     let shares: Option<f64> = specs.into_iter().map(share).sum();
-    // The tolerance absorbs rounding errors when the budgets fit exactly.
-    shares.is_some_and(|shares| shares < 1.001)
+    shares.is_some_and(|shares| shares < 1.0 + ROUNDING)
 }
 
 #[cfg(test)]

@@ -6,6 +6,9 @@ use workloads::{DriverKind, LoadGoal, Workload};
 
 use crate::experiment::Spec;
 
+/// CPU use is the difference between samples that are a second apart, and several of them must fall within the baseline.
+const MIN_CPU_BASELINE_SECONDS: f64 = 3.0;
+
 pub(super) fn check(spec: &Spec, target: &dyn Target, problems: &mut Problems) {
     clients(spec, problems);
     keys(spec, target, problems);
@@ -40,7 +43,7 @@ fn unsupported(spec: &Spec, target: &dyn Target) -> Option<LoadProblem> {
             "answers only on a client's first connection",
         ),
         _ if needs_leader && target.roles().is_empty() => ("find", "does not report its leader"),
-        _ if needs_leader && spec.phases.baseline.as_secs_f64() < 3.0 => (
+        _ if needs_leader && spec.phases.baseline.as_secs_f64() < MIN_CPU_BASELINE_SECONDS => (
             "find",
             "is sampled once a second, so measuring its CPU needs a baseline of 3s",
         ),

@@ -20,6 +20,10 @@ use crate::trial::TrialError;
 use crate::trial::deploy::Deployment;
 use crate::trial::workers::LoadWorkers;
 
+/// A window needs more successes than this for each error. Its latencies leave out the failed requests, so they mislead if many
+/// fail, but a stray error should not cost the window.
+const SUCCESSES_PER_ERROR: u64 = 4;
+
 /// The mean of the random part of the pause before a request, which keeps requests out of step with a server's timers.
 const THINK: Span = Span::millis(8);
 
@@ -137,7 +141,7 @@ impl Client {
                 return Ok(None);
             }
         }
-        Ok((4 * errors < latency.count()).then_some(latency))
+        Ok((SUCCESSES_PER_ERROR * errors < latency.count()).then_some(latency))
     }
 
     /// Runs `work`. Reports are read meanwhile, because unread ones would block the responses of the client's node.

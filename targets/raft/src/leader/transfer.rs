@@ -15,6 +15,10 @@ use crate::replica::Raft;
 use crate::state::RaftState;
 use crate::types::{ReplicaId, Term};
 
+/// A voter whose last reply is this many heartbeats older than the latest one may be down, and is not chosen as the successor.
+/// A lower value would exclude a voter for one late reply.
+const MAX_HEARTBEATS_BEHIND: u32 = 3;
+
 impl Raft {
     /// Transfers leadership to `to`, or to the most up-to-date follower that has answered lately. Waits at most for an
     /// election timeout; requests wait in the meantime. Returns whether this replica has stepped down.
@@ -133,9 +137,9 @@ fn best_successor(
     if now.since(latest) >= timing.election_timeout.end {
         return None;
     }
-    let fit = voters
-        .iter()
-        .filter(|(_, peer)| latest.since(peer.last_reply) < timing.heartbeat * 3);
+    let fit = voters.iter().filter(|(_, peer)| {
+        latest.since(peer.last_reply) < timing.heartbeat * MAX_HEARTBEATS_BEHIND
+    });
     fit.min_by_key(|(_, peer)| (peer.full, Reverse(peer.matched)))
         .map(|(id, _)| *id)
 }
