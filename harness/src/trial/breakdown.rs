@@ -108,7 +108,7 @@ impl Symptoms {
         if let Some(exit) = self.exits.unexpected().into_iter().next() {
             if self.exits.lacks_restart(&exit) {
                 let warning = event(results::EventKind::Warning).on(exit.node.clone()).with_detail(
-                    "the fault allows a restart, but no server listened again before the load ended; a longer recovery phase gives it more time",
+                    "the fault allows a restart, but no server listened again before the trial ended; a longer recovery phase gives it more time",
                 );
                 recorder.event(exit.at, warning)?;
             }

@@ -11,7 +11,7 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt, TryFutureExt};
 use results::{EventKind, LoadStart, PhaseSpan, SampleScope, TrialEvent};
 use tokio::sync::{broadcast, mpsc, watch};
-use tokio::time::{Instant, interval, sleep_until, timeout};
+use tokio::time::{Instant, interval, sleep, sleep_until, timeout};
 use vocab::ids::{NodeName, Phase, Role};
 use vocab::time::TrialTime;
 use vocab::units::Span;
@@ -23,6 +23,7 @@ use super::breakdown::Symptoms;
 use super::deploy::Deployment;
 use super::error::TrialError;
 use super::events::{TrialObserver, TrialUpdate};
+use super::exits::RESTART_GRACE;
 use super::fault::{ActiveFaults, FaultRunner, MemberRoles, SwitchedFault};
 use super::objection::Objection;
 use super::own_metrics::MetricPolls;
@@ -42,6 +43,9 @@ const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long to wait for the last samples.
 const LAST_SAMPLE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// How often a member is asked whether its server is back after the load.
+const RESTART_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The state of a trial's main loop, apart from the load.
 pub(super) struct TrialContext<'a> {
@@ -256,7 +260,27 @@ pub(super) async fn drive(
     {
         heard?;
     }
+    await_restarts(&mut observer, deployment).await?;
     Ok(observer.invalid_reasons())
+}
+
+/// Waits for the allowed restarts that are under way when the load ends, because they look like crashes until they finish.
+async fn await_restarts(
+    observer: &mut TrialObserver<'_>,
+    deployment: &Deployment,
+) -> Result<(), TrialError> {
+    let deadline = Instant::now() + RESTART_GRACE;
+    for member in &deployment.members {
+        let node = member.node().name();
+        while observer.exits.awaits_restart(node)
+            && member.process.exit().is_none()
+            && Instant::now() < deadline
+        {
+            sleep(RESTART_POLL_INTERVAL).await;
+            observer.child_exits(node, member.children().await?)?;
+        }
+    }
+    Ok(())
 }
 
 /// Runs each fault by its own schedule, but those of a paired phase together, window by window.

@@ -17,6 +17,10 @@ use crate::agent::wire::{ChildExit, ChildReport, ExitCause, LogLengths};
 /// A probe or a client may fail because of the exit of a member this long before its agent reports it.
 pub(super) const REPORTED_WITHIN: Duration = Duration::from_millis(300);
 
+/// How long after the load an allowed restart may finish. A longer time would suit slower supervisors, but every trial whose
+/// server stays down waits for all of it.
+pub(super) const RESTART_GRACE: Duration = Duration::from_secs(30);
+
 /// A main process that ends this soon after its child merely passes that exit on, as a wrapper script does.
 const PASSED_ON_WITHIN: Duration = Duration::from_secs(2);
 
@@ -179,13 +183,20 @@ impl Exits {
         self.with(Some(reaction))
     }
 
-    /// Returns whether this exit would have been allowed if another server had listened before the load ended.
+    /// Returns whether this exit would have been allowed if another server had listened in its place.
     pub(super) fn lacks_restart(&self, exit: &MemberExit) -> bool {
         let mut restarted = exit.clone();
         if let Some(child) = &mut restarted.child {
             child.is_replaced = true;
         }
         self.reaction(exit).is_none() && self.reaction(&restarted).is_some()
+    }
+
+    /// Returns whether a restart could still excuse this member's first unexpected exit.
+    pub(super) fn awaits_restart(&self, node: &NodeName) -> bool {
+        self.unexpected()
+            .iter()
+            .any(|exit| exit.node == *node && self.lacks_restart(exit))
     }
 
     /// Returns whether this member has stopped, as its fault allows.
@@ -285,6 +296,7 @@ mod tests {
                 .iter()
                 .any(|exit| exits.lacks_restart(exit));
             assert_eq!(lacks_restart, allowed == Restart && !is_replaced);
+            assert_eq!(exits.awaits_restart(&node), lacks_restart);
             assert_eq!(exits.allowed(allowed).len(), usize::from(is_allowed));
         }
     }

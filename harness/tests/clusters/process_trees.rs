@@ -8,7 +8,8 @@ use crate::validity::{REDIS, described, script};
 fn experiment(lab: &Lab, start: &str, fields: &str) -> String {
     let events = lab.out().join("trials/own/1/events.csv");
     let start = script(&format!(
-        "ulimit -c 0; await_fault() {{ until grep -q fault-effective {}; do sleep 0.1; done; }}; {start}",
+        "ulimit -c 0; await_event() {{ until grep -q $1 {}; do sleep 0.1; done; }}; \
+         await_fault() {{ await_event fault-effective; }}; {start}",
         events.display()
     ));
     let rest = format!(
@@ -53,6 +54,23 @@ fn measures_through_an_allowed_restart_and_ignores_routine_exits() {
         .says(&["the system restarted a server on s1"]);
     let trials = lab.results().completed_trials().unwrap();
     assert_eq!(trials[0].allowed_exits.len(), 1, "{ended}");
+}
+
+#[test]
+fn a_restart_that_outlasts_the_load_is_no_crash() {
+    let Some(lab) = lab("laterestart") else {
+        return;
+    };
+    let start = format!(
+        "{REDIS} & await_event fault-cleared; sleep 2; kill $!; wait; await_event load-ended; sleep 2; {REDIS} & wait"
+    );
+    let body = experiment(&lab, &start, "allow: [restart]")
+        .replace("fault: 4s", "fault: 4s, recovery: 5s");
+    let ended = lab.start(&body).end();
+    ended
+        .expect(0)
+        .says(&["the system restarted a server on s1"])
+        .never_says(&["crashed"]);
 }
 
 #[test]
