@@ -12,9 +12,14 @@ pub enum LoadError {
         /// The error from the last server, if there was one.
         failure: Option<String>,
     },
-    /// The load needs the leader, but none was found. This holds each server's response.
-    #[error("none of the servers says that it leads: {0}")]
-    NoLeader(String),
+    /// The load needs the leader, but none was found.
+    #[error("none of the servers says that it leads: {answers}")]
+    NoLeader {
+        /// Each server's response.
+        answers: String,
+        /// Whether a server denied the permission to ask.
+        is_denied: bool,
+    },
     /// Not all clients were served.
     #[error("{0}")]
     Unserved(String),

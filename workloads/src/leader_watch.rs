@@ -102,9 +102,7 @@ impl<F: AsyncFnMut(SocketAddr) -> io::Result<bool>> WatchedMembers<F> {
         loop {
             match self.find(0) {
                 Ok(leader) => return Ok(leader),
-                Err(answers) if Instant::now() > give_up => {
-                    return Err(LoadError::NoLeader(answers.join("; ")));
-                }
+                Err(error) if Instant::now() > give_up => return Err(error),
                 Err(_) => std::thread::sleep(INTERVAL / 5),
             }
         }
@@ -129,7 +127,8 @@ impl<F: AsyncFnMut(SocketAddr) -> io::Result<bool>> WatchedMembers<F> {
     }
 
     /// Polls the members in turn, starting at `first`, and returns the first that claims to lead. The error lists each response.
-    fn find(&mut self, first: usize) -> Result<usize, Vec<String>> {
+    fn find(&mut self, first: usize) -> Result<usize, LoadError> {
+        let mut is_denied = false;
         let (count, mut answers) = (self.servers.len(), Vec::new());
         for index in (first..first + count).map(|index| index % count) {
             let server = self.servers[index];
@@ -137,11 +136,17 @@ impl<F: AsyncFnMut(SocketAddr) -> io::Result<bool>> WatchedMembers<F> {
             let answer = match self.runtime.block_on(answer) {
                 Ok(Ok(true)) => return Ok(index),
                 Ok(Ok(false)) => "it does not lead".to_owned(),
-                Ok(Err(reason)) => reason.to_string(),
+                Ok(Err(reason)) => {
+                    is_denied |= reason.kind() == io::ErrorKind::PermissionDenied;
+                    reason.to_string()
+                }
                 Err(_) => format!("no answer within {ANSWER_TIMEOUT:?}"),
             };
             answers.push(format!("{server}: {answer}"));
         }
-        Err(answers)
+        Err(LoadError::NoLeader {
+            answers: answers.join("; "),
+            is_denied,
+        })
     }
 }

@@ -20,9 +20,15 @@ pub(super) struct CalibrateArgs {
 
 impl CalibrateArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
-        let Calibration { yaml, proposed } = Calibration::of(&self.runs.read()?, &self.metric);
+        let Calibration {
+            yaml,
+            proposed,
+            lines,
+        } = Calibration::of(&self.runs.read()?, &self.metric);
         if proposed == 0 {
-            let reasons = yaml.trim_start_matches("expect:");
+            let reasons = lines
+                .iter()
+                .fold("\n".to_owned(), |text, line| text + line + "\n");
             output::print_error(&format!(
                 "nothing to propose: bounds need valid trials with a fault phase{reasons}"
             ));

@@ -18,6 +18,8 @@ pub struct Calibration {
     pub yaml: String,
     /// The number of proposed expectations.
     pub proposed: usize,
+    /// The lines of the section below its key. Without any expectation, they are the comments that say why.
+    pub lines: Vec<String>,
 }
 
 impl Calibration {
@@ -52,7 +54,7 @@ impl Calibration {
         samples.retain(|(target, ..), _| !crashed.contains_key(target));
         // Each bound is judged in each cell of its target, so the error probability is divided among all these checks.
         let error = ERROR_PROBABILITY / samples.values().map(BTreeMap::len).sum::<usize>() as f64;
-        let (mut lines, mut proposed) = (vec!["expect:".to_owned()], 0);
+        let (mut lines, mut proposed) = (Vec::<String>::new(), 0);
         lines.extend(
             crashed
                 .iter()
@@ -78,8 +80,11 @@ impl Calibration {
             });
         }
         Calibration {
-            yaml: lines.join("\n") + "\n",
+            yaml: lines
+                .iter()
+                .fold("expect:\n".to_owned(), |yaml, line| yaml + line + "\n"),
             proposed,
+            lines,
         }
     }
 }

@@ -7,7 +7,7 @@ use vocab::time::{Monotonic, Wall};
 use super::histograms::Histograms;
 use super::interval_builder::IntervalBuilder;
 use super::listener::StatusCollector;
-use super::process::{LoadProcess, ProcessEvent};
+use super::process::{LoadProcess, ProcessEvent, ProgramExit};
 use super::spec::CommandLoad;
 use crate::clock;
 use crate::error::LoadError;
@@ -112,8 +112,8 @@ fn prepare(
     let end = loop {
         match process.next(deadline)? {
             ProcessEvent::Line(_) => {}
-            ProcessEvent::End(end) if end == "exit code 0" => return Ok(()),
-            ProcessEvent::End(end) => break end,
+            ProcessEvent::End(ProgramExit::Code(0)) => return Ok(()),
+            ProcessEvent::End(end) => break end.to_string(),
             ProcessEvent::Nothing => break format!("not done within {}", command.start_within),
         }
     };

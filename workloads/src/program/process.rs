@@ -1,4 +1,5 @@
 use std::collections::{BTreeMap, VecDeque};
+use std::fmt;
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::os::fd::{AsFd, OwnedFd};
@@ -49,8 +50,24 @@ pub(crate) enum ProcessEvent {
     Line(PrintedLine),
     /// The deadline passed.
     Nothing,
-    /// The program exited. The text describes its exit status.
-    End(String),
+    /// The program exited.
+    End(ProgramExit),
+}
+
+/// How a program ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ProgramExit {
+    Code(i32),
+    Signal(Signal),
+}
+
+impl fmt::Display for ProgramExit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ProgramExit::Code(code) => write!(f, "exit code {code}"),
+            ProgramExit::Signal(signal) => write!(f, "signal {signal}"),
+        }
+    }
 }
 
 /// A line of output without its terminator, which is a newline or a carriage return.
@@ -145,12 +162,12 @@ impl<'a> LoadProcess<'a> {
         Ok(())
     }
 
-    /// Describes the exit status if the program has exited. The process is not reaped until drop, so its PID cannot be reused.
-    fn end(&self) -> io::Result<Option<String>> {
+    /// Returns the exit status if the program has exited. The process is not reaped until drop, so its PID cannot be reused.
+    fn end(&self) -> io::Result<Option<ProgramExit>> {
         let flags = WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT;
         Ok(match waitid(Id::Pid(self.pid()), flags)? {
-            WaitStatus::Exited(_, code) => Some(format!("exit code {code}")),
-            WaitStatus::Signaled(_, signal, _) => Some(format!("signal {signal}")),
+            WaitStatus::Exited(_, code) => Some(ProgramExit::Code(code)),
+            WaitStatus::Signaled(_, signal, _) => Some(ProgramExit::Signal(signal)),
             _ => None,
         })
     }
@@ -267,7 +284,7 @@ mod tests {
             match process.next(deadline).unwrap() {
                 ProcessEvent::Line(line) => lines.push(line.text),
                 ProcessEvent::Nothing => panic!("it does not end"),
-                ProcessEvent::End(end) => break end,
+                ProcessEvent::End(end) => break end.to_string(),
             }
         };
         drop(process);

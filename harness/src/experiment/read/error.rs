@@ -27,7 +27,7 @@ pub(super) enum ReadErrorKind {
     Message(String),
     /// The value has the wrong type.
     Type {
-        found: String,
+        found: FoundValue,
         expected: String,
     },
     UnknownField {
@@ -50,6 +50,42 @@ pub(super) enum ReadErrorKind {
     ChoiceWithSettings(String),
     /// The value was invalid and has already been removed.
     Pruned,
+}
+
+/// A value of the wrong type.
+#[derive(Debug)]
+pub(super) enum FoundValue {
+    Nothing,
+    Unsigned(u64),
+    /// The description of any other value.
+    Other(String),
+}
+
+impl From<Unexpected<'_>> for FoundValue {
+    fn from(found: Unexpected<'_>) -> FoundValue {
+        FoundValue::Other(match found {
+            Unexpected::Unit => return FoundValue::Nothing,
+            Unexpected::Unsigned(number) => return FoundValue::Unsigned(number),
+            Unexpected::Signed(number @ 0..) => return FoundValue::Unsigned(number.unsigned_abs()),
+            Unexpected::Signed(number) => format!("`{number}`"),
+            Unexpected::Bool(truth) => format!("`{truth}`"),
+            Unexpected::Float(number) => format!("`{number}`"),
+            Unexpected::Str(text) => format!("the text `{text}`"),
+            Unexpected::Seq => "a list".to_owned(),
+            Unexpected::Map | Unexpected::StructVariant => "a map".to_owned(),
+            other => other.to_string(),
+        })
+    }
+}
+
+impl fmt::Display for FoundValue {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            FoundValue::Nothing => f.write_str("nothing"),
+            FoundValue::Unsigned(number) => write!(f, "`{number}`"),
+            FoundValue::Other(description) => f.write_str(description),
+        }
+    }
 }
 
 impl ReadError {
@@ -120,19 +156,8 @@ impl de::Error for ReadError {
 }
 
 fn wrong_type(found: Unexpected<'_>, expected: &dyn Expected) -> ReadError {
-    let found = match found {
-        Unexpected::Unit => "nothing".to_owned(),
-        Unexpected::Bool(truth) => format!("`{truth}`"),
-        Unexpected::Unsigned(number) => format!("`{number}`"),
-        Unexpected::Signed(number) => format!("`{number}`"),
-        Unexpected::Float(number) => format!("`{number}`"),
-        Unexpected::Str(text) => format!("the text `{text}`"),
-        Unexpected::Seq => "a list".to_owned(),
-        Unexpected::Map | Unexpected::StructVariant => "a map".to_owned(),
-        other => other.to_string(),
-    };
     ReadError::new(ReadErrorKind::Type {
-        found,
+        found: found.into(),
         expected: expected.to_string(),
     })
 }

@@ -1,6 +1,6 @@
 use vocab::problem::nearest;
 
-use super::error::{PathStep, ReadError, ReadErrorKind, ValidNames};
+use super::error::{FoundValue, PathStep, ReadError, ReadErrorKind, ValidNames};
 use crate::experiment::diagnostic::Diagnostic;
 use crate::experiment::document::{MapEntry, SourceSpan, YamlNode};
 
@@ -14,8 +14,8 @@ pub(super) fn explain(root: &YamlNode, error: &ReadError) -> Diagnostic {
             let expected = in_plain_words(expected, found);
             let problem = Diagnostic::new(span, format!("found {found}, expected {expected}"))
                 .label(format!("expected {expected}"));
-            match (found.as_str(), expected) {
-                ("nothing", MAP) => problem.help("write `{}` for the defaults"),
+            match (found, expected) {
+                (FoundValue::Nothing, MAP) => problem.help("write `{}` for the defaults"),
                 _ => problem,
             }
         }
@@ -111,11 +111,8 @@ fn list(names: ValidNames) -> String {
 const MAP: &str = "a map";
 
 /// Replaces the names of Rust types in serde's messages.
-fn in_plain_words<'a>(expected: &'a str, found: &str) -> &'a str {
-    let too_large = found
-        .trim_matches('`')
-        .parse()
-        .is_ok_and(|number: u64| number > u64::from(u32::MAX));
+fn in_plain_words<'a>(expected: &'a str, found: &FoundValue) -> &'a str {
+    let too_large = matches!(found, FoundValue::Unsigned(number) if *number > u64::from(u32::MAX));
     match expected {
         "a nonzero u8" => "a whole number from 1 to 255",
         "a nonzero u32" if too_large => "a whole number from 1 to 4294967295",

@@ -1,4 +1,3 @@
-use std::io;
 use std::time::Duration;
 
 use super::caller::Caller;
@@ -57,14 +56,16 @@ fn watch_leader(job: &LoadJob) -> Result<Option<LeaderWatch>, LoadError> {
     let connector = Connector::with(&job.credentials, ANSWER_TIMEOUT)?;
     let leads = async move |server| {
         let status = member_status_by(&connector, server).await;
-        Ok(status.map_err(io::Error::other)?.is_leader())
+        Ok(status?.is_leader())
     };
     LeaderWatch::if_wanted(job, leads).map_err(with_remedy)
 }
 
 fn with_remedy(mut error: LoadError) -> LoadError {
-    if let LoadError::NoLeader(answers) = &mut error
-        && answers.contains("permission denied")
+    if let LoadError::NoLeader {
+        answers,
+        is_denied: true,
+    } = &mut error
     {
         answers.push_str(
             "; etcd 3.6.0 to 3.6.11 report the leader only to users with the role `root`: use such a user, or leave out \
@@ -80,12 +81,18 @@ mod tests {
 
     #[test]
     fn a_denied_leader_query_suggests_a_remedy() {
-        let said = |answer: &str| with_remedy(LoadError::NoLeader(answer.to_owned())).to_string();
-        let refused = said("127.0.0.1:2379: etcdserver: permission denied");
+        let said = |answer: &str, is_denied| {
+            with_remedy(LoadError::NoLeader {
+                answers: answer.to_owned(),
+                is_denied,
+            })
+            .to_string()
+        };
+        let refused = said("127.0.0.1:2379: etcdserver: permission denied", true);
         assert!(
             refused.contains("permission denied; etcd 3.6.0 to 3.6.11"),
             "{refused}"
         );
-        assert!(!said("127.0.0.1:2379: it does not lead").contains("root"));
+        assert!(!said("127.0.0.1:2379: it does not lead", false).contains("root"));
     }
 }

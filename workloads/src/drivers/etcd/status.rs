@@ -1,3 +1,4 @@
+use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -36,19 +37,21 @@ impl MemberStatus {
 /// # Errors
 /// Fails if the member cannot be queried.
 pub async fn member_status(server: SocketAddr) -> Result<MemberStatus, String> {
-    member_status_by(&Connector::new(CONNECT_TIMEOUT), server).await
+    member_status_by(&Connector::new(CONNECT_TIMEOUT), server)
+        .await
+        .map_err(|error| error.to_string())
 }
 
 /// Queries a member's status with the credentials of `connector`.
 pub(crate) async fn member_status_by(
     connector: &Connector,
     server: SocketAddr,
-) -> Result<MemberStatus, String> {
+) -> io::Result<MemberStatus> {
     let mut client = connector.lazy(server);
-    let response = client.status().await.map_err(|status| {
-        let reason = reason(&status);
-        format!("etcd at {server} could not be polled: {reason}")
-    })?;
+    let response = client
+        .status()
+        .await
+        .map_err(|status| poll_error(server, &status))?;
     let header = response.header.unwrap_or_default();
     let member = header.member_id;
     Ok(MemberStatus {
@@ -59,6 +62,19 @@ pub(crate) async fn member_status_by(
         term: response.raft_term,
         version: response.version,
     })
+}
+
+fn poll_error(server: SocketAddr, status: &tonic::Status) -> io::Error {
+    let reason = reason(status);
+    let kind = if reason.contains("permission denied") {
+        io::ErrorKind::PermissionDenied
+    } else {
+        io::ErrorKind::Other
+    };
+    io::Error::new(
+        kind,
+        format!("etcd at {server} could not be polled: {reason}"),
+    )
 }
 
 /// Extracts the alarms of `member` from the errors in a status, such as `memberID:1234 alarm:NOSPACE`. The number of spaces
@@ -79,6 +95,22 @@ fn alarms(errors: &[String], member: u64) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_denied_poll_has_its_own_kind() {
+        let kind = |message: &str| {
+            poll_error(
+                ([127, 0, 0, 1], 2379).into(),
+                &tonic::Status::unknown(message),
+            )
+            .kind()
+        };
+        assert_eq!(
+            kind("etcdserver: permission denied"),
+            io::ErrorKind::PermissionDenied
+        );
+        assert_eq!(kind("etcdserver: no leader"), io::ErrorKind::Other);
+    }
 
     #[test]
     fn alarms_are_filtered_by_member() {

@@ -52,7 +52,7 @@ pub async fn member_role(server: SocketAddr) -> io::Result<Option<Role>> {
     let (mut exchange, _) = Exchange::open::<RethinkdbProtocol>(server).await?;
     let own = ask(&mut exchange, &json!([SERVER_INFO])).await?;
     let status = match evaluate(&mut exchange, &json!([STATUS, [table("depbench", "kv")]])).await {
-        Err(error) if error.to_string().contains("does not exist") => Value::Null,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Value::Null,
         status => status?,
     };
     let role = status["shards"][0]["primary_replicas"]
@@ -81,7 +81,16 @@ async fn ask(exchange: &mut Exchange, query: &Value) -> io::Result<Value> {
     let response = exchange.ask(&request, first_response).await?;
     let result = response.results[0].clone();
     match response.kind {
-        FIRST_ERROR.. => Err(io::Error::other(result.to_string())),
+        FIRST_ERROR.. => {
+            let message = result.to_string();
+            // RethinkDB has one error code for a missing table and a missing primary.
+            let kind = if message.contains("does not exist") {
+                io::ErrorKind::NotFound
+            } else {
+                io::ErrorKind::Other
+            };
+            Err(io::Error::new(kind, message))
+        }
         _ => Ok(result),
     }
 }
