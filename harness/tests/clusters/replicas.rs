@@ -172,8 +172,36 @@ fn a_copilot_member_without_its_log_is_refused_and_can_be_replaced() {
     seen.assert_linearizable();
 }
 
+#[test]
+fn copilot_members_with_different_fast_quorums_refuse_each_other() {
+    for (most, other) in [("all-but-one", "majority"), ("majority", "all-but-one")] {
+        let lab = Lab::new("quorums");
+        let target = TargetSpec::DepfastCopilot(DepfastCopilot::default());
+        let group = Group::stopped(&lab, "copilot", target, 5);
+        let spawn = |index, quorum: &str| group.spawn(index, &["--fast-quorum", quorum]);
+        let minority = [3, 4].map(|index| spawn(index, other));
+        let [pilot, _copilot, _follower] = [0, 1, 2].map(|index| spawn(index, most));
+        for replica in minority {
+            let refusal = format!("most members of the group run with `--fast-quorum {most}`");
+            replica.end().expect(4).says(&[&refusal]);
+        }
+        wait_until("the majority serves", || {
+            ask(group.clients()[0], "INCR n").is_ok_and(|reply| reply.starts_with(':'))
+        });
+
+        pilot.kill();
+        let refusal = format!("the log was written with `--fast-quorum {most}`");
+        spawn(0, other).end().expect(4).says(&[&refusal]);
+    }
+}
+
 fn info(replica: SocketAddr) -> io::Result<String> {
+    ask(replica, "INFO")
+}
+
+fn ask(replica: SocketAddr, command: &str) -> io::Result<String> {
     let mut stream = TcpStream::connect(replica)?;
-    stream.write_all(b"INFO\r\nQUIT\r\n")?;
+    stream.set_read_timeout(Some(TIMEOUT.duration()))?;
+    stream.write_all(format!("{command}\r\nQUIT\r\n").as_bytes())?;
     io::read_to_string(stream)
 }

@@ -12,7 +12,7 @@ use super::lab::Lab;
 use super::program::Program;
 use super::wait_for;
 
-/// Three durable replicas, whose data directories survive restarts.
+/// Durable replicas, whose data directories survive restarts.
 pub struct Group<'a> {
     lab: &'a Lab,
     /// The system's name in `depbench serve`.
@@ -24,25 +24,36 @@ pub struct Group<'a> {
 }
 
 impl<'a> Group<'a> {
+    /// Starts three replicas.
     pub fn start(lab: &'a Lab, system: &'static str, target: TargetSpec) -> Group<'a> {
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .build()
-            .unwrap();
-        let mut group = Group {
-            lab,
-            system,
-            target,
-            members: (0..3)
-                .map(|_| (reserve_address(), reserve_address()))
-                .collect(),
-            replicas: (0..3).map(|_| None).collect(),
-            runtime,
-        };
+        let mut group = Group::stopped(lab, system, target, 3);
         for index in 0..3 {
             group.start_replica(index);
         }
         group
+    }
+
+    /// Reserves the addresses of `size` replicas, and starts none of them.
+    pub fn stopped(
+        lab: &'a Lab,
+        system: &'static str,
+        target: TargetSpec,
+        size: usize,
+    ) -> Group<'a> {
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()
+            .unwrap();
+        Group {
+            lab,
+            system,
+            target,
+            members: (0..size)
+                .map(|_| (reserve_address(), reserve_address()))
+                .collect(),
+            replicas: (0..size).map(|_| None).collect(),
+            runtime,
+        }
     }
 
     pub fn start_replica(&mut self, index: usize) {
