@@ -2,7 +2,6 @@
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
 
-#[expect(dead_code, reason = "these tests need no events")]
 mod support;
 
 use depbench_results as results;
@@ -149,4 +148,60 @@ fn requests_that_waited_for_the_end_of_the_fault_count_in_it() {
         "holds",
         "1.000x",
     );
+}
+
+#[test]
+fn an_outage_continues_while_clients_restart_if_they_fail_again() {
+    // Requests time out in second 2, the clients are missing until second 6, and `then` is how their next requests fail.
+    let outages = |then: Option<ErrorKind>, cleared: f64| {
+        let run = run();
+        let setup = TrialSetup {
+            phases: PhaseSpan::in_turn([
+                (Phase::Baseline, Span::seconds(2)),
+                (Phase::Fault, Span::seconds(10)),
+            ]),
+            ..setup("etcd", 1)
+        };
+        let mut writer = run.trial(setup, wall()).unwrap();
+        for start in 0..12 {
+            let (ok, error) = match start {
+                2 => (0, Some(ErrorKind::Timeout)),
+                3..6 => (0, None),
+                6 if then.is_some() => (0, then),
+                _ => (100, None),
+            };
+            let phase = if start < 2 {
+                Phase::Baseline
+            } else {
+                Phase::Fault
+            };
+            let mut interval = second(phase, f64::from(start), &vec![1000; ok]);
+            interval.errors.extend(error.map(|kind| (kind, 2)));
+            writer.interval(&interval).unwrap();
+        }
+        for (at, kind) in [
+            (3.0, EventKind::ClientsMissing),
+            (6.0, EventKind::ClientsBack),
+            (cleared, EventKind::FaultCleared),
+        ] {
+            writer.event(&event(at, kind)).unwrap();
+        }
+        writer.finish(Validity::Valid, wall()).unwrap();
+        let analysis = Analysis::of(&run).unwrap();
+        let outages = &analysis.cells[0]
+            .valid_trials()
+            .next()
+            .unwrap()
+            .effects
+            .unavailable;
+        Vec::from_iter(
+            outages
+                .iter()
+                .map(|outage| outage.length.duration().as_secs()),
+        )
+    };
+    assert_eq!(outages(Some(ErrorKind::Timeout), 12.0), [5]);
+    assert_eq!(outages(None, 12.0), [1]);
+    assert_eq!(outages(Some(ErrorKind::Connection), 12.0), [1, 1]);
+    assert_eq!(outages(Some(ErrorKind::Timeout), 4.0), [1, 1]);
 }

@@ -1,13 +1,14 @@
 //! Time in which depbench was restarting its clients. It counts neither for nor against the target.
 
 use std::collections::BTreeSet;
+use std::ops::Bound::{Excluded, Included};
 use std::ops::Range;
 use std::time::Duration;
 
 use vocab::time::TrialTime;
 
 use super::fault_activity::tolerated_overhang;
-use crate::record::{EventKind, IntervalRow, TrialEvent, WindowRecord};
+use crate::record::{ErrorKind, EventKind, IntervalRow, TrialEvent, WindowRecord};
 
 /// The intervals that were left out, in the order of time.
 #[derive(Debug, Clone, Default)]
@@ -22,8 +23,40 @@ fn overlap(a: &Range<TrialTime>, b: &Range<TrialTime>) -> Duration {
     Duration::from_nanos(nanos.max(0) as u64)
 }
 
+/// The times between two intervals with failures of the target, in which nothing succeeded and no fault ended.
+fn continued_outages(rows: &[IntervalRow], events: &[TrialEvent]) -> Vec<Range<TrialTime>> {
+    // An adapter that exits or cannot start causes these errors by itself.
+    let is_of_target =
+        |kind: &ErrorKind| !matches!(kind, ErrorKind::Connection | ErrorKind::Protocol);
+    let has_failed = |row: &&IntervalRow| {
+        row.errors
+            .iter()
+            .any(|(kind, count)| *count > 0 && is_of_target(kind))
+    };
+    let failures = BTreeSet::from_iter(rows.iter().filter(has_failed).map(|row| row.start));
+    let successes = rows.iter().filter(|row| row.ok > 0).map(|row| row.start);
+    let switches = events.iter().filter(|event| {
+        matches!(
+            event.kind,
+            EventKind::FaultCleared | EventKind::WindowStarted
+        )
+    });
+    let breaks = BTreeSet::from_iter(successes.chain(switches.map(|event| event.at)));
+    let pairs = failures.iter().zip(failures.iter().skip(1));
+    pairs
+        .filter(|(first, next)| {
+            breaks
+                .range((Excluded(**first), Included(**next)))
+                .next()
+                .is_none()
+        })
+        .map(|(first, next)| *first..*next)
+        .collect()
+}
+
 impl LostTime {
     /// Removes the intervals that lacked clients. Those with failures stay: the timeouts that led to a restart are the target's.
+    /// So do those within an outage that the restarted clients found unchanged.
     pub(super) fn extract(rows: &mut Vec<IntervalRow>, events: &[TrialEvent]) -> LostTime {
         // Sorting may pair the start of one worker's gap with the end of another's, which covers the same time.
         let [starts, ends] = [EventKind::ClientsMissing, EventKind::ClientsBack].map(|kind| {
@@ -42,11 +75,13 @@ impl LostTime {
                 .filter(|row| row.error_count() > 0)
                 .map(|row| row.start),
         );
+        let outages = continued_outages(rows, events);
         let time = |row: &IntervalRow| row.start..row.start.plus(row.length);
         let lost = rows.extract_if(.., |row| {
             let tolerated = tolerated_overhang(row.length.duration());
             !failed.contains(&row.start)
                 && gaps.iter().any(|gap| overlap(gap, &time(row)) > tolerated)
+                && !outages.iter().any(|outage| outage.contains(&row.start))
         });
         let mut lost = Vec::from_iter(lost.map(|row| time(&row)));
         lost.sort_by_key(|time| time.start);
