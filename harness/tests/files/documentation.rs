@@ -82,3 +82,25 @@ fn every_fault_has_a_page_with_a_valid_example() {
         }
     }
 }
+
+/// The script runs only for a release, so nothing else notices when the manual or the help changes its layout.
+#[test]
+fn the_release_script_finds_the_commands_and_the_examples() {
+    let folder = tempfile::tempdir().unwrap();
+    let programs = Path::new(env!("CARGO_BIN_EXE_depbench")).parent().unwrap();
+    let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap());
+    let output = std::process::Command::new(repository("harness/tests/released/describe.sh"))
+        .arg(repository(""))
+        .env("PATH", path)
+        .current_dir(&folder)
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{output:?}");
+    for file in [
+        "help/depbench.bench.aa.txt",
+        "help/depbench.serve.raft.txt",
+        "experiments/slow-cpu.txt",
+    ] {
+        assert!(folder.path().join(file).is_file(), "{file}");
+    }
+}

@@ -21,21 +21,8 @@ export DEPBENCH_STATE_DIR=$work/state
 ln -s "$program" "$work/depbench"
 PATH=$work:$PATH
 
-# The help of a command, and of all below it.
-help() {
-    local file verb
-    file=help/$(IFS=. && echo "depbench${*:+.$*}").txt
-    depbench "$@" --help >"$file"
-    for verb in $(sed -nE '/^Commands:/,/^$/s/^  ([a-z]+)( .*|$)/\1/p' "$file"); do
-        [ "$verb" = help ] || help "$@" "$verb"
-    done
-}
-mkdir help
-help
-depbench list >list.txt
-
 # Runs: the results but for what is drawn from them, and the names of all files.
-mkdir ansible experiments runs
+mkdir experiments runs
 run() { # name; standard input has the rest of the experiment
     { echo "name: $1" && cat; } >"experiments/$1.yaml"
     depbench run --quiet --out "runs/$1" "experiments/$1.yaml"
@@ -71,17 +58,7 @@ expect:
   - {of: throughput, at_least: 0.5x}
 END
 
-# The plans of these, of the release's own experiments, and of those that its manual shows.
-awk '/^```/ { file = "" }
-    before == "```yaml" && /^name: / { file = "experiments/" $2 ".yaml" }
-    file { print >file }
-    { before = $0 }' "$source"/docs/*.md "$source"/docs/faults/*.md
-cp "$source"/experiments/*.yaml experiments
-cp "$source/ansible/inventory.example.yml" ansible
-for file in experiments/*.yaml; do
-    depbench plan "$file" >"${file%yaml}txt"
-done
-depbench schema >experiments/depbench.schema.json
+"$(dirname "$0")/describe.sh" "$source"
 
 # How commands end that need no cluster, one after the other in a copy of this folder.
 cp -r experiments runs "$work"
