@@ -11,7 +11,7 @@ use nix::sys::socket::{
     AddressFamily, MsgFlags, SockFlag, SockProtocol, SockType, recv, send, socket,
 };
 
-use crate::netlink::{HEADER, attributes, split};
+use crate::netlink::{Message, attributes, split};
 
 /// The older form of the request. Unlike the newer one, it lists both versions of IP in a single pass over the kernel's table.
 const TCPDIAG_GETSOCK: u16 = 18;
@@ -82,7 +82,7 @@ impl Connections {
     }
 
     fn ask(&mut self, id: Option<ConnectionId>) -> io::Result<Vec<Connection>> {
-        send(self.fd.as_raw_fd(), &request(id), MsgFlags::empty())?;
+        send(self.fd.as_raw_fd(), request(id).bytes(), MsgFlags::empty())?;
         let mut found = Vec::new();
         loop {
             let length = recv(self.fd.as_raw_fd(), &mut self.buffer, MsgFlags::empty())?;
@@ -106,26 +106,16 @@ impl Connections {
 }
 
 /// A netlink header and an `inet_diag_req`.
-fn request(id: Option<ConnectionId>) -> Vec<u8> {
+fn request(id: Option<ConnectionId>) -> Message {
     let flags = libc::NLM_F_REQUEST | if id.is_none() { libc::NLM_F_DUMP } else { 0 };
     let ConnectionId(family, socket) = id.unwrap_or(ConnectionId(libc::AF_INET as u8, [0; 48]));
     let extensions = 1 << (INET_DIAG_INFO - 1) | 1 << (INET_DIAG_SKMEMINFO - 1);
-    let body = [
-        &[family, 0, 0, extensions][..],
-        &socket,
-        &ESTABLISHED.to_ne_bytes(),
-        &[0; 4],
-    ]
-    .concat();
-    let length = ((HEADER + body.len()) as u32).to_ne_bytes();
-    [
-        &length[..],
-        &TCPDIAG_GETSOCK.to_ne_bytes(),
-        &(flags as u16).to_ne_bytes(),
-        &[0; 8],
-        &body,
-    ]
-    .concat()
+    let mut message = Message::new(TCPDIAG_GETSOCK, flags);
+    message.append(&[family, 0, 0, extensions]);
+    message.append(&socket);
+    message.append(&ESTABLISHED.to_ne_bytes());
+    message.append(&[0; 4]);
+    message
 }
 
 /// Reads an `inet_diag_msg` and the attributes that follow it.

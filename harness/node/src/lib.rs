@@ -30,7 +30,7 @@ pub mod links;
 pub mod loopdisk;
 mod mount;
 pub mod namespace;
-mod netlink;
+pub mod netlink;
 pub mod netns;
 pub mod procfs;
 pub mod swapdisk;

@@ -10,9 +10,9 @@ use std::os::fd::{AsRawFd, BorrowedFd};
 
 pub use name::LinkName;
 
+use crate::netlink::Message;
 use crate::netns::NetNs;
 use crate::tool::tc::{self, Parent, Preference, QdiscHandle};
-use message::RouteMessage;
 use socket::RouteSocket;
 
 /// Manages the links of one network namespace. It stays bound to that namespace even if the thread enters another.
@@ -48,13 +48,13 @@ impl Links {
         peer: &LinkName,
         into: BorrowedFd<'_>,
     ) -> Result<(), LinkError> {
-        let mut message = RouteMessage::link(libc::RTM_NEWLINK, 0, message::CREATE);
+        let mut message = message::link(libc::RTM_NEWLINK, 0, message::CREATE);
         message.text(libc::IFLA_IFNAME, name.as_str());
         message.nested(libc::IFLA_LINKINFO, |info| {
             info.text(libc::IFLA_INFO_KIND, "veth");
             info.nested(libc::IFLA_INFO_DATA, |data| {
                 data.nested(message::VETH_INFO_PEER, |end| {
-                    end.link_header(0);
+                    end.append(&message::link_header(0, 0));
                     end.text(libc::IFLA_IFNAME, peer.as_str());
                     end.number(libc::IFLA_NET_NS_FD, into.as_raw_fd() as u32);
                 });
@@ -68,8 +68,7 @@ impl Links {
     /// # Errors
     /// `ENODEV` if there is no such link.
     pub fn set_up(&self, name: &LinkName) -> Result<(), LinkError> {
-        let mut message = RouteMessage::link(libc::RTM_NEWLINK, self.index(name)?, 0);
-        message.link_flags(libc::IFF_UP as u32);
+        let message = message::link_up(self.index(name)?);
         self.call(message, || format!("set link {name} up"))
     }
 
@@ -84,9 +83,9 @@ impl Links {
         prefix: u8,
     ) -> Result<(), LinkError> {
         let index = self.index(name)?;
-        let mut message = RouteMessage::address(index, address, prefix);
-        message.address_attribute(libc::IFA_LOCAL, address);
-        message.address_attribute(libc::IFA_ADDRESS, address);
+        let mut message = message::address(index, address, prefix);
+        message.address(libc::IFA_LOCAL, address);
+        message.address(libc::IFA_ADDRESS, address);
         self.call(message, || {
             format!("give {address}/{prefix} to link {name}")
         })
@@ -97,11 +96,11 @@ impl Links {
     /// # Errors
     /// `ENETUNREACH` if the gateway itself cannot be reached.
     pub fn add_route(&self, network: IpAddr, prefix: u8, gateway: IpAddr) -> Result<(), LinkError> {
-        let mut message = RouteMessage::route(network, prefix);
+        let mut message = message::route(network, prefix);
         if prefix > 0 {
-            message.address_attribute(libc::RTA_DST, network);
+            message.address(libc::RTA_DST, network);
         }
-        message.address_attribute(libc::RTA_GATEWAY, gateway);
+        message.address(libc::RTA_GATEWAY, gateway);
         self.call(message, || {
             format!("route {network}/{prefix} through {gateway}")
         })
@@ -113,7 +112,7 @@ impl Links {
             Err(error) if error.is(libc::ENODEV) => return Ok(()),
             index => index?,
         };
-        let message = RouteMessage::link(libc::RTM_DELLINK, index, 0);
+        let message = message::link(libc::RTM_DELLINK, index, 0);
         match self.call(message, || format!("delete link {name}")) {
             Err(error) if error.is(libc::ENODEV) => Ok(()),
             result => result,
@@ -130,7 +129,7 @@ impl Links {
         // The kernel compares the handle itself, and answers EINVAL if another qdisc is there.
         self.delete_traffic(
             device,
-            |index| RouteMessage::traffic(libc::RTM_DELQDISC, index, handle.raw(), parent.raw(), 0),
+            |index| message::traffic(libc::RTM_DELQDISC, index, handle.raw(), parent.raw(), 0),
             || format!("delete qdisc {handle} of link {device}"),
         )
     }
@@ -144,7 +143,7 @@ impl Links {
         let info = u32::from(preference.raw()) << 16;
         self.delete_traffic(
             device,
-            |index| RouteMessage::traffic(libc::RTM_DELTFILTER, index, 0, tc::EGRESS, info),
+            |index| message::traffic(libc::RTM_DELTFILTER, index, 0, tc::EGRESS, info),
             || format!("delete filters {preference} of link {device}"),
         )
     }
@@ -155,7 +154,7 @@ impl Links {
         const PARENT: u32 = 0xffff_fff1;
         self.delete_traffic(
             device,
-            |index| RouteMessage::traffic(libc::RTM_DELQDISC, index, HANDLE, PARENT, 0),
+            |index| message::traffic(libc::RTM_DELQDISC, index, HANDLE, PARENT, 0),
             || format!("delete clsact of link {device}"),
         )
     }
@@ -164,7 +163,7 @@ impl Links {
     fn delete_traffic(
         &self,
         device: &LinkName,
-        message: impl FnOnce(u32) -> RouteMessage,
+        message: impl FnOnce(u32) -> Message,
         what: impl FnOnce() -> String,
     ) -> Result<(), LinkError> {
         let index = match self.index(device) {
@@ -183,7 +182,7 @@ impl Links {
     /// # Errors
     /// `EEXIST` if the name is taken, `EOPNOTSUPP` if the kernel has no such links (module `ifb`).
     pub fn create_ifb(&self, name: &LinkName) -> Result<(), LinkError> {
-        let mut message = RouteMessage::link(libc::RTM_NEWLINK, 0, message::CREATE);
+        let mut message = message::link(libc::RTM_NEWLINK, 0, message::CREATE);
         message.text(libc::IFLA_IFNAME, name.as_str());
         message.nested(libc::IFLA_LINKINFO, |info| {
             info.text(libc::IFLA_INFO_KIND, "ifb");
@@ -196,7 +195,7 @@ impl Links {
     /// # Errors
     /// `ENODEV` if there is no such link.
     pub fn set_queue_length(&self, name: &LinkName, packets: u32) -> Result<(), LinkError> {
-        let mut message = RouteMessage::link(libc::RTM_NEWLINK, self.index(name)?, 0);
+        let mut message = message::link(libc::RTM_NEWLINK, self.index(name)?, 0);
         message.number(libc::IFLA_TXQLEN, packets);
         self.call(message, || {
             format!("set the queue length of link {name} to {packets} packets")
@@ -208,7 +207,7 @@ impl Links {
     /// # Errors
     /// `ENODEV` if there is no such link.
     pub fn index(&self, name: &LinkName) -> Result<u32, LinkError> {
-        let mut message = RouteMessage::link(libc::RTM_GETLINK, 0, 0);
+        let mut message = message::link(libc::RTM_GETLINK, 0, 0);
         message.text(libc::IFLA_IFNAME, name.as_str());
         let answer = self
             .socket
@@ -219,7 +218,7 @@ impl Links {
         })
     }
 
-    fn call(&self, message: RouteMessage, what: impl FnOnce() -> String) -> Result<(), LinkError> {
+    fn call(&self, message: Message, what: impl FnOnce() -> String) -> Result<(), LinkError> {
         self.socket
             .ask(message)
             .map(drop)

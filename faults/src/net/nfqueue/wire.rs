@@ -1,5 +1,7 @@
 //! Messages of the netfilter queue protocol: a netlink header, a netfilter header, attributes.
 
+use node::netlink::{Message, attributes, split};
+
 /// `NFNL_SUBSYS_QUEUE`, the upper byte of every message type.
 const SUBSYSTEM: u16 = libc::NFNL_SUBSYS_QUEUE as u16;
 const PACKET: u16 = SUBSYSTEM << 8 | libc::NFQNL_MSG_PACKET as u16;
@@ -7,11 +9,10 @@ const CONFIG: u16 = SUBSYSTEM << 8 | libc::NFQNL_MSG_CONFIG as u16;
 const VERDICT: u16 = SUBSYSTEM << 8 | libc::NFQNL_MSG_VERDICT as u16;
 const VERDICT_BATCH: u16 = SUBSYSTEM << 8 | libc::NFQNL_MSG_VERDICT_BATCH as u16;
 
-const HEADER: usize = 16;
 const NETFILTER_HEADER: usize = 4;
 
 /// A message to the kernel under construction.
-pub(super) struct NfqueueMessage(Vec<u8>);
+pub(super) struct NfqueueMessage(Message);
 
 impl NfqueueMessage {
     /// Builds a command that binds or unbinds a queue.
@@ -66,7 +67,7 @@ impl NfqueueMessage {
 
     /// The whole message.
     pub(super) fn bytes(&self) -> &[u8] {
-        &self.0
+        self.0.bytes()
     }
 
     fn config(queue: u16) -> NfqueueMessage {
@@ -74,28 +75,14 @@ impl NfqueueMessage {
     }
 
     fn new(kind: u16, flags: i32, queue: u16) -> NfqueueMessage {
-        let mut bytes = Vec::with_capacity(64);
-        bytes.extend_from_slice(&[0; 4]);
-        bytes.extend_from_slice(&kind.to_ne_bytes());
-        bytes.extend_from_slice(&(flags as u16).to_ne_bytes());
-        bytes.extend_from_slice(&[0; 8]);
-        bytes.extend_from_slice(&[libc::AF_UNSPEC as u8, 0]);
-        bytes.extend_from_slice(&queue.to_be_bytes());
-        NfqueueMessage(bytes).with_length()
+        let mut message = Message::new(kind, flags);
+        message.append(&[libc::AF_UNSPEC as u8, 0]);
+        message.append(&queue.to_be_bytes());
+        NfqueueMessage(message)
     }
 
     fn attribute(mut self, kind: i32, value: &[u8]) -> NfqueueMessage {
-        self.0
-            .extend_from_slice(&(value.len() as u16 + 4).to_ne_bytes());
-        self.0.extend_from_slice(&(kind as u16).to_ne_bytes());
-        self.0.extend_from_slice(value);
-        self.0.resize(self.0.len().next_multiple_of(4), 0);
-        self.with_length()
-    }
-
-    fn with_length(mut self) -> NfqueueMessage {
-        let length = self.0.len() as u32;
-        self.0[..4].copy_from_slice(&length.to_ne_bytes());
+        self.0.attribute(kind as u16, value);
         self
     }
 }
@@ -135,16 +122,13 @@ pub(super) enum KernelMessage {
 pub(super) fn answers(bytes: &[u8]) -> impl Iterator<Item = KernelMessage> {
     let mut rest = bytes;
     std::iter::from_fn(move || {
-        let length = u32::from_ne_bytes(rest.get(..4)?.try_into().ok()?) as usize;
-        let message = rest.get(..length).filter(|_| length >= HEADER)?;
-        rest = rest.get(length.next_multiple_of(4)..).unwrap_or_default();
-        Some(answer(message))
+        let (kind, _, body, after) = split(rest)?;
+        rest = after;
+        Some(answer(kind, body))
     })
 }
 
-fn answer(message: &[u8]) -> KernelMessage {
-    let kind = u16::from_ne_bytes([message[4], message[5]]);
-    let body = &message[HEADER..];
+fn answer(kind: u16, body: &[u8]) -> KernelMessage {
     match kind {
         PACKET => packet(body).unwrap_or(KernelMessage::Other),
         _ if i32::from(kind) == libc::NLMSG_ERROR => match body.first_chunk::<4>() {
@@ -157,10 +141,8 @@ fn answer(message: &[u8]) -> KernelMessage {
 
 /// Parses a packet's ID, length and content. Returns `None` if the ID is missing.
 fn packet(body: &[u8]) -> Option<KernelMessage> {
-    let mut attributes = body.get(NETFILTER_HEADER..)?;
     let (mut id, mut length, mut content) = (None, None, Vec::new());
-    while let Some((kind, value, rest)) = split(attributes) {
-        attributes = rest;
+    for (kind, value) in attributes(body.get(NETFILTER_HEADER..)?) {
         match i32::from(kind) {
             libc::NFQA_PACKET_HDR => id = value.first_chunk().copied().map(u32::from_be_bytes),
             libc::NFQA_CAP_LEN => length = value.first_chunk().copied().map(u32::from_be_bytes),
@@ -172,31 +154,23 @@ fn packet(body: &[u8]) -> Option<KernelMessage> {
     id.map(|id| KernelMessage::Packet(id, length, content))
 }
 
-/// Splits off the first attribute, and returns its type, its value and the remaining bytes.
-fn split(attributes: &[u8]) -> Option<(u16, &[u8], &[u8])> {
-    let length = usize::from(u16::from_ne_bytes(attributes.get(..2)?.try_into().ok()?));
-    let kind = u16::from_ne_bytes(attributes.get(2..4)?.try_into().ok()?);
-    let value = attributes.get(4..length)?;
-    let rest = attributes.get(length.next_multiple_of(4)..);
-    Some((kind, value, rest.unwrap_or_default()))
-}
-
 #[cfg(test)]
 mod tests {
+    use node::netlink::HEADER;
+
     use super::*;
 
-    fn notice(id: u32) -> Vec<u8> {
+    fn notice(id: u32) -> NfqueueMessage {
         let mut header = id.to_be_bytes().to_vec();
         header.extend_from_slice(&[8, 0, 2]);
         NfqueueMessage::new(PACKET, 0, 7)
             .attribute(libc::NFQA_IFINDEX_INDEV, &[0, 0, 0, 1])
             .attribute(libc::NFQA_PACKET_HDR, &header)
-            .0
     }
 
     #[test]
     fn parses_consecutive_packets() {
-        let bytes = [notice(1), notice(70_000)].concat();
+        let bytes = [notice(1).bytes(), notice(70_000).bytes()].concat();
         let found: Vec<KernelMessage> = answers(&bytes).collect();
         let bare = |id| KernelMessage::Packet(id, 0, Vec::new());
         assert_eq!(found, [bare(1), bare(70_000)]);
@@ -204,19 +178,20 @@ mod tests {
 
     #[test]
     fn parses_packet_length_and_content() {
-        let notice =
-            |content: &[u8]| NfqueueMessage(notice(9)).attribute(libc::NFQA_PAYLOAD, content);
+        let notice = |content: &[u8]| notice(9).attribute(libc::NFQA_PAYLOAD, content);
         let whole = notice(b"abcde");
-        let found: Vec<KernelMessage> = answers(&whole.0).collect();
+        let found: Vec<KernelMessage> = answers(whole.bytes()).collect();
         assert_eq!(found, [KernelMessage::Packet(9, 5, b"abcde".to_vec())]);
         let cut = notice(b"a").attribute(libc::NFQA_CAP_LEN, &1500_u32.to_be_bytes());
-        let found: Vec<KernelMessage> = answers(&cut.0).collect();
+        let found: Vec<KernelMessage> = answers(cut.bytes()).collect();
         assert_eq!(found, [KernelMessage::Packet(9, 1500, b"a".to_vec())]);
     }
 
     #[test]
     fn acknowledgements_carry_the_error() {
-        let mut refused = NfqueueMessage::new(libc::NLMSG_ERROR as u16, 0, 0).0;
+        let mut refused = NfqueueMessage::new(libc::NLMSG_ERROR as u16, 0, 0)
+            .bytes()
+            .to_vec();
         refused[HEADER..HEADER + 4].copy_from_slice(&(-libc::EPERM).to_ne_bytes());
         assert_eq!(
             answers(&refused).collect::<Vec<_>>(),
@@ -226,7 +201,7 @@ mod tests {
 
     #[test]
     fn truncated_messages_are_not_misread() {
-        let whole = notice(5);
+        let whole = notice(5).bytes().to_vec();
         for end in 0..whole.len() {
             assert_eq!(answers(&whole[..end]).count(), 0, "{end}");
         }

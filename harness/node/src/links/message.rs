@@ -4,130 +4,64 @@ use std::net::IpAddr;
 
 use nix::libc;
 
+use crate::netlink::Message;
+
 /// The attribute for the other end of a veth pair, which libc does not name.
 pub(super) const VETH_INFO_PEER: u16 = 1;
 
 /// Flags of a request that makes something new.
-pub(super) const CREATE: u16 = (libc::NLM_F_CREATE | libc::NLM_F_EXCL) as u16;
+pub(super) const CREATE: i32 = libc::NLM_F_CREATE | libc::NLM_F_EXCL;
 
-const HEADER: usize = 16;
-const LINK_HEADER: usize = 16;
+pub(super) fn link(kind: u16, index: u32, flags: i32) -> Message {
+    request(kind, flags, &link_header(index, 0))
+}
 
-/// A request under construction.
-#[derive(Debug)]
-pub(super) struct RouteMessage(Vec<u8>);
+pub(super) fn link_up(index: u32) -> Message {
+    request(
+        libc::RTM_NEWLINK,
+        0,
+        &link_header(index, libc::IFF_UP as u32),
+    )
+}
 
-impl RouteMessage {
-    pub(super) fn link(kind: u16, index: u32, flags: u16) -> RouteMessage {
-        let mut message = RouteMessage::new(kind, flags);
-        message.link_header(index);
-        message
-    }
+/// An `ifinfomsg` that sets the `IFF_*` flags of the link with this index, and leaves its other flags alone.
+pub(super) fn link_header(index: u32, flags: u32) -> Vec<u8> {
+    [0, index, flags, flags].map(u32::to_ne_bytes).concat()
+}
 
-    pub(super) fn address(index: u32, address: IpAddr, prefix: u8) -> RouteMessage {
-        let mut message = RouteMessage::new(libc::RTM_NEWADDR, CREATE);
-        message.bytes(&[family(address), prefix, 0, libc::RT_SCOPE_UNIVERSE]);
-        message.bytes(&index.to_ne_bytes());
-        message
-    }
+pub(super) fn address(index: u32, address: IpAddr, prefix: u8) -> Message {
+    let header = [
+        [family(address), prefix, 0, libc::RT_SCOPE_UNIVERSE],
+        index.to_ne_bytes(),
+    ];
+    request(libc::RTM_NEWADDR, CREATE, header.as_flattened())
+}
 
-    pub(super) fn route(network: IpAddr, prefix: u8) -> RouteMessage {
-        let mut message = RouteMessage::new(libc::RTM_NEWROUTE, CREATE);
-        let source_prefix_and_tos = [0, 0];
-        message.bytes(&[family(network), prefix]);
-        message.bytes(&source_prefix_and_tos);
-        message.bytes(&[
+pub(super) fn route(network: IpAddr, prefix: u8) -> Message {
+    let (source_prefix, tos, flags) = (0, 0, [0; 4]);
+    let header = [
+        [family(network), prefix, source_prefix, tos],
+        [
             libc::RT_TABLE_MAIN,
             libc::RTPROT_STATIC,
             libc::RT_SCOPE_UNIVERSE,
             libc::RTN_UNICAST,
-        ]);
-        message.bytes(&0_u32.to_ne_bytes());
-        message
-    }
+        ],
+        flags,
+    ];
+    request(libc::RTM_NEWROUTE, CREATE, header.as_flattened())
+}
 
-    /// A `tcmsg`; `info` is for filters.
-    pub(super) fn traffic(
-        kind: u16,
-        index: u32,
-        handle: u32,
-        parent: u32,
-        info: u32,
-    ) -> RouteMessage {
-        let mut message = RouteMessage::new(kind, 0);
-        message.bytes(&[0; 4]);
-        for field in [index, handle, parent, info] {
-            message.bytes(&field.to_ne_bytes());
-        }
-        message
-    }
+/// A `tcmsg`; `info` is for filters.
+pub(super) fn traffic(kind: u16, index: u32, handle: u32, parent: u32, info: u32) -> Message {
+    let header = [0, index, handle, parent, info].map(u32::to_ne_bytes);
+    request(kind, 0, header.as_flattened())
+}
 
-    fn new(kind: u16, flags: u16) -> RouteMessage {
-        let flags = flags | (libc::NLM_F_REQUEST | libc::NLM_F_ACK) as u16;
-        let mut message = RouteMessage(Vec::with_capacity(256));
-        message.bytes(&0_u32.to_ne_bytes());
-        message.bytes(&kind.to_ne_bytes());
-        message.bytes(&flags.to_ne_bytes());
-        message.bytes(&[0; 8]);
-        message
-    }
-
-    /// Appends an `ifinfomsg` for the link with this index.
-    pub(super) fn link_header(&mut self, index: u32) {
-        self.bytes(&[0; 4]);
-        self.bytes(&index.to_ne_bytes());
-        self.bytes(&[0; 8]);
-    }
-
-    /// Sets `flags` of the link; to be called right after [`RouteMessage::link`].
-    pub(super) fn link_flags(&mut self, flags: u32) {
-        let at = HEADER + LINK_HEADER - 8;
-        self.0[at..at + 4].copy_from_slice(&flags.to_ne_bytes());
-        self.0[at + 4..at + 8].copy_from_slice(&flags.to_ne_bytes());
-    }
-
-    pub(super) fn text(&mut self, kind: u16, text: &str) {
-        self.nested(kind, |value| {
-            value.0.extend_from_slice(text.as_bytes());
-            value.0.push(0);
-        });
-    }
-
-    pub(super) fn number(&mut self, kind: u16, number: u32) {
-        self.nested(kind, |value| value.bytes(&number.to_ne_bytes()));
-    }
-
-    pub(super) fn address_attribute(&mut self, kind: u16, address: IpAddr) {
-        self.nested(kind, |value| match address {
-            IpAddr::V4(address) => value.bytes(&address.octets()),
-            IpAddr::V6(address) => value.bytes(&address.octets()),
-        });
-    }
-
-    /// An attribute whose value `fill` writes.
-    pub(super) fn nested(&mut self, kind: u16, fill: impl FnOnce(&mut RouteMessage)) {
-        let start = self.0.len();
-        self.bytes(&[0; 2]);
-        self.bytes(&kind.to_ne_bytes());
-        fill(self);
-        let length = (self.0.len() - start) as u16;
-        self.0[start..start + 2].copy_from_slice(&length.to_ne_bytes());
-        while !self.0.len().is_multiple_of(4) {
-            self.0.push(0);
-        }
-    }
-
-    /// The finished message with its length and number.
-    pub(super) fn finish(mut self, sequence: u32) -> Vec<u8> {
-        let length = self.0.len() as u32;
-        self.0[0..4].copy_from_slice(&length.to_ne_bytes());
-        self.0[8..12].copy_from_slice(&sequence.to_ne_bytes());
-        self.0
-    }
-
-    fn bytes(&mut self, bytes: &[u8]) {
-        self.0.extend_from_slice(bytes);
-    }
+fn request(kind: u16, flags: i32, header: &[u8]) -> Message {
+    let mut message = Message::new(kind, flags | libc::NLM_F_REQUEST | libc::NLM_F_ACK);
+    message.append(header);
+    message
 }
 
 fn family(address: IpAddr) -> u8 {
@@ -141,4 +75,24 @@ fn family(address: IpAddr) -> u8 {
 pub(super) fn link_index(answer: &[u8]) -> Option<u32> {
     let bytes = answer.get(4..8)?;
     Some(u32::from_ne_bytes(bytes.try_into().ok()?))
+}
+
+#[cfg(all(test, target_endian = "little"))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn encodes_headers_and_padded_nested_attributes() {
+        let mut message = link_up(7);
+        message.nested(libc::IFLA_LINKINFO, |info| {
+            info.text(libc::IFLA_INFO_KIND, "veth")
+        });
+        message.set_sequence(9);
+        let expected = [
+            [48, 0, 0, 0, 16, 0, 5, 0, 9, 0, 0, 0, 0, 0, 0, 0],
+            [0, 0, 0, 0, 7, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0],
+            [16, 0, 18, 0, 9, 0, 1, 0, b'v', b'e', b't', b'h', 0, 0, 0, 0],
+        ];
+        assert_eq!(message.bytes(), expected.as_flattened());
+    }
 }

@@ -10,8 +10,7 @@ use nix::sys::socket::{
 };
 use nix::sys::time::{TimeVal, TimeValLike};
 
-use super::message::RouteMessage;
-use crate::netlink::{attributes, split};
+use crate::netlink::{Message, attributes, split};
 
 /// A route netlink socket that sends one request at a time.
 #[derive(Debug)]
@@ -69,13 +68,10 @@ impl RouteSocket {
     }
 
     /// Sends a request and waits for its acknowledgement. Returns the payload of the last reply before it, if any.
-    pub(super) fn ask(&self, message: RouteMessage) -> io::Result<Vec<u8>> {
+    pub(super) fn ask(&self, mut message: Message) -> io::Result<Vec<u8>> {
         let sequence = self.sequence.fetch_add(1, Ordering::Relaxed);
-        send(
-            self.fd.as_raw_fd(),
-            &message.finish(sequence),
-            MsgFlags::empty(),
-        )?;
+        message.set_sequence(sequence);
+        send(self.fd.as_raw_fd(), message.bytes(), MsgFlags::empty())?;
         let mut answer = Vec::new();
         let mut buffer = vec![0; 64 * 1024];
         loop {
