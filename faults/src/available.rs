@@ -3,9 +3,10 @@
 use std::fmt;
 
 use node::facts::Facts;
+use vocab::units::Share;
 
 use crate::backend::{Backend, Site, Topology};
-use crate::kinds::FaultType;
+use crate::kinds::{CpuQuota, DiskContention, DiskThroughput, FaultType, ProcessPause};
 
 /// Whether a fault can be injected.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -95,12 +96,31 @@ fn nearest(kind: &FaultType, facts: &Facts, topology: Topology) -> Option<String
             .iter()
             .any(|candidate| candidate.obstacle.is_none())
     };
-    std::iter::successors(kind.parameters().nearest(), |other| {
-        other.parameters().nearest()
-    })
-    .find(is_possible)
-    .map(|other| other.to_string())
-    .or(instead)
+    std::iter::successors(substitute(kind), substitute)
+        .find(is_possible)
+        .map(|other| other.to_string())
+        .or(instead)
+}
+
+/// Returns the most similar fault of another type, whether or not it is available.
+fn substitute(kind: &FaultType) -> Option<FaultType> {
+    match kind {
+        FaultType::CpuContention(contention) => {
+            // This is the share that the competing program would leave to the server.
+            let share = Share::from_fraction(1.0 / (1.0 + contention.weight.ratio()))?;
+            Some(CpuQuota::of_usage(share).into())
+        }
+        FaultType::DiskLatency(_) => {
+            let rate = "128KB/s".parse().ok()?;
+            Some(DiskThroughput { rate }.into())
+        }
+        // A competing writer needs no cgroups.
+        FaultType::DiskThroughput(_) | FaultType::DiskIops(_) => {
+            Some(DiskContention::default().into())
+        }
+        FaultType::DiskStall(_) => ProcessPause::NAME.parse().ok(),
+        _ => None,
+    }
 }
 
 impl FaultType {

@@ -9,11 +9,11 @@ use node::journal::Journal;
 use node::links::LinkName;
 
 use crate::backend::Topology;
-use crate::disk::latency::DiskDelay;
 use crate::error::FaultError;
 use crate::net::flow::Flow;
 use crate::process::HelperProgram;
 use crate::restarter::Restarter;
+use crate::setup::disk_delay::DiskDelay;
 
 /// The environment in which a fault is injected.
 #[derive(Debug, Clone)]

@@ -1,9 +1,7 @@
-//! Shared code of the disk faults: the device or FUSE layer that delays operations, and the choice of those operations.
+//! Shared code of the disk faults: which operations are delayed, and for how long.
 
 pub(crate) mod file_kinds;
 pub(crate) mod latency;
-pub(crate) mod layer;
-pub(crate) mod outside_writes;
 pub mod own_writes;
 pub(crate) mod selection;
 pub(crate) mod sync_filter;

@@ -1,10 +1,9 @@
-//! Decides from the probes alone whether a fault took effect, and whether it was fully cleared.
+//! The verdicts on a fault, and the readings on which they rest.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::kinds::FaultType;
 use crate::probes::{ALLOWED_SHARE, CPU_SHARE, OOM_KILLS, SERVER_PROCESSES};
 use crate::reading::{Probe, Reading, value};
 use crate::tolerance::Tolerance;
@@ -110,27 +109,6 @@ pub struct Slack {
     pub may_end_trial: bool,
 }
 
-/// Predicts from the readings before a fault that it will have no effect.
-pub fn slack(kind: &FaultType, before: &[Reading]) -> Option<Slack> {
-    kind.parameters()
-        .slack(&BeforeAndAfter::of(kind, before, &[]))
-}
-
-/// Judges from the readings before and during a fault whether it took effect, within the tolerance of its type.
-pub fn effect(kind: &FaultType, before: &[Reading], during: &[Reading]) -> Effect {
-    let readings = BeforeAndAfter::of(kind, before, during);
-    match readings.death() {
-        Some(reason) if !kind.parameters().ends_servers() => Effect::FailStop { reason },
-        _ => kind.parameters().effect(&readings),
-    }
-}
-
-/// Compares the readings before and after a fault, and describes any effect that remains.
-pub fn residue(kind: &FaultType, before: &[Reading], after: &[Reading]) -> Option<String> {
-    let readings = BeforeAndAfter::of(kind, before, after);
-    kind.parameters().residue(&readings)
-}
-
 /// The readings from before a fault, paired with those taken during or after it.
 pub(crate) struct BeforeAndAfter<'a> {
     before: &'a [Reading],
@@ -139,11 +117,15 @@ pub(crate) struct BeforeAndAfter<'a> {
 }
 
 impl BeforeAndAfter<'_> {
-    fn of<'a>(kind: &FaultType, before: &'a [Reading], now: &'a [Reading]) -> BeforeAndAfter<'a> {
+    pub(crate) fn of<'a>(
+        tolerance: Option<Tolerance>,
+        before: &'a [Reading],
+        now: &'a [Reading],
+    ) -> BeforeAndAfter<'a> {
         BeforeAndAfter {
             before,
             now,
-            tolerance: kind.about().tolerance.unwrap_or(Tolerance::Points(0.0)),
+            tolerance: tolerance.unwrap_or(Tolerance::Points(0.0)),
         }
     }
 
@@ -176,7 +158,7 @@ impl BeforeAndAfter<'_> {
     }
 
     /// Returns an explanation if server processes have died.
-    fn death(&self) -> Option<String> {
+    pub(crate) fn death(&self) -> Option<String> {
         if let Some(kills) = self.now(OOM_KILLS).filter(|kills| *kills > 0.0) {
             return Some(format!(
                 "the kernel killed {kills} of its processes for lack of memory"
@@ -185,63 +167,5 @@ impl BeforeAndAfter<'_> {
         let alive = self.now(SERVER_PROCESSES)?;
         let were = self.before(SERVER_PROCESSES)?;
         (alive < were).then(|| format!("{alive} of its {were} processes are left"))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use crate::probes::{LOST_ECHOES, ROUND_TRIP, STOPPED_PROCESSES};
-    use crate::testing::{assert_effects, assert_residues};
-
-    #[test]
-    fn missing_readings_prove_nothing() {
-        for fault in ["cpu.quota=5%", "net.delay=1ms", "memory.limit=50MB"] {
-            assert_effects(fault, [], "| | the fault took effect");
-        }
-    }
-
-    #[test]
-    fn a_limit_above_the_demand_is_reported_with_a_remedy() {
-        use crate::probes::*;
-        let before = [
-            CPUS_USED.reading(0.17),
-            CPU_CAPACITY.reading(8.0),
-            MEMORY_USAGE.reading(13e6),
-            DISK_READ_RATE.reading(0.0),
-            DISK_WRITE_RATE.reading(1e6),
-            DISK_OPERATIONS.reading(400.0),
-        ];
-        let table = "
-            cpu.quota=5%           | cpu.quota=2%            | uses 0.170 CPUs, and the quota allows 0.400
-            cpu.quota=0.2cpu       | cpu.quota=99%,of=usage  | of: usage
-            memory.limit=1GB       | memory.limit=50%        | share: 50%
-            disk.throughput=10MB/s | disk.throughput=128KB/s | lower `rate`
-            disk.iops=3000/s       | disk.iops=100/s         | asks for 400.0 operations/s
-        ";
-        let slack = |fault: &str| super::slack(&fault.parse().unwrap(), &before);
-        for [loose, tight, expected] in crate::testing::rows(table) {
-            let reason = slack(loose).unwrap().reason;
-            assert!(reason.contains(expected), "{reason}");
-            assert_eq!(slack(tight), None);
-        }
-    }
-
-    #[test]
-    fn describes_the_residue_of_a_fault() {
-        let table = "
-            0.1 | 0.3  | nothing
-            0.1 | 40.2 | the round trip still takes 40.10 ms longer
-        ";
-        assert_residues("net.delay=40ms", [ROUND_TRIP], table);
-        let table = "
-            0 | 14.3 | nothing
-            0 | 100  | 100.0% more of the probe packets are still lost than before
-        ";
-        assert_residues("net.partition", [LOST_ECHOES], table);
-        let table = "
-            0 | 0 | nothing
-            0 | 1 | 1 server processes are still stopped
-        ";
-        assert_residues("process.pause", [STOPPED_PROCESSES], table);
     }
 }

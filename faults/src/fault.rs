@@ -4,7 +4,7 @@ use crate::available::{Availability, available};
 use crate::backend::Backend;
 use crate::context::FaultContext;
 use crate::error::FaultError;
-use crate::injector::Injector;
+use crate::kind::Injector;
 use crate::kinds::FaultType;
 use crate::reading::Reading;
 use crate::servers::Servers;
@@ -182,7 +182,7 @@ impl Fault {
         let is_same = self.kind.name() == kind.name() && self.servers.are_of(context);
         if self.is_in
             && is_same
-            && let Some(detail) = self.injector.change(kind)?
+            && let Some(detail) = self.injector.change(kind.parameters())?
         {
             self.kind = kind.clone();
             return Ok(self.injected(detail));

@@ -9,16 +9,18 @@ pub mod delay_line;
 pub mod disk_probe;
 pub mod disk_writer;
 pub mod duty_cycle;
+mod error;
 pub mod latency_layer;
 pub mod memory_toucher;
 mod parent_link;
 mod priority;
+mod progress;
 pub(crate) mod scratch;
 pub mod spinner;
 
-use serde::{Deserialize, Serialize};
-
+pub use error::HelperError;
 pub use priority::Priority;
+pub(crate) use progress::ContentionProgress;
 
 /// Returns the entry point of the helper named `verb`. A program that uses [`crate::HelperProgram::current_exe`] must
 /// dispatch to it.
@@ -33,40 +35,4 @@ pub fn named(verb: &str) -> Option<fn() -> Result<(), HelperError>> {
         "spinner" => spinner::main,
         _ => return None,
     })
-}
-
-/// The progress of a helper that competes with the server.
-#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
-pub(crate) struct ContentionProgress {
-    /// Bytes written.
-    pub(crate) bytes: u64,
-}
-
-/// Why a helper ended early.
-#[derive(Debug, thiserror::Error)]
-pub enum HelperError {
-    /// The first line is not a job.
-    #[error("the first line on stdin must be a job for this helper")]
-    Job(#[source] serde_json::Error),
-    /// There was no first line.
-    #[error("stdin ended before a job came")]
-    NoJob,
-    /// A system call failed.
-    #[error("cannot {what}")]
-    System {
-        /// The operation that failed, worded to fit into the error message.
-        what: &'static str,
-        /// The underlying I/O error.
-        #[source]
-        source: std::io::Error,
-    },
-}
-
-impl HelperError {
-    fn system<E: Into<std::io::Error>>(what: &'static str) -> impl FnOnce(E) -> HelperError {
-        move |source| HelperError::System {
-            what,
-            source: source.into(),
-        }
-    }
 }

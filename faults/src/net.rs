@@ -5,6 +5,6 @@ pub(crate) mod echo;
 pub(crate) mod flow;
 pub(crate) mod impairment;
 pub(crate) mod interface;
-pub(crate) mod link_latency;
 pub(crate) mod nfqueue;
+pub(crate) mod packet_fault;
 pub(crate) mod raw_ip;

@@ -3,13 +3,13 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
-use nix::sys::time::TimeValLike;
 use nix::unistd::Pid;
 use node::cgroup::{Child, NodeCgroup, Scope};
 use node::identity::ProcessId;
-use node::procfs::{ProcessSample, ProcessTree, children_cpu_time};
+use node::procfs::{ProcessSample, ProcessTree};
 
 use crate::context::FaultContext;
+use crate::cpu_time::cpu_time;
 use crate::error::FaultError;
 use crate::probes::{SERVER_PROCESSES, STOPPED_PROCESSES};
 use crate::reading::Reading;
@@ -161,22 +161,6 @@ pub(crate) fn wait_until_stopped(processes: &[ProcessId]) {
     while processes.iter().any(running) && Instant::now() < deadline {
         std::thread::sleep(Duration::from_micros(200));
     }
-}
-
-/// CPU time of all threads of the processes together. A process that has ended counts once its parent has waited for it.
-pub(crate) fn cpu_time(processes: &[ProcessId]) -> Duration {
-    let clocks = processes.iter().filter_map(|process| {
-        let clock = nix::time::clock_getcpuclockid(Pid::from_raw(process.pid)).ok()?;
-        clock.now().ok()
-    });
-    clocks
-        .map(|time| Duration::from_nanos(time.num_nanoseconds().max(0) as u64))
-        .chain(
-            processes
-                .iter()
-                .filter_map(|process| children_cpu_time(process.pid)),
-        )
-        .sum()
 }
 
 /// Reads `smaps_rollup`, whose proportional sizes count a page once however many processes share it.

@@ -5,9 +5,10 @@ mod support;
 
 pub(crate) use support::{Reason, rows, skip};
 
-use crate::effect::{effect, residue};
 use crate::kinds::FaultType;
+use crate::net::packet_fault::PacketFault;
 use crate::reading::{Probe, Reading};
+use crate::verify::{effect, residue};
 
 /// Checks the verdicts on a fault. Each row has the readings before the fault, those during it, and the expected
 /// message. Readings are numbers in the order of `probes`, with `-` for a missing one.
@@ -47,4 +48,10 @@ fn assert_messages<const N: usize>(
 
 fn kind(fault: &str) -> FaultType {
     fault.parse().unwrap()
+}
+
+/// Parses a fault that a packet queue implements.
+pub(crate) fn packet_fault(text: &str) -> PacketFault {
+    let kind: FaultType = text.parse().unwrap();
+    kind.parameters().packet_fault().unwrap()
 }

@@ -1,11 +1,9 @@
 //! Describes faults in plain words, for the summary sentence of a run.
 
-use std::fmt;
-
 use vocab::ids::Role;
 use vocab::units::{Share, Span};
 
-use crate::kinds::Direction;
+use crate::place::{Place, spaced};
 use crate::spec::{ClientTraffic, Count, FaultScope, FaultSpec, Resolve, Schedule};
 
 /// Describes faults with their locations and schedules in a cluster of `servers` nodes, in words that can follow
@@ -27,10 +25,7 @@ pub fn in_words<'a>(
 }
 
 fn phrase(fault: &FaultSpec, servers: usize) -> String {
-    let what = fault
-        .kind
-        .parameters()
-        .in_words(&Place::of(&fault.on, servers));
+    let what = fault.kind.parameters().in_words(&place(&fault.on, servers));
     let mut when = Vec::new();
     if fault.at != Span::ZERO {
         when.push(format!("after {}", spaced(fault.at)));
@@ -69,96 +64,34 @@ fn phrase(fault: &FaultSpec, servers: usize) -> String {
     }
 }
 
-/// The nodes that a fault hits. It is shown as `the leader`, `two followers` or `s2`.
-pub(crate) struct Place {
-    nodes: String,
-    several: bool,
-    peers: Option<String>,
-}
-
-impl Place {
-    fn of(scope: &FaultScope, servers: usize) -> Place {
-        const NUMBERS: [&str; 7] = ["no", "one", "two", "three", "four", "five", "six"];
-        let count = scope.count.of(servers);
-        let number = NUMBERS
-            .get(count)
-            .map_or_else(|| count.to_string(), |word| (*word).to_owned());
-        let nodes = match (scope.sender(), scope.role) {
-            (Some(node), _) => node.to_string(),
-            (None, Some(role @ (Role::Leader | Role::Pilot | Role::Copilot))) if count == 1 => {
-                format!("the {role}")
-            }
-            (None, Some(role)) if scope.skipped() > 0 => {
-                format!("{role} number {}", scope.skipped() + 1)
-            }
-            (None, Some(role)) if count == 1 => format!("one {role}"),
-            (None, Some(role)) => format!("{number} {role}s"),
-            (None, None) => "no node".to_owned(),
-        };
-        let peers = match (&scope.link, scope.clients) {
-            (Some(link), _) => Some(link.to.to_string()),
-            (None, ClientTraffic::Exempt) => Some("the other servers".to_owned()),
-            (None, ClientTraffic::Included) => None,
-        };
-        Place {
-            nodes,
-            several: count > 1,
-            peers: scope.to.map(|role| format!("the {role}")).or(peers),
+fn place(scope: &FaultScope, servers: usize) -> Place {
+    const NUMBERS: [&str; 7] = ["no", "one", "two", "three", "four", "five", "six"];
+    let count = scope.count.of(servers);
+    let number = NUMBERS
+        .get(count)
+        .map_or_else(|| count.to_string(), |word| (*word).to_owned());
+    let nodes = match (scope.sender(), scope.role) {
+        (Some(node), _) => node.to_string(),
+        (None, Some(role @ (Role::Leader | Role::Pilot | Role::Copilot))) if count == 1 => {
+            format!("the {role}")
         }
-    }
-
-    /// Returns `its` or `their`.
-    pub(crate) fn its(&self) -> &'static str {
-        if self.several { "their" } else { "its" }
-    }
-
-    /// Returns a phrase such as `the disk of the leader`.
-    pub(crate) fn disk(&self) -> String {
-        let disk = if self.several { "disks" } else { "disk" };
-        format!("the {disk} of {self}")
-    }
-
-    /// Returns the remote end of the affected traffic, or `None` if all hosts are affected.
-    pub(crate) fn peers(&self) -> Option<&str> {
-        self.peers.as_deref()
-    }
-
-    /// Returns a phrase such as `the packets from s1 to s2`.
-    pub(crate) fn packets(&self) -> String {
-        self.packets_going(Direction::Out)
-    }
-
-    /// Like `packets`, but for any direction.
-    pub(crate) fn packets_going(&self, direction: Direction) -> String {
-        match (direction, self.peers()) {
-            (Direction::Out, Some(peers)) => format!("the packets from {self} to {peers}"),
-            (Direction::Out, None) => format!("the packets from {self}"),
-            (Direction::In, Some(peers)) => format!("the packets from {peers} to {self}"),
-            (Direction::In, None) => format!("the packets to {self}"),
-            (Direction::Both, Some(peers)) => format!("the packets between {self} and {peers}"),
-            (Direction::Both, None) => format!("the packets to and from {self}"),
+        (None, Some(role)) if scope.skipped() > 0 => {
+            format!("{role} number {}", scope.skipped() + 1)
         }
+        (None, Some(role)) if count == 1 => format!("one {role}"),
+        (None, Some(role)) => format!("{number} {role}s"),
+        (None, None) => "no node".to_owned(),
+    };
+    let peers = match (&scope.link, scope.clients) {
+        (Some(link), _) => Some(link.to.to_string()),
+        (None, ClientTraffic::Exempt) => Some("the other servers".to_owned()),
+        (None, ClientTraffic::Included) => None,
+    };
+    Place {
+        nodes,
+        several: count > 1,
+        peers: scope.to.map(|role| format!("the {role}")).or(peers),
     }
-}
-
-impl fmt::Display for Place {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.nodes)
-    }
-}
-
-/// Formats quantities for prose: `5 %` for `5%`, and `2 min` for `2m`.
-pub(crate) fn spaced(quantities: impl fmt::Display) -> String {
-    let text = quantities.to_string();
-    let words = text.split(' ').map(|word| {
-        let unit = word.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
-        match (&word[..word.len() - unit.len()], unit) {
-            ("", _) | (_, "" | "x" | "/s") => word.to_owned(),
-            (number, "m") => format!("{number} min"),
-            (number, unit) => format!("{number} {unit}"),
-        }
-    });
-    words.collect::<Vec<_>>().join(" ")
 }
 
 #[cfg(test)]

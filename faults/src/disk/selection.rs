@@ -7,18 +7,38 @@ use std::fmt;
 use std::num::NonZeroU32;
 
 use glob::Pattern;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems};
 use vocab::units::Share;
 
 use crate::effect::{BeforeAndAfter, Effect};
-use crate::kinds::DelayedOperations;
 use crate::probes::{
     DELAYED_OPERATIONS, OTHER_FILE_OPERATIONS, SKIPPED_OPERATIONS, UNDELAYED_SYNCS,
 };
 use crate::seeded_rng::SeededRng;
 
 const MAX_PATTERN_LENGTH: usize = 200;
+
+/// Which operations on files are delayed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum DelayedOperations {
+    /// Syncs, and writes to files that were opened with `O_SYNC` or `O_DSYNC`.
+    #[default]
+    Fsync,
+    /// Syncs, writes, changes to directories, and reads that miss the page cache.
+    All,
+}
+
+impl DelayedOperations {
+    pub(crate) fn noun(self) -> &'static str {
+        match self {
+            DelayedOperations::Fsync => "sync",
+            DelayedOperations::All => "operation",
+        }
+    }
+}
 
 /// The parameters of a fault that choose its operations.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]

@@ -13,8 +13,8 @@ pub use job::{LineJob, LineOrder, LineState, Medium, PacketCounts};
 
 use super::parent_link::{ParentLink, Wake, minimize_timer_slack};
 use super::{HelperError, Priority};
-use crate::kinds::FaultType;
 use crate::net::impairment::{PacketFate, PacketHistory};
+pub use crate::net::packet_fault::PacketFault;
 use packets::Packets;
 use queue::QueuePackets;
 use tap::TapPackets;
@@ -97,7 +97,7 @@ const MAX_BATCH_PACKETS: usize = 256;
 /// The packets that have been received but not yet released.
 struct DelayedPackets<P: Packets> {
     packets: P,
-    fault: FaultType,
+    fault: PacketFault,
     past: PacketHistory,
     waiting: DelayQueue<(P::Packet, PacketFate)>,
     /// The largest number of packets that may be queued.

@@ -1,5 +1,6 @@
 //! `depbench disk-writer`: saturates a disk by repeatedly overwriting unlinked files.
 
+use std::fmt;
 use std::fs::File;
 use std::io;
 use std::num::NonZeroU32;
@@ -11,13 +12,36 @@ use std::thread;
 use std::time::Duration;
 
 use nix::sys::statvfs::statvfs;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::units::Bytes;
 
 use super::parent_link::ParentLink;
 use super::scratch::{PageBuffer, nameless_file};
 use super::{ContentionProgress, HelperError};
-use crate::kinds::WriteSync;
+
+/// How a write gets to the disk.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum WriteSync {
+    /// Writes bypass the page cache (`O_DIRECT`).
+    #[default]
+    Direct,
+    /// Each write goes to the page cache and is followed by `fdatasync`.
+    Fsync,
+    /// Writes go to the page cache, and the kernel decides when to write them back.
+    None,
+}
+
+impl fmt::Display for WriteSync {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            WriteSync::Direct => "direct",
+            WriteSync::Fsync => "fsync",
+            WriteSync::None => "buffered",
+        })
+    }
+}
 
 /// The configuration of a disk writer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

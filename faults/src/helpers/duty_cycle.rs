@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::parent_link::{ParentLink, Wake, minimize_timer_slack};
 use super::{HelperError, Priority};
-use crate::servers::cpu_time;
+use crate::cpu_time::cpu_time;
 
 /// The configuration of a duty cycle.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,10 +1,9 @@
 use std::panic::resume_unwind;
 use std::time::Duration;
 
-use super::Injector;
 use super::delay_line::DelayLine;
 use crate::error::FaultError;
-use crate::kinds::FaultType;
+use crate::kind::{FaultKind, Injector};
 use crate::reading::Reading;
 
 /// A fault on a full-duplex link: each direction has its own queue, and so its own bandwidth and its own random draws.
@@ -33,7 +32,7 @@ impl Injector for BothDirections {
         Ok(self.in_parallel(DelayLine::inject)?.join("; "))
     }
 
-    fn change(&mut self, kind: &FaultType) -> Result<Option<String>, FaultError> {
+    fn change(&mut self, kind: &dyn FaultKind) -> Result<Option<String>, FaultError> {
         let details = self.outgoing.change(kind)?.zip(self.incoming.change(kind)?);
         Ok(details.map(|(outgoing, incoming)| format!("{outgoing}; {incoming}")))
     }

@@ -2,7 +2,6 @@ use std::time::{Duration, Instant};
 
 use node::links::LinkName;
 
-use super::Injector;
 use super::divert::Diversion;
 use super::link_probe::LinkProbe;
 use super::placement::detour_name;
@@ -12,10 +11,11 @@ use crate::backend::Site;
 use crate::context::{FaultContext, FaultLink};
 use crate::error::FaultError;
 use crate::helpers::delay_line::{LineJob, LineOrder, LineState, Medium};
-use crate::kinds::FaultType;
+use crate::kind::{FaultKind, Injector};
 use crate::net::flow::{Flow, TrafficDirection};
 use crate::net::impairment::AffectedPackets;
 use crate::net::nfqueue;
+use crate::net::packet_fault::PacketFault;
 use crate::process::{HelperProcess, HelperProgram};
 use crate::reading::{Reading, seconds_since};
 
@@ -24,7 +24,7 @@ const VERB: &str = "delay-line";
 /// Queues the packets of one direction in a helper process, which receives them through a kernel queue. Packets that
 /// leave the helper's own node are redirected to a tap device instead, because a kernel queue there would starve TCP.
 pub(crate) struct DelayLine {
-    fault: FaultType,
+    fault: PacketFault,
     site: Site,
     way: TrafficDirection,
     link: FaultLink,
@@ -58,7 +58,7 @@ pub(super) const MAX_PACKET_BYTES: f64 = 9_000.0;
 
 impl DelayLine {
     pub(crate) fn new(
-        fault: FaultType,
+        fault: PacketFault,
         site: Site,
         way: TrafficDirection,
         context: &FaultContext,
@@ -146,7 +146,10 @@ impl Injector for DelayLine {
         Ok(self.detail(&entrance, &state))
     }
 
-    fn change(&mut self, fault: &FaultType) -> Result<Option<String>, FaultError> {
+    fn change(&mut self, kind: &dyn FaultKind) -> Result<Option<String>, FaultError> {
+        let Some(fault) = kind.packet_fault() else {
+            return Ok(None);
+        };
         let has_same_path = fault.impairment().direction() == self.fault.impairment().direction();
         let Some(running) = self.running.as_mut().filter(|_| has_same_path) else {
             return Ok(None);
@@ -157,7 +160,7 @@ impl Injector for DelayLine {
         let entrance = running.entrance.clone();
         self.probe =
             LinkProbe::of_impairment(&self.link, &self.flow, self.site, fault.impairment());
-        self.fault = fault.clone();
+        self.fault = fault;
         Ok(Some(self.detail(&entrance, &state)))
     }
 

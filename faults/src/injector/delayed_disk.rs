@@ -4,20 +4,20 @@ use std::time::Duration;
 
 use vocab::units::Span;
 
-use super::Injector;
+use super::outside_writes;
 use super::synced_write::SyncedWrites;
 use crate::context::FaultContext;
-use crate::disk::latency::{DiskDelay, Hold};
-use crate::disk::outside_writes;
+use crate::disk::latency::{DelayedBy, Hold};
 use crate::disk::selection::{OperationCounts, Selection};
 use crate::error::FaultError;
-use crate::kinds::DelayedBy;
+use crate::kind::Injector;
 use crate::probes::{
     BASE_LATENCY, BLOCKING_SYNCS, DELAYED_OPERATIONS, OTHER_FILE_OPERATIONS, SKIPPED_OPERATIONS,
     UNDELAYED_SYNCS, WRITTEN_ELSEWHERE,
 };
 use crate::reading::Reading;
 use crate::servers::Servers;
+use crate::setup::disk_delay::DiskDelay;
 
 pub(crate) struct DelayedDisk {
     hold: Hold,

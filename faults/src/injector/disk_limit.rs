@@ -4,11 +4,11 @@ use node::cgroup::{self, Child, NodeCgroup, Scope, TighterLimit};
 
 use super::disk_window::DiskWindow;
 use super::synced_write::SyncedWrites;
-use super::{Injector, InjectorResult};
 use crate::applied::AppliedChanges;
 use crate::backend::Backend;
 use crate::context::{FaultContext, FaultDisk};
 use crate::error::FaultError;
+use crate::kind::{Injector, InjectorResult};
 use crate::reading::Reading;
 use crate::servers::Servers;
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 use crate::backend::Site;
 use crate::context::FaultLink;
 use crate::error::FaultError;
-use crate::kinds::Direction;
+use crate::net::direction::Direction;
 use crate::net::echo::{EchoBurst, echo};
 use crate::net::flow::{Flow, RemoteHosts};
 use crate::net::impairment::{AffectedPackets, Impairment};

@@ -3,7 +3,6 @@ use std::time::{Duration, Instant};
 use node::tool::tc::{self, Netem, Qdisc, QdiscHandle, Tbf};
 use vocab::units::Share;
 
-use super::Injector;
 use super::delay_line::MAX_PACKET_BYTES;
 use super::link_probe::LinkProbe;
 use super::placement::{HANDLE, QdiscLocation, place};
@@ -11,10 +10,11 @@ use crate::applied::AppliedChanges;
 use crate::backend::{Backend, Site};
 use crate::context::{FaultContext, FaultLink};
 use crate::error::FaultError;
-use crate::kinds::FaultType;
+use crate::kind::{FaultKind, Injector};
 use crate::net::flow::Flow;
 use crate::net::impairment::AffectedPackets;
 use crate::net::interface::mtu;
+use crate::net::packet_fault::PacketFault;
 use crate::probes::{
     ALLOWED_RATE, DELAYED_PACKETS, DROPPED_PACKETS, HIT_PACKETS, PACED_PACKETS, SENT_RATE,
 };
@@ -22,7 +22,7 @@ use crate::reading::{Reading, seconds_since};
 
 /// Impairs a node's outgoing packets with a kernel qdisc.
 pub(crate) struct QdiscImpairment {
-    fault: FaultType,
+    fault: PacketFault,
     backend: Backend,
     /// The qdisc, which is adapted to the link when it is attached.
     qdisc: Qdisc,
@@ -41,7 +41,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl QdiscImpairment {
     pub(crate) fn new(
-        fault: FaultType,
+        fault: PacketFault,
         backend: Backend,
         context: &FaultContext,
     ) -> Result<Self, FaultError> {
@@ -131,15 +131,18 @@ impl Injector for QdiscImpairment {
     }
 
     /// Changes the qdisc in place, because replacing it would drop the queued packets.
-    fn change(&mut self, fault: &FaultType) -> Result<Option<String>, FaultError> {
+    fn change(&mut self, kind: &dyn FaultKind) -> Result<Option<String>, FaultError> {
+        let Some(fault) = kind.packet_fault() else {
+            return Ok(None);
+        };
         let Some(placed) = self.placed.clone() else {
             return Ok(None);
         };
-        self.qdisc = qdisc(fault, self.backend, &self.link)?;
+        self.qdisc = qdisc(&fault, self.backend, &self.link)?;
         tc::change(placed.device(), placed.parent(), HANDLE, &self.qdisc).run()?;
         let impairment = fault.impairment();
         self.probe = LinkProbe::of_impairment(&self.link, &self.flow, Site::Node, impairment);
-        self.fault = fault.clone();
+        self.fault = fault;
         Ok(Some(self.detail(&placed)))
     }
 
@@ -183,7 +186,7 @@ impl Injector for QdiscImpairment {
 }
 
 /// Returns the qdisc that implements `fault`, which is a token bucket for that backend and netem otherwise.
-fn qdisc(fault: &FaultType, backend: Backend, link: &FaultLink) -> Result<Qdisc, FaultError> {
+fn qdisc(fault: &PacketFault, backend: Backend, link: &FaultLink) -> Result<Qdisc, FaultError> {
     match fault.impairment().extent() {
         AffectedPackets::Above(rate) if backend == Backend::TBF => {
             let failed = FaultError::system(format!("inspect link {}", link.device));
@@ -195,7 +198,7 @@ fn qdisc(fault: &FaultType, backend: Backend, link: &FaultLink) -> Result<Qdisc,
     }
 }
 
-fn netem(fault: &FaultType) -> Qdisc {
+fn netem(fault: &PacketFault) -> Qdisc {
     let impairment = fault.impairment();
     let idle = Netem::idle(impairment.queue_length());
     Qdisc::Netem(impairment.netem(idle))
@@ -239,7 +242,7 @@ impl QdiscCounters {
         }
     }
 
-    fn readings(self, fault: &FaultType, seconds: f64) -> Vec<Reading> {
+    fn readings(self, fault: &PacketFault, seconds: f64) -> Vec<Reading> {
         // The kernel counts packets only when they leave, so add those that are still queued.
         let through = DELAYED_PACKETS.reading(self.packets + self.waiting);
         let dropped = DROPPED_PACKETS.reading(self.drops);
@@ -268,6 +271,7 @@ mod tests {
     use node::links::LinkName;
 
     use super::*;
+    use crate::testing::packet_fault;
 
     const SHOWN: &str = r#"[{"kind":"htb","handle":"db10:","root":true,"packets":5,"drops":0},
         {"kind":"netem","handle":"db01:","parent":"db10:1","bytes":1200,"packets":12,"drops":3,"overlimits":4,"qlen":2}]"#;
@@ -290,7 +294,7 @@ mod tests {
     #[test]
     fn intentional_losses_do_not_count_as_overflow() {
         let counters = QdiscCounters::find(SHOWN, HANDLE).unwrap();
-        let of = |fault: &str| counters.readings(&fault.parse().unwrap(), 2.0);
+        let of = |fault: &str| counters.readings(&packet_fault(fault), 2.0);
         assert_eq!(of("net.loss=20%")[1], HIT_PACKETS.reading(20.0));
         let delay = of("net.delay=1ms");
         assert_eq!(delay[0], DELAYED_PACKETS.reading(14.0));
@@ -305,7 +309,7 @@ mod tests {
             peer: std::net::Ipv4Addr::LOCALHOST.into(),
         };
         let is_bucket = |fault: &str, backend| {
-            let qdisc = qdisc(&fault.parse().unwrap(), backend, &link).unwrap();
+            let qdisc = qdisc(&packet_fault(fault), backend, &link).unwrap();
             matches!(qdisc, Qdisc::Tbf(_))
         };
         assert!(is_bucket("net.rate=1.5MB/s", Backend::TBF));

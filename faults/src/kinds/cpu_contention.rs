@@ -1,10 +1,9 @@
 use std::num::NonZeroU32;
 
 use node::cgroup::{self, Child, NodeCgroup, QuotaError, Scope};
-use vocab::units::{Share, Span, Weight};
+use vocab::units::{Span, Weight};
 
 use super::prelude::*;
-use super::{CpuQuota, FaultType};
 use crate::applied::AppliedChanges;
 use crate::backend::lacks_cpu;
 use crate::helpers::spinner::SpinnerJob;
@@ -80,12 +79,6 @@ impl FaultKind for CpuContention {
 
     fn mechanism(&self) -> Mechanism {
         Mechanism::CpuShare
-    }
-
-    /// Suggests a quota with the CPU share that the competing program would leave to the server.
-    fn nearest(&self) -> Option<FaultType> {
-        let share = Share::from_fraction(1.0 / (1.0 + self.weight.ratio()))?;
-        Some(CpuQuota::of_usage(share).into())
     }
 
     fn injector(&self, _: Backend, context: &FaultContext) -> InjectorResult {

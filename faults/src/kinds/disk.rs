@@ -12,11 +12,6 @@ pub(super) const SATURATED_FRACTION: f64 = 0.7;
 /// while they wait, so few of them complete during a probe, and the measured rate can be well below the limit.
 const BACKLOGGED_FRACTION: f64 = 0.25;
 
-/// The nearest fault on machines without cgroups.
-pub(super) fn nearest_to_limit() -> Option<super::FaultType> {
-    Some(super::DiskContention::default().into())
-}
-
 const REMEDY: &str = "lower `rate` to a fraction of what it asks for, or use `disk.latency`";
 
 /// Reports a limit that is above the server's `demand` before the fault. `describe` adds the unit to a rate.

@@ -5,7 +5,7 @@ use vocab::units::Bytes;
 use super::disk::{MIN_SLOWDOWN_MS, SATURATED_FRACTION};
 use super::prelude::*;
 use crate::context::FaultDisk;
-use crate::helpers::disk_writer::DiskWriterJob;
+use crate::helpers::disk_writer::{DiskWriterJob, WriteSync};
 use crate::injector::competitor::Competitor;
 use crate::injector::flooded_budget::FloodedBudget;
 use crate::injector::synced_write::SyncedWrites;
@@ -24,19 +24,6 @@ pub struct DiskContention {
     /// How each write is flushed to the disk.
     #[serde(default)]
     pub sync: WriteSync,
-}
-
-/// How a write gets to the disk.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum WriteSync {
-    /// Writes bypass the page cache (`O_DIRECT`).
-    #[default]
-    Direct,
-    /// Each write goes to the page cache and is followed by `fdatasync`.
-    Fsync,
-    /// Writes go to the page cache, and the kernel decides when to write them back.
-    None,
 }
 
 fn one_writer() -> NonZeroU32 {
@@ -189,16 +176,6 @@ impl FaultKind for DiskContention {
 impl fmt::Display for DiskContention {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} × {} {}", self.writers, self.block, self.sync)
-    }
-}
-
-impl fmt::Display for WriteSync {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            WriteSync::Direct => "direct",
-            WriteSync::Fsync => "fsync",
-            WriteSync::None => "buffered",
-        })
     }
 }
 

@@ -1,7 +1,7 @@
 use node::cgroup;
 use vocab::units::{Rate, Span};
 
-use super::disk::{limit_effect, limit_note, limit_residue, limit_slack, nearest_to_limit};
+use super::disk::{limit_effect, limit_note, limit_residue, limit_slack};
 use super::prelude::*;
 use crate::injector::disk_limit::DiskLimitInjector;
 
@@ -66,10 +66,6 @@ impl FaultKind for DiskIops {
             );
         }
         limit_note(backend)
-    }
-
-    fn nearest(&self) -> Option<super::FaultType> {
-        nearest_to_limit()
     }
 
     fn injector(&self, backend: Backend, context: &FaultContext) -> InjectorResult {

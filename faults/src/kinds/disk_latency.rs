@@ -3,11 +3,11 @@ use std::num::NonZeroU32;
 use vocab::units::{Share, Span};
 
 use super::prelude::*;
-use super::{DiskThroughput, FaultType};
 use crate::backend::lacks;
-use crate::disk::latency::{DiskDelay, Hold, LatencyNeeds, is_accurate_at_tick};
-use crate::disk::selection::{Selection, undelayed_syncs};
+use crate::disk::latency::{DelayedBy, Hold, LatencyNeeds, is_accurate_at_tick};
+use crate::disk::selection::{DelayedOperations, Selection, undelayed_syncs};
 use crate::injector::delayed_disk::DelayedDisk;
+use crate::setup::disk_delay::DiskDelay;
 
 /// Parameters of `disk.latency`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -50,32 +50,6 @@ impl DiskLatency {
             self.by
         }
     }
-}
-
-/// The backend that delays operations.
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize, JsonSchema,
-)]
-#[serde(rename_all = "kebab-case")]
-pub enum DelayedBy {
-    /// Uses dm-delay if the node has it and its timers are precise enough, and otherwise FUSE.
-    #[default]
-    Auto,
-    /// A kernel device below the file system. The node must have its own disk.
-    DmDelay,
-    /// A file system that is mounted over the server's data directory.
-    Fuse,
-}
-
-/// Which operations on files are delayed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum DelayedOperations {
-    /// Syncs, and writes to files that were opened with `O_SYNC` or `O_DSYNC`.
-    #[default]
-    Fsync,
-    /// Syncs, writes, changes to directories, and reads that miss the page cache.
-    All,
 }
 
 /// The kernel's device `dm-delay` below the servers' data.
@@ -208,11 +182,6 @@ impl FaultKind for DiskLatency {
         context.latency.as_ref().map_or(best, backend_of)
     }
 
-    fn nearest(&self) -> Option<FaultType> {
-        let rate = "128KB/s".parse().ok()?;
-        Some(DiskThroughput { rate }.into())
-    }
-
     /// How much longer a synced write takes: both the write and the sync are late if all operations are.
     fn delays_answers(&self) -> Option<Duration> {
         let operations = match self.on {
@@ -294,25 +263,6 @@ impl fmt::Display for DiskLatency {
             DelayedBy::Auto => Ok(()),
             by => write!(f, " by {by}"),
         }
-    }
-}
-
-impl DelayedOperations {
-    pub(crate) fn noun(self) -> &'static str {
-        match self {
-            DelayedOperations::Fsync => "sync",
-            DelayedOperations::All => "operation",
-        }
-    }
-}
-
-impl fmt::Display for DelayedBy {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            DelayedBy::Auto => "auto",
-            DelayedBy::DmDelay => "dm-delay",
-            DelayedBy::Fuse => "fuse",
-        })
     }
 }
 

@@ -2,9 +2,8 @@ use vocab::units::Span;
 
 use super::disk_latency::LAYER;
 use super::prelude::*;
-use super::{DelayedBy, DelayedOperations, ProcessPause};
-use crate::disk::latency::{Hold, LatencyNeeds};
-use crate::disk::selection::{Selection, undelayed_syncs};
+use crate::disk::latency::{DelayedBy, Hold, LatencyNeeds};
+use crate::disk::selection::{DelayedOperations, Selection, undelayed_syncs};
 use crate::helpers::disk_probe;
 use crate::injector::delayed_disk::DelayedDisk;
 
@@ -53,10 +52,6 @@ impl FaultKind for DiskStall {
 
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         self.selection().validate(at, problems);
-    }
-
-    fn nearest(&self) -> Option<super::FaultType> {
-        ProcessPause::NAME.parse().ok()
     }
 
     fn delays_answers(&self) -> Option<Duration> {

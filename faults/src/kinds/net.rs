@@ -3,13 +3,13 @@
 use node::tool::Tool;
 use vocab::units::{Share, Span};
 
-use super::FaultType;
 use super::prelude::*;
 use crate::backend::{lacks, lacks_link};
 use crate::injector::both_directions::BothDirections;
 use crate::injector::delay_line::DelayLine;
 use crate::injector::qdisc::QdiscImpairment;
 use crate::net::flow::TrafficDirection;
+use crate::net::packet_fault::PacketFault;
 
 /// A user-space delay line in the hub.
 pub(super) const HUB_LINE: Backend = Backend {
@@ -68,7 +68,11 @@ pub(super) fn obstacle(
 }
 
 /// Creates the injector that applies a fault to packets with `backend`.
-pub(super) fn queue(fault: FaultType, backend: Backend, context: &FaultContext) -> InjectorResult {
+pub(super) fn queue(
+    fault: PacketFault,
+    backend: Backend,
+    context: &FaultContext,
+) -> InjectorResult {
     if [HUB_LINE, NODE_LINE].contains(&backend) {
         let line = |way| DelayLine::new(fault.clone(), backend.site, way, context);
         return Ok(match fault.impairment().direction() {
@@ -85,11 +89,6 @@ pub(super) fn queue(fault: FaultType, backend: Backend, context: &FaultContext) 
 
 /// The longest delay: packets in flight are kept by the kernel, and no protocol waits longer.
 const MAX_PACKET_DELAY: Span = Span::seconds(30);
-
-/// The default of correlations.
-pub(super) fn nothing() -> Share {
-    Share::NONE
-}
 
 pub(super) fn check_delay(delay: Span, at: &FieldPath, problems: &mut Problems) {
     if delay == Span::ZERO {
@@ -140,84 +139,6 @@ pub(super) fn queue_flaw(readings: &BeforeAndAfter<'_>, way: TrafficDirection) -
     let through = readings.now(probes.packets);
     (through == Some(0.0))
         .then(|| Effect::none(format!("no {packet} passed through the faulty link")))
-}
-
-/// A fault that affects a random share of the packets.
-pub(super) struct PacketFault {
-    pub(super) share: Share,
-    pub(super) direction: Direction,
-    /// The correlation between the outcomes of consecutive packets.
-    pub(super) correlation: Share,
-    /// The echo probe that shows the effect.
-    pub(super) echoes: Probe,
-    /// The past participle that describes the effect in messages.
-    pub(super) done: &'static str,
-}
-
-/// The minimum expected number of affected packets. A smaller sample proves nothing, even if no packet was affected.
-const MIN_EXPECTED_HITS: f64 = 8.0;
-
-impl PacketFault {
-    /// Creates a fault that affects each outgoing packet independently.
-    pub(super) fn each(share: Share, echoes: Probe, done: &'static str) -> PacketFault {
-        PacketFault {
-            share,
-            direction: Direction::Out,
-            correlation: Share::NONE,
-            echoes,
-            done,
-        }
-    }
-
-    /// Judges the effect by the queue's counters, or by the echoes if the queue has none.
-    pub(super) fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
-        let ways = self.direction.ways().iter();
-        Effect::worst(ways.map(|way| self.effect_on(*way, readings)))
-    }
-
-    fn effect_on(&self, way: TrafficDirection, readings: &BeforeAndAfter<'_>) -> Effect {
-        let (probes, packet) = (way.probes(), way.packet());
-        if let Some(flaw) = queue_flaw(readings, way) {
-            return flaw;
-        }
-        let through = readings.now(probes.packets).unwrap_or_default();
-        // An echo travels both ways, so it cannot tell which of two queues has hit it.
-        let echoes = readings
-            .gained(self.echoes)
-            .filter(|_| self.direction != Direction::Both);
-        match readings.now(probes.hit) {
-            Some(0.0) if echoes.is_none_or(|more| more <= 0.0) => {
-                if through * self.share.fraction() >= MIN_EXPECTED_HITS {
-                    Effect::none(format!("none of {through} {packet}s was {}", self.done))
-                } else {
-                    Effect::Confirmed
-                }
-            }
-            // Only the queue's counter is checked against the tolerance, because the network also affects the echoes.
-            Some(hit) if hit > 0.0 => self.judge(hit, through, packet, readings.tolerance),
-            _ => Effect::Confirmed,
-        }
-    }
-
-    /// Checks the share of affected packets against the requested share, allowing for the sample size.
-    fn judge(&self, hit: f64, through: f64, packet: &str, tolerance: Tolerance) -> Effect {
-        // Correlation reduces the effective sample size.
-        let alike = self.correlation.fraction();
-        let fair = through * (1.0 - alike) / (1.0 + alike);
-        let asked = 100.0 * self.share.fraction();
-        if fair * self.share.fraction() < MIN_EXPECTED_HITS || tolerance.holds(asked, hit, fair) {
-            return Effect::Confirmed;
-        }
-        let reason = format!(
-            "{hit:.2}% of {through} {packet}s were {}, but {} was requested",
-            self.done, self.share
-        );
-        if tolerance.may_be_chance(asked, hit, fair) {
-            Effect::Unproven { reason }
-        } else {
-            Effect::Outside { reason }
-        }
-    }
 }
 
 /// The network alone may explain a smaller increase in affected echoes, in percentage points.

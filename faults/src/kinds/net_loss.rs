@@ -1,137 +1,36 @@
-use std::time::Instant;
-
-use node::tool::tc::Netem;
 use vocab::units::Share;
 
-use super::net::{
-    PacketFault, QUEUES, check_correlation, check_share, echo_residue, nothing, queue,
-};
+use super::net::{check_correlation, check_share};
+use super::net_random::RandomFault;
 use super::prelude::*;
-use crate::net::impairment::{Decision, PacketFate, PacketHistory};
-
-/// Parameters of `net.loss`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct NetLoss {
-    /// The share of the packets that are dropped, in each direction that is affected.
-    pub share: Share,
-    /// How much more likely a loss is after another loss. Above 0%, losses come in bursts, but their overall share stays the same.
-    #[serde(default = "nothing")]
-    pub correlation: Share,
-    /// Whether the packets that the node sends (`out`, the default), those that it receives (`in`) or `both` are dropped.
-    #[serde(default = "Direction::out", skip_serializing_if = "Direction::is_out")]
-    pub direction: Direction,
-}
-
-const CASES: &[FidelityCase] = &[
-    case("net.loss=1%", 1.0),
-    case("net.loss=10%", 10.0),
-    case("net.loss=50%", 50.0),
-];
+pub use crate::net::packet_fault::random::NetLoss;
 
 const fn case(fault: &'static str, asked: f64) -> FidelityCase {
     FidelityCase::new(fault, Work::Wait, Measure::Echoes(LOST_ECHOES), asked)
 }
 
-impl FaultKind for NetLoss {
-    fn about() -> FaultInfo {
-        FaultInfo {
-            summary: "drops some of the packets that the node sends or receives",
-            examples: &["net.loss=1%", "net.loss=81%"],
-            backends: QUEUES,
-            tolerance: Some(Tolerance::Draws(0.05)),
-            cases: CASES,
-            presets: "",
-        }
+impl RandomFault for NetLoss {
+    const SUMMARY: &str = "drops some of the packets that the node sends or receives";
+    const EXAMPLES: &[&str] = &["net.loss=1%", "net.loss=81%"];
+    const CASES: &[FidelityCase] = &[
+        case("net.loss=1%", 1.0),
+        case("net.loss=10%", 10.0),
+        case("net.loss=50%", 50.0),
+    ];
+    const ECHOES: Probe = LOST_ECHOES;
+    const VERB: &str = "lost";
+
+    fn share(&self) -> Share {
+        self.share
     }
 
-    fn mechanism(&self) -> Mechanism {
-        Mechanism::Own
+    fn correlation(&self) -> Share {
+        self.correlation
     }
 
-    fn validate(&self, at: &FieldPath, problems: &mut Problems) {
+    fn check(&self, at: &FieldPath, problems: &mut Problems) {
         check_share(self.share, at, problems);
         check_correlation(self.correlation, at, problems);
-    }
-
-    fn impairment(&self) -> Option<&dyn Impairment> {
-        Some(self)
-    }
-
-    fn injector(&self, backend: Backend, context: &FaultContext) -> InjectorResult {
-        queue(self.clone().into(), backend, context)
-    }
-
-    fn in_words(&self, place: &Place) -> String {
-        let how = if self.correlation == Share::NONE {
-            ""
-        } else {
-            " in bursts"
-        };
-        format!(
-            "{} of {} lost{how}",
-            spaced(self.share),
-            place.packets_going(self.direction)
-        )
-    }
-
-    fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
-        let hit = PacketFault {
-            share: self.share,
-            direction: self.direction,
-            correlation: self.correlation,
-            echoes: LOST_ECHOES,
-            done: "lost",
-        };
-        hit.effect(readings)
-    }
-
-    fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
-        echo_residue(self.share, LOST_ECHOES, "lost", readings)
-    }
-}
-
-impl Impairment for NetLoss {
-    fn done(&self) -> String {
-        format!("lost to {self}")
-    }
-
-    fn direction(&self) -> Direction {
-        self.direction
-    }
-
-    fn netem(&self, idle: Netem) -> Netem {
-        Netem {
-            loss: self.share,
-            loss_correlation: self.correlation,
-            ..idle
-        }
-    }
-
-    /// Uses a Gilbert model, in which a loss makes the next loss more likely without changing the overall share.
-    fn decide(&self, past: &mut PacketHistory, now: Instant, _: u32) -> Decision {
-        let (share, alike) = (self.share.fraction(), self.correlation.fraction());
-        let chance = if past.is_losing {
-            share + alike * (1.0 - share)
-        } else {
-            share * (1.0 - alike)
-        };
-        past.is_losing = past.seeded_rng.chance(chance);
-        if past.is_losing {
-            Decision::hit(PacketFate::Lost, now)
-        } else {
-            Decision::plain(now)
-        }
-    }
-}
-
-impl fmt::Display for NetLoss {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.share)?;
-        if self.correlation != Share::NONE {
-            write!(f, " correlated {}", self.correlation)?;
-        }
-        f.write_str(self.direction.suffix())
     }
 }
 

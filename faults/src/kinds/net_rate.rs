@@ -1,31 +1,10 @@
-use std::time::Instant;
+use vocab::units::Bytes;
 
-use node::tool::tc::Netem;
-use vocab::units::{ByteRate, Bytes, Span};
-
-use super::net::{HUB_LINE, NODE_LINE, check_delay, queue};
+use super::net::{HUB_LINE, NODE_LINE, check_delay, obstacle, queue};
 use super::prelude::*;
 use crate::net::flow::TrafficDirection;
-use crate::net::impairment::{AffectedPackets, Decision, PacketFate, PacketHistory};
-use crate::net::nfqueue::PacketAttributes;
-
-/// Parameters of `net.rate`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct NetRate {
-    /// The limit on the node's bandwidth in each direction that is affected, including packet headers.
-    pub rate: ByteRate,
-    /// The longest time that a packet may be queued. Packets that would wait longer are dropped.
-    #[serde(default = "default_queue")]
-    pub queue: Span,
-    /// Whether what the node sends (`out`, the default), what it receives (`in`) or `both` are limited.
-    #[serde(default = "Direction::out", skip_serializing_if = "Direction::is_out")]
-    pub direction: Direction,
-}
-
-fn default_queue() -> Span {
-    Span::millis(100)
-}
+use crate::net::packet_fault::PacketFault;
+pub use crate::net::packet_fault::rate::NetRate;
 
 const CASES: &[FidelityCase] = &[
     case("net.rate=100KB/s", 100e3),
@@ -69,8 +48,12 @@ impl FaultKind for NetRate {
         check_delay(self.queue, &at.key("queue"), problems);
     }
 
-    fn impairment(&self) -> Option<&dyn Impairment> {
-        Some(self)
+    fn obstacle(&self, backend: Backend, facts: &Facts, topology: Topology) -> Option<String> {
+        obstacle(self.direction, backend, facts, topology)
+    }
+
+    fn packet_fault(&self) -> Option<PacketFault> {
+        Some(self.clone().into())
     }
 
     fn injector(&self, backend: Backend, context: &FaultContext) -> InjectorResult {
@@ -118,61 +101,6 @@ impl FaultKind for NetRate {
     }
 }
 
-impl Impairment for NetRate {
-    fn done(&self) -> String {
-        format!("limited to {self}")
-    }
-
-    fn direction(&self) -> Direction {
-        self.direction
-    }
-
-    fn netem(&self, idle: Netem) -> Netem {
-        Netem {
-            rate: Some(self.rate),
-            limit: ((self.queued_bytes() / 1500.0).ceil() as u32).max(2),
-            ..idle
-        }
-    }
-
-    fn decide(&self, past: &mut PacketHistory, now: Instant, length: u32) -> Decision {
-        let free = past.last_due.map_or(now, |last| last.max(now));
-        let wait = free - now;
-        if wait > self.queue.duration() {
-            return Decision {
-                outcome: PacketFate::NoRoom,
-                ..Decision::plain(now)
-            };
-        }
-        let seconds = f64::from(length) / self.bytes_per_second();
-        let due = free + Duration::from_secs_f64(seconds);
-        past.last_due = Some(due);
-        Decision {
-            is_hit: !wait.is_zero(),
-            ..Decision::plain(due)
-        }
-    }
-
-    fn content(&self) -> PacketAttributes {
-        PacketAttributes::Length
-    }
-
-    fn extent(&self) -> AffectedPackets<'_> {
-        AffectedPackets::Above(self)
-    }
-
-    fn longest(&self) -> Duration {
-        self.queue.duration()
-    }
-
-    fn queue_length(&self) -> u32 {
-        ((self.queued_bytes() / MIN_PACKET_BYTES).ceil() as u32).max(10_000)
-    }
-}
-
-/// The minimum packet size in bytes.
-const MIN_PACKET_BYTES: f64 = 40.0;
-
 impl NetRate {
     fn effect_on(&self, way: TrafficDirection, readings: &BeforeAndAfter<'_>) -> Effect {
         let probes = way.probes();
@@ -180,7 +108,7 @@ impl NetRate {
             TrafficDirection::Out => ("sent", "sends"),
             TrafficDirection::In => ("received", "receives"),
         };
-        let asked = self.bytes_per_second();
+        let asked = self.limit().bytes_per_second();
         let width = readings.tolerance.width(asked, 1.0);
         let Some(rate) = readings.now(probes.rate) else {
             return Effect::Confirmed;
@@ -204,22 +132,6 @@ impl NetRate {
             )),
             _ => Effect::Confirmed,
         }
-    }
-
-    /// The bandwidth limit.
-    pub(crate) fn bytes_per_second(&self) -> f64 {
-        self.rate.per_second().0 as f64
-    }
-
-    /// Returns the queue's capacity in bytes.
-    pub(crate) fn queued_bytes(&self) -> f64 {
-        self.bytes_per_second() * self.queue.as_secs_f64()
-    }
-}
-
-impl fmt::Display for NetRate {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", self.rate, self.direction.suffix())
     }
 }
 

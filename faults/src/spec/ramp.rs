@@ -7,7 +7,7 @@ use std::str::FromStr;
 use serde_json::Value;
 use vocab::units::{ByteRate, Bytes, Cpus, Rate, Share, Span, Weight};
 
-use super::FaultType;
+use crate::kinds::FaultType;
 
 /// Interpolates linearly between `from` (at 0) and `to` (at 1), in every quantity in which they differ.
 ///

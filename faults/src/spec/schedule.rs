@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::{Share, Span};
 
-use super::FaultType;
 use super::intermittent::Intermittent;
 use super::ramp::between;
+use crate::kinds::FaultType;
 
 /// How the fault varies over time.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]

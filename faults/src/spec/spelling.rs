@@ -5,9 +5,7 @@ use std::str::FromStr;
 use serde_json::{Map, Value};
 use vocab::problem::{FieldPath, Problems, Validate, nearest};
 
-use super::FaultType;
-use crate::catalog::CatalogEntry;
-use crate::kinds::list;
+use crate::kinds::{CatalogEntry, FaultType, list};
 
 /// A fault on a command line cannot be understood.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

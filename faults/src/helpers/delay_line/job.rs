@@ -4,14 +4,14 @@ use node::links::LinkName;
 use serde::{Deserialize, Serialize};
 
 use crate::helpers::Priority;
-use crate::kinds::FaultType;
+use crate::net::packet_fault::PacketFault;
 
 /// The configuration of a delay line.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LineJob {
     /// The fault to apply to packets.
-    pub fault: FaultType,
+    pub fault: PacketFault,
     /// How packets reach the delay line.
     pub medium: Medium,
     /// The seed for random decisions about packets.
@@ -23,7 +23,7 @@ pub struct LineJob {
 #[serde(deny_unknown_fields)]
 pub struct LineOrder {
     /// The fault to apply from now on, which has the same type but new parameters.
-    pub fault: FaultType,
+    pub fault: PacketFault,
 }
 
 /// The mechanism by which a delay line receives and releases packets.

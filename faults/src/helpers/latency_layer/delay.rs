@@ -6,9 +6,8 @@ use vocab::units::Span;
 
 use crate::disk::file_kinds::FileKinds;
 use crate::disk::latency::Hold;
-use crate::disk::selection::{OperationCounts, Selection, Selector};
+use crate::disk::selection::{DelayedOperations, OperationCounts, Selection, Selector};
 use crate::helpers::scratch;
-use crate::kinds::DelayedOperations;
 
 /// The class of an operation, which determines the delays that apply to it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

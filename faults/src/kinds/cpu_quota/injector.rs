@@ -1,5 +1,7 @@
 //! Enforces a CPU quota, with the server's cgroup or with signals.
 
+use std::any::Any;
+
 use node::cgroup::{CgroupStat, Child, CpuBandwidth, NodeCgroup, Scope};
 use vocab::units::Span;
 
@@ -8,7 +10,6 @@ use crate::applied::AppliedChanges;
 use crate::helpers::duty_cycle::StopRule;
 use crate::injector::cpu_window::{CpuWindow, percent};
 use crate::injector::duty::Duty;
-use crate::kinds::FaultType;
 use crate::kinds::prelude::*;
 use crate::reading::value;
 use crate::servers::Servers;
@@ -184,8 +185,8 @@ impl Injector for QuotaInjector {
         })
     }
 
-    fn change(&mut self, kind: &FaultType) -> Result<Option<String>, FaultError> {
-        let FaultType::CpuQuota(spec) = kind else {
+    fn change(&mut self, kind: &dyn FaultKind) -> Result<Option<String>, FaultError> {
+        let Some(spec) = (kind as &dyn Any).downcast_ref::<CpuQuota>() else {
             return Ok(None);
         };
         self.clear()?;

@@ -1,14 +1,10 @@
 //! Measures the servers' disk writes that bypass the FUSE layer.
 
-use std::fs;
-use std::path::Path;
-
 use node::identity::ProcessId;
 use node::procfs::{Listener, ProcessSample};
 
-use super::layer::LatencyLayer;
-use crate::helpers::scratch;
 use crate::servers::Servers;
+use crate::setup::layer::LatencyLayer;
 
 /// The bytes that the servers and their reaped children have dirtied or written directly since they started.
 ///
@@ -31,24 +27,4 @@ pub(crate) fn bytes(servers: &Servers, layer: &LatencyLayer) -> Option<f64> {
         0
     };
     Some(charged as f64 - within as f64)
-}
-
-/// Tests whether a write through the layer on `dir` is charged to its caller, as newer kernels do.
-pub(super) fn charges_writers(dir: &Path) -> bool {
-    // A dirty page or a sector never has this size.
-    const BYTES: usize = 7;
-    let charged = || {
-        let counters = fs::read_to_string("/proc/thread-self/io").ok()?;
-        counters
-            .lines()
-            .find_map(|line| line.strip_prefix("write_bytes: ")?.parse::<usize>().ok())
-    };
-    let (path, before) = (
-        dir.join(format!("{}accounting", scratch::PREFIX)),
-        charged(),
-    );
-    let is_charged = fs::write(&path, [0; BYTES]).is_ok()
-        && before.is_some_and(|before| charged() == Some(before + BYTES));
-    let _never_created = fs::remove_file(path);
-    is_charged
 }

@@ -5,8 +5,8 @@ use vocab::units::Span;
 use crate::applied::AppliedChanges;
 use crate::error::FaultError;
 use crate::helpers::delay_line::{LineJob, LineState, Medium};
-use crate::kinds::NetDelay;
 use crate::net::flow::chain_name;
+use crate::net::packet_fault::delay::NetDelay;
 use crate::process::{HelperProcess, HelperProgram};
 
 const VERB: &str = "delay-line";

@@ -1,3 +1,4 @@
+use std::fs;
 use std::os::fd::AsRawFd;
 use std::os::unix::net::UnixDatagram;
 use std::os::unix::process::CommandExt;
@@ -13,9 +14,10 @@ use vocab::units::Span;
 use crate::applied::AppliedChanges;
 use crate::disk::latency::Hold;
 use crate::disk::selection::Selection;
-use crate::disk::{outside_writes, sync_filter};
+use crate::disk::sync_filter;
 use crate::error::FaultError;
 use crate::helpers::latency_layer::{LatencyLayerJob, LatencyLayerState, LatencyOrder};
+use crate::helpers::scratch;
 use crate::process::{HelperProcess, HelperProgram};
 
 const VERB: &str = "latency-layer";
@@ -27,7 +29,7 @@ const VERB: &str = "latency-layer";
 pub struct LatencyLayer {
     dir: PathBuf,
     base: Span,
-    pub(super) charges_writers: bool,
+    pub(crate) charges_writers: bool,
     sync_socket: Arc<UnixDatagram>,
     mounted: Arc<Mutex<Mounted>>,
 }
@@ -79,7 +81,7 @@ impl LatencyLayer {
             return Err(error);
         }
         Ok(LatencyLayer {
-            charges_writers: outside_writes::charges_writers(&dir),
+            charges_writers: charges_writers(&dir),
             dir,
             base: Span::ZERO,
             sync_socket: Arc::new(sync_socket),
@@ -143,4 +145,24 @@ impl LatencyLayer {
     fn mounted(&self) -> MutexGuard<'_, Mounted> {
         self.mounted.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Tests whether a write through the layer on `dir` is charged to its caller, as newer kernels do.
+fn charges_writers(dir: &Path) -> bool {
+    // A dirty page or a sector never has this size.
+    const BYTES: usize = 7;
+    let charged = || {
+        let counters = fs::read_to_string("/proc/thread-self/io").ok()?;
+        counters
+            .lines()
+            .find_map(|line| line.strip_prefix("write_bytes: ")?.parse::<usize>().ok())
+    };
+    let (path, before) = (
+        dir.join(format!("{}accounting", scratch::PREFIX)),
+        charged(),
+    );
+    let is_charged = fs::write(&path, [0; BYTES]).is_ok()
+        && before.is_some_and(|before| charged() == Some(before + BYTES));
+    let _never_created = fs::remove_file(path);
+    is_charged
 }
