@@ -153,10 +153,13 @@ impl Servers {
     }
 }
 
+/// Bounds the time for which a thread that waits for a disk can hold up an injection.
+const STOP_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// Waits until a stop signal has taken hold: a thread that runs on another CPU, or waits for a disk, stops a little
-/// later. It gives up after a second, and leaves the verdict to the probe.
+/// later. It gives up after [`STOP_TIMEOUT`], and leaves the verdict to the probe.
 pub(crate) fn wait_until_stopped(processes: &[ProcessId]) {
-    let deadline = Instant::now() + Duration::from_secs(1);
+    let deadline = Instant::now() + STOP_TIMEOUT;
     let running = |process: &ProcessId| state(process) == SchedulerState::Alive;
     while processes.iter().any(running) && Instant::now() < deadline {
         std::thread::sleep(Duration::from_micros(200));

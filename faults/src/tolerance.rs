@@ -14,13 +14,16 @@ pub enum Tolerance {
     Draws(f64),
 }
 
-/// Chance exceeds this many standard deviations once in two million samples, whereas it exceeds three once in 370.
+/// Chance exceeds this many standard deviations once in two million samples.
 const MAX_CHANCE_DEVIATIONS: f64 = 5.0;
+
+/// Chance exceeds this many standard deviations once in 370 samples.
+const TOLERATED_DEVIATIONS: f64 = 3.0;
 
 impl Tolerance {
     /// Returns the permitted deviation in the unit of `asked`, for a sample size of `draws`.
     pub fn width(self, asked: f64, draws: f64) -> f64 {
-        self.width_of(asked, draws, 3.0)
+        self.width_of(asked, draws, TOLERATED_DEVIATIONS)
     }
 
     /// Returns whether `got` is within the tolerance of `asked`.
@@ -53,7 +56,11 @@ impl fmt::Display for Tolerance {
             Tolerance::Points(points) => write!(f, "± {points} points"),
             Tolerance::Time(ms, share) => write!(f, "± {ms} ms or {:.0} %", percent(share)),
             Tolerance::Share(share) => write!(f, "± {:.0} %", percent(share)),
-            Tolerance::Draws(share) => write!(f, "± {:.0} % or 3 deviations", percent(share)),
+            Tolerance::Draws(share) => write!(
+                f,
+                "± {:.0} % or {TOLERATED_DEVIATIONS} deviations",
+                percent(share)
+            ),
         }
     }
 }

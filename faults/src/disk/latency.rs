@@ -73,11 +73,19 @@ impl LatencyNeeds {
     }
 }
 
+/// Rounding to a tick of this length stays within the absolute tolerance of `disk.latency`.
+const MAX_NEGLIGIBLE_TICK: Duration = Duration::from_millis(1);
+
+/// One tick in this many is 5 %, the relative tolerance of `disk.latency`.
+const MIN_DELAY_TICKS: u32 = 20;
+
+/// From this many ticks on, the timer wheel rounds to multiples of eight ticks.
+const COARSE_TIMER_TICKS: u32 = 63;
+
 /// Returns whether a delay stays within 1 ms or 5 % of the request when it is rounded to the kernel's timer tick. If
 /// this holds for two delays, it holds for all delays between them.
 pub(crate) fn is_accurate_at_tick(tick: Span, delay: Span) -> bool {
     let (tick, delay) = (tick.duration(), delay.duration());
-    let fine = tick <= Duration::from_millis(1) || tick * 20 <= delay;
-    // From 63 ticks on, the timer wheel rounds to multiples of eight ticks.
-    fine && delay < tick * 63
+    let fine = tick <= MAX_NEGLIGIBLE_TICK || tick * MIN_DELAY_TICKS <= delay;
+    fine && delay < tick * COARSE_TIMER_TICKS
 }

@@ -99,6 +99,10 @@ impl Selection {
     }
 }
 
+/// The missed syncs that are tolerated for each one seen. A lower ratio would notice more ways around the fault, but
+/// would also report occasional syncs of unrelated files.
+const MAX_MISSED_RATIO: f64 = 0.5;
+
 /// Returns a message if the fault missed syncs, unless they are few compared with those that it saw.
 pub(crate) fn undelayed_syncs(readings: &BeforeAndAfter<'_>) -> Option<String> {
     let seen = [
@@ -112,7 +116,7 @@ pub(crate) fn undelayed_syncs(readings: &BeforeAndAfter<'_>) -> Option<String> {
         .sum();
     let missed = readings
         .now(UNDELAYED_SYNCS)
-        .filter(|missed| 2.0 * missed > seen)?;
+        .filter(|missed| *missed > MAX_MISSED_RATIO * seen)?;
     Some(format!(
         "{missed} of the server's operations may have waited for a disk in a way that the fault cannot delay: by a sync outside \
          the data directory, by O_DIRECT or sync_file_range without a sync, or by syncfs on Linux before 5.19"

@@ -105,6 +105,9 @@ struct DelayedPackets<P: Packets> {
     counts: PacketCounts,
 }
 
+/// Every queued packet is due within this time, because validation limits delays to far less.
+const BEYOND_ANY_DELAY: Duration = Duration::from_secs(3600);
+
 impl<P: Packets> DelayedPackets<P> {
     fn new(job: &LineJob, packets: P) -> DelayedPackets<P> {
         DelayedPackets {
@@ -175,6 +178,6 @@ impl<P: Packets> DelayedPackets<P> {
     }
 
     fn pass_all(&mut self) -> io::Result<()> {
-        self.pass_due(Instant::now() + Duration::from_secs(3600))
+        self.pass_due(Instant::now() + BEYOND_ANY_DELAY)
     }
 }

@@ -105,6 +105,9 @@ fn free(dir: &Path) -> io::Result<u64> {
     Ok(disk.blocks_available() * disk.fragment_size())
 }
 
+/// Keeps a writer from spinning on a failing disk, which would add CPU contention to the fault.
+const RETRY_PAUSE: Duration = Duration::from_millis(10);
+
 fn write_forever(
     file: &File,
     block: &PageBuffer,
@@ -122,8 +125,7 @@ fn write_forever(
             Ok(()) => {
                 written.fetch_add(length, Ordering::Relaxed);
             }
-            // Back off instead of spinning on a failing disk.
-            Err(_) => thread::sleep(Duration::from_millis(10)),
+            Err(_) => thread::sleep(RETRY_PAUSE),
         }
     }
 }

@@ -21,6 +21,16 @@ pub(crate) struct LinkProbe {
     longer: Duration,
 }
 
+/// The wait for echoes that should all return. It can be long, because it ends with the last reply.
+const REPLY_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// One lost echo makes a probe wait this long, so it trades the length of the probe against counting late echoes as
+/// lost.
+const LOSSY_REPLY_TIMEOUT: Duration = Duration::from_millis(300);
+
+/// Every probe of a cut link waits this long. A shorter wait could mistake a slow link for a cut one.
+const PARTITION_REPLY_TIMEOUT: Duration = Duration::from_millis(500);
+
 impl LinkProbe {
     /// Creates a probe that measures an impairment of `link` from `site`.
     pub(crate) fn of_impairment(
@@ -29,13 +39,12 @@ impl LinkProbe {
         site: Site,
         impairment: &dyn Impairment,
     ) -> LinkProbe {
-        let second = Duration::from_secs(1);
         let longer = 2 * impairment.longest();
         let (volley, spare, longer) = match impairment.extent() {
-            AffectedPackets::All => (EchoBurst::FEW, second, longer),
-            AffectedPackets::Share => (EchoBurst::MANY, Duration::from_millis(300), longer),
+            AffectedPackets::All => (EchoBurst::FEW, REPLY_TIMEOUT, longer),
+            AffectedPackets::Share => (EchoBurst::MANY, LOSSY_REPLY_TIMEOUT, longer),
             // A rate limit is verified by its counters rather than by echoes.
-            AffectedPackets::Above(_) => (EchoBurst::FEW, second, Duration::ZERO),
+            AffectedPackets::Above(_) => (EchoBurst::FEW, REPLY_TIMEOUT, Duration::ZERO),
         };
         LinkProbe {
             target: target(link, flow, site),
@@ -57,7 +66,7 @@ impl LinkProbe {
         LinkProbe {
             target: target(link, flow, site).filter(|_| is_cut),
             volley: EchoBurst::FEW,
-            spare: Duration::from_millis(500),
+            spare: PARTITION_REPLY_TIMEOUT,
             longer: Duration::ZERO,
         }
     }

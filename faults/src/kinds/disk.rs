@@ -38,6 +38,10 @@ pub(super) fn limit_note(backend: Backend) -> Option<String> {
     })
 }
 
+/// The bytes per second that may always bypass a limit. A lower value would catch smaller leaks, but would invalidate
+/// trials for a trickle of unsynced writes, such as a log.
+const MAX_UNSEEN_RATE: f64 = 64e3;
+
 /// Judges whether a disk limit took effect. `demand` and `most` are the server's rates before and during the fault,
 /// `allowed` is the highest permitted rate, and `describe` formats a rate with its unit.
 pub(super) fn limit_effect(
@@ -59,14 +63,14 @@ pub(super) fn limit_effect(
     }
     let unseen = readings.now(UNSEEN_WRITES).unwrap_or_default();
     let charged = readings.now(DISK_WRITE_RATE).unwrap_or_default();
-    let felt = write_is_slower(readings, 2.0);
+    let felt = write_is_slower(readings);
     let fraction = if demand.is_some_and(|demand| demand > limit) {
         BACKLOGGED_FRACTION
     } else {
         SATURATED_FRACTION
     };
     let used_up = most.map(|most| most >= limit * fraction);
-    if unseen > charged && unseen > 64e3 && felt != Some(true) {
+    if unseen > charged && unseen > MAX_UNSEEN_RATE && felt != Some(true) {
         return Effect::impure(format!(
             "the server wrote {:.1} KB/s past the limit: buffered writes that it does not sync, which cgroup v1 does not see",
             unseen / 1e3
@@ -85,12 +89,15 @@ pub(super) fn limit_effect(
     }
 }
 
-/// Returns whether synced writes slowed down by more than `factor`, or `None` if that was not measured.
-fn write_is_slower(readings: &BeforeAndAfter<'_>, factor: f64) -> Option<bool> {
+/// A lower factor would notice milder limits, but could mistake the disk's own variation for the fault.
+const MIN_SLOWDOWN_FACTOR: f64 = 2.0;
+
+/// Returns whether synced writes slowed down by more than [`MIN_SLOWDOWN_FACTOR`], or `None` if that was not measured.
+fn write_is_slower(readings: &BeforeAndAfter<'_>) -> Option<bool> {
     let before = readings.before(SYNCED_WRITE)?;
     let now = readings.now(SYNCED_WRITE);
     match now.or(readings.now(PENDING_WRITE))? {
-        slower if slower > before * factor + MIN_SLOWDOWN_MS => Some(true),
+        slower if slower > before * MIN_SLOWDOWN_FACTOR + MIN_SLOWDOWN_MS => Some(true),
         // An unfinished write may still turn out to be slow.
         _ => now.map(|_| false),
     }

@@ -31,6 +31,9 @@ const fn case(fault: &'static str, asked: f64) -> FidelityCase {
 /// Beyond this rate no disk needs a limit.
 const MAX_IOPS: f64 = 10_000_000.0;
 
+/// Some kernels refuse a lower rate in `io.max`.
+const MIN_PORTABLE_IOPS: f64 = 2.0;
+
 impl FaultKind for DiskIops {
     fn about() -> FaultInfo {
         FaultInfo {
@@ -60,7 +63,7 @@ impl FaultKind for DiskIops {
 
     fn note(&self, backend: Backend, _: &Facts, _: Topology) -> Option<String> {
         // This is only a note, because other kernels accept this rate.
-        if backend == Backend::IO_MAX && self.rate.per_second() < 2.0 {
+        if backend == Backend::IO_MAX && self.rate.per_second() < MIN_PORTABLE_IOPS {
             return Some(
                 "some kernels refuse 1/s in `io.max`; if the injection fails, use 2/s".to_owned(),
             );

@@ -163,12 +163,16 @@ impl MemoryToucher {
     }
 }
 
+/// The time allowed for filling memory in addition to that for its size. It is generous, because it only delays the
+/// report of a helper that hangs.
+const BASE_FILL_SECONDS: f64 = 60.0;
+
 impl Injector for MemoryToucher {
     fn inject(&mut self) -> Result<String, FaultError> {
         self.check_room()?;
         let MemoryContention { bytes, rate } = self.spec;
         let job = MemoryToucherJob { bytes, rate };
-        let patience = Duration::from_secs_f64(60.0 + bytes.0 as f64 / MIN_FILL_RATE);
+        let patience = Duration::from_secs_f64(BASE_FILL_SECONDS + bytes.0 as f64 / MIN_FILL_RATE);
         self.toucher.start(&job, patience)?;
         let bytes = bytes.0;
         Ok(match rate {

@@ -144,6 +144,9 @@ pub(super) fn queue_flaw(readings: &BeforeAndAfter<'_>, way: TrafficDirection) -
 /// The network alone may explain a smaller increase in affected echoes, in percentage points.
 const MIN_RESIDUE_POINTS: f64 = 5.0;
 
+/// From this percentage of the fault's share on, a reading is closer to the fault than to the baseline.
+const MIN_RESIDUE_PERCENT: f64 = 50.0;
+
 /// Reports a residue if the share of affected echoes exceeds the baseline by at least half of the fault's share, and by
 /// more than the network alone could explain.
 pub(super) fn echo_residue(
@@ -153,7 +156,7 @@ pub(super) fn echo_residue(
     readings: &BeforeAndAfter<'_>,
 ) -> Option<String> {
     let more = readings.gained(echoes)?;
-    let much = (50.0 * share.fraction()).max(MIN_RESIDUE_POINTS);
+    let much = (MIN_RESIDUE_PERCENT * share.fraction()).max(MIN_RESIDUE_POINTS);
     (more >= much)
         .then(|| format!("{more:.1}% more of the probe packets are still {done} than before"))
 }

@@ -33,7 +33,8 @@ const PRESETS: &str = "
     hotos21-slow-network | HotOS'21 table 1, follower          | {net.delay: {delay: 400ms}}
 ";
 
-/// The fault has no effect if the round trip grows by less than this fraction of the requested delay.
+/// The fault has no effect if the round trip grows by less than this fraction of the requested delay. A larger
+/// growth after the fault is a residue.
 const MIN_DELAY_FRACTION: f64 = 0.5;
 
 impl FaultKind for NetDelay {
@@ -148,8 +149,8 @@ impl FaultKind for NetDelay {
 
     fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         let gained = readings.gained(ROUND_TRIP)?;
-        let half = 0.5 * self.delay.as_secs_f64() * 1e3;
-        (gained > half).then(|| format!("the round trip still takes {gained:.2} ms longer"))
+        let threshold = MIN_DELAY_FRACTION * self.delay.as_secs_f64() * 1e3;
+        (gained > threshold).then(|| format!("the round trip still takes {gained:.2} ms longer"))
     }
 }
 

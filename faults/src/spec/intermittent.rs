@@ -23,6 +23,9 @@ fn no_jitter() -> Share {
     Share::NONE
 }
 
+/// More jitter could shorten a period to less than half of [`MIN_PERIOD`], which is too short to be probed.
+const MAX_JITTER: f64 = 0.5;
+
 impl Intermittent {
     /// Splits the fault's time into active periods, which are reproducible from the seed.
     pub(super) fn active_periods(&self, whole: &ActivePeriod, seed: u64) -> Vec<ActivePeriod> {
@@ -59,7 +62,7 @@ impl Intermittent {
                 );
             }
         }
-        if self.jitter.fraction() > 0.5 {
+        if self.jitter.fraction() > MAX_JITTER {
             problems.add(
                 at.key("jitter"),
                 format!(

@@ -30,6 +30,9 @@ pub(super) struct Passthrough {
     intercepted: Arc<Intercepted>,
 }
 
+/// The other threads stay free for the operations that the fault spares. A lower limit would spawn threads more often.
+const MAX_WAITING_THREADS: usize = super::THREADS * 3 / 4;
+
 impl Passthrough {
     pub(super) fn new(
         tree: Arc<Tree>,
@@ -51,7 +54,7 @@ impl Passthrough {
     /// Serves a request that may have to wait, on a new thread if most are occupied. Otherwise many stalled operations would also
     /// hold up those that the fault spares. Only then is the request's `data` copied.
     fn serve(&self, data: &[u8], request: impl FnOnce(&Passthrough, &[u8]) + Send + 'static) {
-        if self.occupied.fetch_add(1, Ordering::Relaxed) < super::THREADS * 3 / 4 {
+        if self.occupied.fetch_add(1, Ordering::Relaxed) < MAX_WAITING_THREADS {
             request(self, data);
         } else {
             let (layer, data) = (self.clone(), data.to_vec());

@@ -39,6 +39,12 @@ impl NetRate {
     }
 }
 
+/// Ethernet's usual MTU. It converts the queue's size to packets, which is the unit of netem's limit.
+const FULL_PACKET_BYTES: f64 = 1500.0;
+
+/// Leaves room for one packet to wait while another is being sent.
+const MIN_NETEM_PACKETS: u32 = 2;
+
 impl Impairment for NetRate {
     fn done(&self) -> String {
         format!("limited to {self}")
@@ -51,7 +57,8 @@ impl Impairment for NetRate {
     fn netem(&self, idle: Netem) -> Netem {
         Netem {
             rate: Some(self.rate),
-            limit: ((self.limit().queued_bytes() / 1500.0).ceil() as u32).max(2),
+            limit: ((self.limit().queued_bytes() / FULL_PACKET_BYTES).ceil() as u32)
+                .max(MIN_NETEM_PACKETS),
             ..idle
         }
     }
@@ -87,7 +94,8 @@ impl Impairment for NetRate {
     }
 
     fn queue_length(&self) -> u32 {
-        ((self.limit().queued_bytes() / MIN_PACKET_BYTES).ceil() as u32).max(10_000)
+        ((self.limit().queued_bytes() / MIN_PACKET_BYTES).ceil() as u32)
+            .max(Netem::limit_for(Duration::ZERO))
     }
 }
 
