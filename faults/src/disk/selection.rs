@@ -7,18 +7,38 @@ use std::fmt;
 use std::num::NonZeroU32;
 
 use glob::Pattern;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems};
 use vocab::units::Share;
 
 use crate::effect::{BeforeAndAfter, Effect};
-use crate::kinds::DelayedOperations;
 use crate::probes::{
     DELAYED_OPERATIONS, OTHER_FILE_OPERATIONS, SKIPPED_OPERATIONS, UNDELAYED_SYNCS,
 };
 use crate::seeded_rng::SeededRng;
 
 const MAX_PATTERN_LENGTH: usize = 200;
+
+/// Which operations on files are delayed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum DelayedOperations {
+    /// Syncs, and writes to files that were opened with `O_SYNC` or `O_DSYNC`.
+    #[default]
+    Fsync,
+    /// Syncs, writes, changes to directories, and reads that miss the page cache.
+    All,
+}
+
+impl DelayedOperations {
+    pub(crate) fn noun(self) -> &'static str {
+        match self {
+            DelayedOperations::Fsync => "sync",
+            DelayedOperations::All => "operation",
+        }
+    }
+}
 
 /// The parameters of a fault that choose its operations.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -79,6 +99,10 @@ impl Selection {
     }
 }
 
+/// The missed syncs that are tolerated for each one seen. A lower ratio would notice more ways around the fault, but
+/// would also report occasional syncs of unrelated files.
+const MAX_MISSED_RATIO: f64 = 0.5;
+
 /// Returns a message if the fault missed syncs, unless they are few compared with those that it saw.
 pub(crate) fn undelayed_syncs(readings: &BeforeAndAfter<'_>) -> Option<String> {
     let seen = [
@@ -92,7 +116,7 @@ pub(crate) fn undelayed_syncs(readings: &BeforeAndAfter<'_>) -> Option<String> {
         .sum();
     let missed = readings
         .now(UNDELAYED_SYNCS)
-        .filter(|missed| 2.0 * missed > seen)?;
+        .filter(|missed| *missed > MAX_MISSED_RATIO * seen)?;
     Some(format!(
         "{missed} of the server's operations may have waited for a disk in a way that the fault cannot delay: by a sync outside \
          the data directory, by O_DIRECT or sync_file_range without a sync, or by syncfs on Linux before 5.19"

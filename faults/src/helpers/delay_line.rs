@@ -13,8 +13,8 @@ pub use job::{LineJob, LineOrder, LineState, Medium, PacketCounts};
 
 use super::parent_link::{ParentLink, Wake, minimize_timer_slack};
 use super::{HelperError, Priority};
-use crate::kinds::FaultType;
 use crate::net::impairment::{PacketFate, PacketHistory};
+pub use crate::net::packet_fault::PacketFault;
 use packets::Packets;
 use queue::QueuePackets;
 use tap::TapPackets;
@@ -97,13 +97,16 @@ const MAX_BATCH_PACKETS: usize = 256;
 /// The packets that have been received but not yet released.
 struct DelayedPackets<P: Packets> {
     packets: P,
-    fault: FaultType,
+    fault: PacketFault,
     past: PacketHistory,
     waiting: DelayQueue<(P::Packet, PacketFate)>,
     /// The largest number of packets that may be queued.
     length: u32,
     counts: PacketCounts,
 }
+
+/// Every queued packet is due within this time, because validation limits delays to far less.
+const BEYOND_ANY_DELAY: Duration = Duration::from_secs(3600);
 
 impl<P: Packets> DelayedPackets<P> {
     fn new(job: &LineJob, packets: P) -> DelayedPackets<P> {
@@ -175,6 +178,6 @@ impl<P: Packets> DelayedPackets<P> {
     }
 
     fn pass_all(&mut self) -> io::Result<()> {
-        self.pass_due(Instant::now() + Duration::from_secs(3600))
+        self.pass_due(Instant::now() + BEYOND_ANY_DELAY)
     }
 }
