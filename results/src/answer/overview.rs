@@ -8,7 +8,7 @@ use super::{counted, estimates, outcome};
 use crate::sheet::Sheet;
 use crate::stats::{BoundVerdict, CellAnalysis, Ratio};
 use crate::table::{significant, thousands};
-use crate::{Assertion, Metric};
+use crate::{Analysis, Assertion, Metric};
 
 /// The number of rows that fit on a screen together with the verdict.
 pub(super) const MAX_ROWS: usize = 20;
