@@ -13,13 +13,12 @@ mod error;
 pub mod latency_layer;
 pub mod memory_toucher;
 mod parent_link;
-mod priority;
 mod progress;
 pub(crate) mod scratch;
 pub mod spinner;
 
+pub use crate::priority::Priority;
 pub use error::HelperError;
-pub use priority::Priority;
 pub(crate) use progress::ContentionProgress;
 
 /// Returns the entry point of the helper named `verb`. A program that uses [`crate::HelperProgram::current_exe`] must

@@ -29,6 +29,7 @@ mod latency_needs;
 mod net;
 mod place;
 pub mod presets;
+mod priority;
 pub mod probes;
 mod process;
 mod reading;

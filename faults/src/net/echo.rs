@@ -13,7 +13,7 @@ use nix::sys::socket::{
 };
 use nix::sys::time::TimeSpec;
 
-use crate::helpers::Priority;
+use crate::priority::Priority;
 
 /// The size and pacing of a burst of echo requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

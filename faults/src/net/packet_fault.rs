@@ -226,7 +226,7 @@ mod tests {
             let fault = packet_fault(fault);
             let impairment = fault.impairment();
             assert_eq!(impairment.longest(), Duration::from_millis(longest));
-            assert_eq!(impairment.queue_length(), length, "{fault}");
+            assert_eq!(impairment.queue_length(), length, "{fault:?}");
         }
     }
 

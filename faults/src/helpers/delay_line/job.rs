@@ -3,8 +3,8 @@ use std::time::Duration;
 use node::links::LinkName;
 use serde::{Deserialize, Serialize};
 
-use crate::helpers::Priority;
 use crate::net::packet_fault::PacketFault;
+use crate::priority::Priority;
 
 /// The configuration of a delay line.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

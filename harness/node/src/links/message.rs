@@ -85,7 +85,7 @@ mod tests {
     fn encodes_headers_and_padded_nested_attributes() {
         let mut message = link_up(7);
         message.nested(libc::IFLA_LINKINFO, |info| {
-            info.text(libc::IFLA_INFO_KIND, "veth")
+            info.text(libc::IFLA_INFO_KIND, "veth");
         });
         message.set_sequence(9);
         let expected = [
