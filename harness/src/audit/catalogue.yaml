@@ -40,11 +40,20 @@ scenarios:
     roles: [leader]
     faults: [{type: {net.partition: {direction: in}}, on: {clients: exempt}}]
 
-  # Most requests are reads, so some clients stay with the old leader while others already write to the new one. This scenario only
-  # has the checks that all have: for wrong data and for crashes.
+  # Most requests are reads, so some clients stay with the old leader. The others retry their writes, which thus reach the new leader
+  # as soon as there is one. This scenario only has the checks that all have: for wrong data and for crashes.
   - name: isolated
     roles: [leader]
-    workload: {clients: 24, connections: 24, sticky: true, think: "{0.04*failover}", write: 2%, keys: {uniform: {count: 2}}, sample_keys: 2, timeout: 1s}
+    workload:
+      clients: 24
+      connections: 24
+      sticky: true
+      think: "{0.04*failover}"
+      write: 2%
+      keys: {uniform: {count: 2}}
+      sample_keys: 2
+      timeout: 1s
+      retries: 10
     faults: [{type: {net.partition: {}}, on: {clients: exempt}}]
     never: []
 
