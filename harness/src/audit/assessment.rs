@@ -10,10 +10,10 @@ use targets::{ReadGuarantee, WriteGuarantee};
 use vocab::ids::{CellId, Role, TrialId};
 
 use super::catalogue::{Catalogue, Template};
-use super::evidence::{Evidence, Observation};
+use super::evidence::{Evidence, MAX_ATTEMPTS, Observation};
 use super::judge::{Check, Standing, Tally, gap_of};
 use super::profile::Profile;
-use super::scenario::{Scenario, in_words};
+use super::scenario::{Scenario, in_words, without_faults};
 use super::subject::{Subject, slug};
 use super::survey::Survey;
 use crate::experiment::Cell;
@@ -211,8 +211,8 @@ impl<'a> Assessment<'a> {
             .chain(scenario.never.iter().copied().map(Check::Never))
         {
             let mut tally = Tally::of(check, &trials, &dead);
-            tally.happens_anyway = check == Check::Never(Symptom::NeedlessElection)
-                && self.evidence.has_unstable_leader();
+            let is_election = check == Check::Never(Symptom::NeedlessElection);
+            tally.happens_anyway = is_election && self.evidence.has_unstable_leader();
             if tally.wants_trial() {
                 let purpose = match tally.harm() {
                     _ if tally.seen.is_empty() => Purpose::Repeat,
@@ -229,6 +229,11 @@ impl<'a> Assessment<'a> {
                     );
                 }
                 Standing::Fine => {}
+                Standing::Confirmed
+                    if is_election && let Some(gap) = self.election_control(cell) =>
+                {
+                    coverage = gap;
+                }
                 Standing::Confirmed => result
                     .findings
                     .extend(self.finding(scenario, &result.id, &tally, &dead)),
@@ -285,6 +290,25 @@ impl<'a> Assessment<'a> {
                 ))
             }
             _ => Ok(usable),
+        }
+    }
+
+    /// Some systems hold elections on a schedule, so a fault is blamed only once an equally long trial without it has had none.
+    /// Returns why it cannot be blamed yet.
+    fn election_control(&mut self, cell: &Cell) -> Option<Coverage> {
+        let control = without_faults(cell);
+        let trials = self.evidence.trials(&control.id);
+        let is_stable =
+            |trial: &Observation| trial.invalid.is_none() && !trial.diagnosis.has_early_election;
+        if trials.iter().any(is_stable) {
+            None
+        } else if trials.len() < MAX_ATTEMPTS {
+            self.wanted.push((Purpose::Reference, control));
+            Some(Coverage::NotReached)
+        } else {
+            Some(Coverage::Undecided(
+                "there were elections, but the leadership was not stable for that long without a fault either".to_owned(),
+            ))
         }
     }
 

@@ -26,7 +26,11 @@ impl Progress {
             {
                 let line = format!(
                     "       Trial {number} of {cell} is invalid: {}",
-                    reason.lines().next().unwrap_or_default()
+                    reason
+                        .lines()
+                        .next()
+                        .unwrap_or_default()
+                        .trim_end_matches(':')
                 );
                 self.once(&line, &line);
             }

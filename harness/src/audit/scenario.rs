@@ -162,6 +162,25 @@ impl Scenario {
     }
 }
 
+/// A cell with the same load and length, but without faults.
+pub(super) fn without_faults(cell: &Cell) -> Cell {
+    let mut control = cell.clone();
+    control.id = CellId::new(&format!("control-{}", cell.id));
+    control.faults.clear();
+    control.expect.clear();
+    control.dead_reference = None;
+    let phases = &mut control.phases;
+    let later = [phases.fault.take(), phases.recovery.take()]
+        .into_iter()
+        .flatten();
+    phases.baseline = later
+        .fold(phases.baseline.duration(), |sum, length| {
+            sum + length.duration()
+        })
+        .into();
+    control
+}
+
 /// The faults of a cell, in words that can follow "With".
 pub(super) fn in_words(cell: &Cell) -> String {
     let of_phase = |phase| {

@@ -150,6 +150,19 @@ fn elections_need_more_evidence_if_they_also_happen_without_a_fault() {
 }
 
 #[test]
+fn scheduled_elections_are_not_blamed_on_a_fault() {
+    let (audit, order) = audit(&["returns"], None, |id, trial| {
+        trial.diagnosis.has_early_election = id.starts_with("control-");
+        let symptoms = &mut trial.diagnosis.symptoms;
+        symptoms.insert(Symptom::NeedlessElection, Sighting::Seen(String::new()));
+    });
+    assert_eq!(audit.verdict(), BoundVerdict::Undecided);
+    let [scenario, control] = order.last_chunk().unwrap();
+    assert_eq!((scenario.faults.len(), control.faults.len()), (1, 0));
+    assert_eq!(control.phases.total(), scenario.phases.total());
+}
+
+#[test]
 fn a_reproducer_finds_the_users_files_from_anywhere() {
     let text = include_str!("../../../experiments/tutorial/store.yaml");
     let subject = Subject::new(

@@ -31,6 +31,7 @@ pub use late_service::{DeadComparison, LateService};
 
 use self::scene::Scene;
 use super::{Interference, PhaseSummary, TrialData};
+use crate::record::EventKind;
 use crate::sheet::Sheet;
 use crate::string_enum::string_enum;
 
@@ -102,7 +103,7 @@ pub struct Diagnosis {
     pub blind: Option<String>,
     /// The result for each symptom. The map is empty if no member was observed.
     pub symptoms: BTreeMap<Symptom, Sighting>,
-    /// Whether there was an election under load before the first fault.
+    /// Whether there was an election under load before the first fault, or in a trial without faults.
     pub has_early_election: bool,
     /// The service that the clients got late in the fault, if the fault lasted long enough.
     pub late_service: Option<LateService>,
@@ -124,8 +125,21 @@ impl Diagnosis {
         phases: &[PhaseSummary],
         interference: &Interference,
     ) -> Diagnosis {
+        let has_election_before = |seconds: f64| {
+            let mut events = trial.events.iter();
+            events.any(|event| {
+                event.kind.is_election() && (0.0..seconds).contains(&event.at.seconds())
+            })
+        };
         let Some(scene) = Scene::of(trial, phases, interference) else {
-            return Diagnosis::default();
+            let has_fault = trial
+                .events
+                .iter()
+                .any(|event| event.kind == EventKind::FaultCommanded);
+            return Diagnosis {
+                has_early_election: !has_fault && has_election_before(f64::INFINITY),
+                ..Diagnosis::default()
+            };
         };
         let (mut causes, symptoms) = (causes::of(&scene), symptoms::of(&scene));
         // A system that is only held to a member's pace is fast again once that member has caught up.
@@ -142,9 +156,7 @@ impl Diagnosis {
             causes,
             beyond_noise: harm::beyond_noise(&scene),
             blind: scene.blind(),
-            has_early_election: trial.events.iter().any(|event| {
-                event.kind.is_election() && (0.0..scene.faults.start).contains(&event.at.seconds())
-            }),
+            has_early_election: has_election_before(scene.faults.start),
             late_service: LateService::of(&scene),
             peer_traffic: scene.slow.first().map_or(0.0, |node| {
                 let member = scene.normal.member(node);

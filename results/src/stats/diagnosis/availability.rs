@@ -119,8 +119,12 @@ pub(super) fn needless_election(scene: &Scene<'_>) -> Sighting {
     } else {
         (scene.faults.start, "began")
     };
+    let fate = match election.kind {
+        EventKind::LeaderReelected => "had to be elected again",
+        _ => "was deposed",
+    };
     Sighting::Seen(format!(
-        "The leader {leader} was deposed, although it had no fault and a healthy majority: there was an election {:.0} s after the fault {what}.",
+        "The leader {leader} {fate}, although it had no fault and a healthy majority: there was an election {:.0} s after the fault {what}.",
         election.at.seconds() - since
     ))
 }
