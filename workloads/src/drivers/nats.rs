@@ -2,6 +2,9 @@
 //!
 //! Keys are those of the bucket `depbench`, which must exist. A write is done when the bucket's stream acknowledges it. A
 //! read asks the stream's leader, because direct gets may be answered by a replica that is behind.
+//!
+//! NATS delivers a request to every subscriber, so it can get several replies while the leader changes. Each request therefore
+//! has its own reply subject, and only the first reply counts.
 
 mod driver;
 
@@ -13,7 +16,7 @@ use results::ErrorKind;
 use serde::Deserialize;
 
 pub(super) use self::driver::NatsDriver;
-use crate::exchange::{invalid, unsolicited};
+use crate::exchange::invalid;
 use crate::load::{Access, Found, is_sampled, read_value};
 use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 
@@ -22,8 +25,10 @@ const NO_MESSAGE_FOUND: u32 = 10037;
 /// The state of a connection.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Nats {
-    /// The subject for replies. It is unique to the connection, so that late replies to another connection do not arrive here.
+    /// The prefix of the reply subjects, which is unique to the connection.
     inbox: String,
+    /// The number of the latest request, which ends its reply subject. A connection has one request in flight at most.
+    request: u64,
     is_open: bool,
     owes_pong: bool,
 }
@@ -48,11 +53,12 @@ struct StoredMessage<'b> {
 }
 
 impl Nats {
-    fn publish(&self, out: &mut Vec<u8>, subject: &[&[u8]], payload: &[&[u8]]) {
+    fn publish(&mut self, out: &mut Vec<u8>, subject: &[&[u8]], payload: &[&[u8]]) {
+        self.request += 1;
         out.extend(b"PUB ");
         subject.iter().for_each(|part| out.extend(*part));
         let length: usize = payload.iter().map(|part| part.len()).sum();
-        write!(out, " {} {length}\r\n", self.inbox).expect("memory takes all");
+        write!(out, " {}.{} {length}\r\n", self.inbox, self.request).expect("memory takes all");
         payload.iter().for_each(|part| out.extend(*part));
         out.extend(b"\r\n");
     }
@@ -70,7 +76,7 @@ impl WireProtocol for Nats {
     fn greet(&mut self, out: &mut Vec<u8>) {
         self.inbox = format!("_INBOX.{:x}", rand::random::<u64>());
         let options = r#"{"verbose":false,"headers":true,"no_responders":true}"#;
-        out.extend(format!("CONNECT {options}\r\nSUB {} 1\r\nPING\r\n", self.inbox).bytes());
+        out.extend(format!("CONNECT {options}\r\nSUB {}.* 1\r\nPING\r\n", self.inbox).bytes());
     }
 
     fn respond(&mut self, out: &mut Vec<u8>) {
@@ -108,7 +114,9 @@ impl WireProtocol for Nats {
             Some("PING") => self.owes_pong = true,
             Some("PONG") => self.is_open = true,
             Some(verb @ ("MSG" | "HMSG")) => {
-                oldest.ok_or_else(unsolicited)?;
+                let request = words
+                    .next()
+                    .and_then(|subject| subject.rsplit_once('.')?.1.parse().ok());
                 let size: u32 = words
                     .next_back()
                     .unwrap_or_default()
@@ -118,6 +126,9 @@ impl WireProtocol for Nats {
                 let Some(payload) = bytes.get(start..length) else {
                     return Ok(None);
                 };
+                if oldest.is_none() || request != Some(self.request) {
+                    return Ok(Some(ServerMessage::other(length)));
+                }
                 let answer = match verb {
                     "MSG" => read_reply(payload.trim_ascii_end())?,
                     // Only a status has headers.
@@ -184,18 +195,33 @@ mod tests {
                 ServerAnswer::Refused(ErrorKind::Server, full.as_bytes()),
             ),
         ] {
-            let bytes = format!("MSG _INBOX.1 1 {}\r\n{payload}\r\n", payload.len());
+            let bytes = format!("MSG _INBOX.a.0 1 {}\r\n{payload}\r\n", payload.len());
             assert_eq!(
                 answer(&Nats::default(), bytes.as_bytes(), Access::Read),
                 Some(expected)
             );
         }
-        let status = b"HMSG _INBOX.1 1 16 16\r\nNATS/1.0 503\r\n\r\n\r\n";
+        let status = b"HMSG _INBOX.a.0 1 16 16\r\nNATS/1.0 503\r\n\r\n\r\n";
         let refused = answer(&Nats::default(), status, Access::Write);
         assert!(matches!(
             refused,
             Some(ServerAnswer::Refused(ErrorKind::ClusterDown, _))
         ));
+    }
+
+    #[test]
+    fn a_second_reply_does_not_answer_the_next_request() {
+        let mut nats = Nats::default();
+        nats.greet(&mut Vec::new());
+        let [to_write, to_read] = [Access::Write, Access::Read].map(|op| {
+            let mut out = Vec::new();
+            nats.request(&mut out, op, b"key", b"value");
+            let subject = str::from_utf8(&out).unwrap().split(' ').nth(2).unwrap();
+            format!("MSG {subject} 1 2\r\n{{}}\r\n").into_bytes()
+        });
+        assert_eq!(answer(&nats, &to_write, Access::Read), None);
+        assert!(answer(&nats, &to_read, Access::Read).is_some());
+        assert_eq!(nats.read(&to_read, None).unwrap().unwrap().answer, None);
     }
 
     #[test]
