@@ -199,6 +199,18 @@ fn an_election_does_not_explain_a_loss_that_outlasts_it() {
 }
 
 #[test]
+fn an_election_explains_a_loss_only_until_pending_requests_time_out() {
+    for (timeout, cause) in [(5, "election"), (2, "unknown")] {
+        let found = named(&cell(1, Some(3), |at| Moment {
+            timeout: Span::seconds(timeout),
+            election_at: 14.0,
+            ..during(10..20, steady(50))(at)
+        }));
+        assert!(found.starts_with(cause), "{found}");
+    }
+}
+
+#[test]
 fn writes_that_succeed_are_not_paced_by_a_member_that_sends_nothing() {
     for (backlog, replies, cause) in [
         (4, 10, "waits-for-slow-member"),

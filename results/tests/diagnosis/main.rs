@@ -40,6 +40,9 @@ struct Moment {
     /// How long twenty of the writes take.
     stall_ms: Option<u64>,
     reports_term: bool,
+    /// The clients' timeout and the time of the election, if there is one. Only the first second's values are used.
+    timeout: Span,
+    election_at: f64,
     /// How many of the members exist.
     members: usize,
 }
@@ -59,6 +62,8 @@ fn steady(writes: u64) -> Moment {
         reads: None,
         stall_ms: None,
         reports_term: true,
+        timeout: Span::seconds(5),
+        election_at: 12.0,
         members: 3,
     }
 }
@@ -139,7 +144,7 @@ fn cell(slow: usize, new_leader: Option<usize>, at: impl Fn(u64) -> Moment) -> C
     setup.phases = PhaseSpan::in_turn(PHASES.map(|phase| (phase, Span::seconds(10))));
     setup.target = "store".to_owned();
     let mut trial = run.trial(setup, wall()).unwrap();
-    trial.clients(4, vocab::units::Span::seconds(5));
+    trial.clients(4, at(0).timeout);
     let fault: FaultName = "slow".parse().unwrap();
     if slow != 1 {
         trial.link(fault.clone(), node(slow));
@@ -151,7 +156,7 @@ fn cell(slow: usize, new_leader: Option<usize>, at: impl Fn(u64) -> Moment) -> C
     ];
     for (at, kind, on) in events
         .into_iter()
-        .chain(new_leader.map(|on| (12.0, EventKind::LeaderChanged, on)))
+        .chain(new_leader.map(|on| (at(0).election_at, EventKind::LeaderChanged, on)))
     {
         trial
             .event(&event(at, kind).on(node(on)).of(fault.clone()))

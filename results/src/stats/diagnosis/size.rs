@@ -1,6 +1,7 @@
 //! A cause must account for the size of the harm. A signature shows that a mechanism was at work, but not that it mattered.
 
 use vocab::ids::NodeName;
+use vocab::units::Span;
 
 use super::Cause;
 use super::harm::{Harm, Speeds};
@@ -14,8 +15,11 @@ const MIN_EXTRA_WORK: f64 = 1.25;
 /// A sender whose work holds the clients up stays at least this busy, relative to the baseline. Otherwise it has time to spare.
 const MIN_RELATIVE_LOAD: f64 = 0.5;
 
-/// Clients find a new leader within this many seconds, because by then their pending requests have usually timed out.
-const FAILOVER_SECONDS: f64 = 7.0;
+/// Clients find a new leader within this many seconds after their pending requests have timed out.
+const DISCOVERY_SECONDS: f64 = 2.0;
+
+/// Pending requests have usually ended after this long, even if the clients' timeout is longer or unknown.
+const MAX_PENDING: Span = Span::seconds(5);
 
 /// Whether this cause, with this slow member, would do about as much harm as the clients saw.
 pub(super) fn fits(scene: &Scene<'_>, cause: Cause, slow: &NodeName) -> bool {
@@ -51,7 +55,14 @@ pub(super) fn outlasts_elections(scene: &Scene<'_>) -> bool {
         .operations
         .iter()
         .filter_map(|series| Speeds::throughput(scene, series, &period));
-    length(&after) >= FAILOVER_SECONDS && speeds.any(|speeds| speeds.harm() == Harm::Severe)
+    let pending = scene
+        .trial
+        .record
+        .timeout
+        .unwrap_or(MAX_PENDING)
+        .min(MAX_PENDING);
+    length(&after) >= pending.as_secs_f64() + DISCOVERY_SECONDS
+        && speeds.any(|speeds| speeds.harm() == Harm::Severe)
 }
 
 /// Whether the time that a member spent computing and reading files for each request rose enough to explain the loss.
