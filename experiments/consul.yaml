@@ -46,6 +46,7 @@ targets:
         - -bootstrap-expect={count}
         - "{join}"
       leader: {http: "http://{address}:{port}/v1/status/leader", matches: '"{address}:'}
+      term: {http: "http://{address}:{port}/v1/agent/self", json: /Stats/raft/term}
       group: {http: "http://{address}:{port}/v1/status/leader"}
       version: [consul, version]
 

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::pin::Pin;
 
-use workloads::{DriverKind, mongodb, postgres, rethinkdb};
+use workloads::{DriverKind, postgres, rethinkdb};
 
 use crate::{Membership, StatusError, StatusFuture, membership, status};
 
@@ -29,7 +29,7 @@ impl ProtocolQueries {
                 membership: Some(|member| Box::pin(membership::from_etcd(member))),
             },
             DriverKind::Mongodb => ProtocolQueries {
-                status: Some(|member| Box::pin(status::from_role(mongodb::member_role(member)))),
+                status: Some(|member| Box::pin(status::from_mongodb(member))),
                 membership: Some(|member| Box::pin(membership::from_mongodb(member))),
             },
             DriverKind::Postgres => ProtocolQueries {

@@ -8,7 +8,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use vocab::ids::Role;
 use workloads::zookeeper::ServerMode;
-use workloads::{etcd, zookeeper};
+use workloads::{etcd, mongodb, zookeeper};
 
 /// The status that a member reports.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -166,6 +166,16 @@ pub(crate) async fn from_zookeeper(address: SocketAddr) -> Result<Status, Status
         role,
         term: status.epoch,
         ready: role.is_some(),
+        impairment: None,
+    })
+}
+
+pub(crate) async fn from_mongodb(address: SocketAddr) -> Result<Status, StatusError> {
+    let (role, term) = mongodb::role_and_term(address).await?;
+    Ok(Status {
+        role,
+        term,
+        ready: true,
         impairment: None,
     })
 }

@@ -44,6 +44,7 @@ pub(super) enum Purpose {
 pub(super) struct Assessment<'a> {
     subject: &'a Subject,
     evidence: &'a Evidence,
+    has_fixed_leader: bool,
     pub(super) audit: Audit,
     /// The next trial of each cell that needs one, the most urgent first.
     pub(super) wanted: Vec<(Purpose, Cell)>,
@@ -64,6 +65,7 @@ impl<'a> Assessment<'a> {
         let mut this = Assessment {
             subject,
             evidence,
+            has_fixed_leader: survey.profile.has_fixed_leader,
             audit: Audit {
                 system: subject.name.clone(),
                 learned: survey.learned,
@@ -92,6 +94,7 @@ impl<'a> Assessment<'a> {
                 }
             }
         }
+        this.note_exits();
         if this.failure.is_some() {
             this.wanted.clear();
         }
@@ -100,6 +103,25 @@ impl<'a> Assessment<'a> {
         this.wanted
             .retain(|(_, cell)| cells.insert(cell.id.clone()));
         this
+    }
+
+    /// A slow member that exits is no worse than a dead one, but its operator wants to know.
+    fn note_exits(&mut self) {
+        let ids = self
+            .audit
+            .scenarios
+            .iter()
+            .map(|scenario| scenario.id.as_str());
+        let ids = Vec::from_iter(ids.filter(|id| {
+            let trials = self.evidence.trials(&CellId::new(id));
+            trials.iter().any(|trial| trial.has_allowed_exit)
+        }));
+        if !ids.is_empty() {
+            self.audit.limits.push(format!(
+                "A process of the slow member exited in {}. That is not a finding, because it is no worse than a dead member.",
+                ids.join(", ")
+            ));
+        }
     }
 
     fn add_template(&mut self, template: &Template, role: Role, profile: &Profile) {
@@ -212,6 +234,9 @@ impl<'a> Assessment<'a> {
         {
             let mut tally = Tally::of(check, &trials, &dead);
             let is_election = check == Check::Never(Symptom::NeedlessElection);
+            if is_election && self.has_fixed_leader && tally.seen.is_empty() {
+                continue;
+            }
             tally.happens_anyway = is_election && self.evidence.has_unstable_leader();
             if tally.wants_trial() {
                 let purpose = match tally.harm() {

@@ -26,6 +26,7 @@ pub(super) struct Observation {
     pub(super) overhead: Duration,
     pub(super) invalid: Option<(InvalidCause, String)>,
     pub(super) crash: Option<Crash>,
+    pub(super) has_allowed_exit: bool,
     pub(super) history: Option<HistoryVerdict>,
     pub(super) diagnosis: Diagnosis,
     /// The likely cause, based on all trials of the cell.
@@ -115,6 +116,7 @@ impl Observation {
             overhead: record.time_spent().saturating_sub(phases.sum()),
             invalid: validity.cause().zip(validity.reason().map(str::to_owned)),
             crash: record.crash.clone(),
+            has_allowed_exit: !record.allowed_exits.is_empty(),
             history: record.history.clone(),
             diagnosis: trial.diagnosis.clone(),
             cause,

@@ -38,6 +38,8 @@ pub(super) struct Profile {
     pub(super) files: Result<Vec<String>, Coverage>,
     /// False if the target allows stale reads, or if a history was wrong without a fault, which every scenario would find again.
     pub(super) checks_history: bool,
+    /// Whether no member took over from a killed leader, so that the system has no elections to miss.
+    pub(super) has_fixed_leader: bool,
     pub(super) leader: Member,
     pub(super) follower: Member,
     /// How many followers get each scenario: one if they are alike, and otherwise all.
@@ -92,6 +94,7 @@ impl Profile {
             followers: 1,
             followers_swap: false,
             position: 0,
+            has_fixed_leader: false,
             leader: member(0),
             follower: member(1),
             crowd: CROWDS[usize::from(!target.driver().capabilities().shares_connections)],

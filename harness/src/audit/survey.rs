@@ -160,6 +160,9 @@ impl<'a> Survey<'a> {
             .leader
             .learn_traffic(trial.diagnosis.peer_traffic);
         self.profile.leader.is_dispensable = service.survives();
+        self.profile.has_fixed_leader = self.profile.leader.node.is_none()
+            && !service.survives()
+            && trial.leader_changed_after.is_none();
         self.learned.push(after_death("the leader", service));
         if service.survives() {
             let after_kill = failover_of(trial).unwrap_or(0.0);

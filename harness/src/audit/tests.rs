@@ -163,6 +163,37 @@ fn scheduled_elections_are_not_blamed_on_a_fault() {
 }
 
 #[test]
+fn only_a_system_without_failover_needs_no_term() {
+    for (service, election, verdict) in [
+        (0.0, None, BoundVerdict::Inside),
+        (0.0, Some(Span::seconds(2)), BoundVerdict::Undecided),
+        (1.0, None, BoundVerdict::Undecided),
+    ] {
+        let (audit, _) = audit(&["returns"], None, |id, trial| {
+            if id.starts_with("learn-failover") {
+                serve(trial, service);
+                trial.leader_changed_after = election;
+            }
+            let symptoms = &mut trial.diagnosis.symptoms;
+            symptoms.insert(
+                Symptom::NeedlessElection,
+                Sighting::Undecided(String::new()),
+            );
+        });
+        assert_eq!(audit.verdict(), verdict, "{service} {election:?}");
+    }
+}
+
+#[test]
+fn the_exit_of_a_slow_member_is_mentioned_but_passes() {
+    let (audit, _) = audit(&["disk-hangs"], None, |id, trial| {
+        trial.has_allowed_exit = id == "leader-disk-hangs";
+    });
+    assert!(audit.text(None).contains("exited in leader-disk-hangs."));
+    assert_eq!(audit.verdict(), BoundVerdict::Inside);
+}
+
+#[test]
 fn a_reproducer_finds_the_users_files_from_anywhere() {
     let text = include_str!("../../../experiments/tutorial/store.yaml");
     let subject = Subject::new(

@@ -82,7 +82,10 @@ faults: [{{name: mute, type: {{process.pause: {{}}}}, on: {{role: leader}}}}]"
 #[test]
 fn clients_of_mongodb_follow_its_primary() {
     if needs_program("mongodb", "mongod") {
-        assert_fails_over(&Lab::new("mongodb"), "mongodb: {election_timeout: 3s}", 20);
+        let lab = Lab::new("mongodb");
+        assert_fails_over(&lab, "mongodb: {election_timeout: 3s}", 20);
+        let trial = &lab.results().trials().unwrap()[0];
+        assert!(trial.record().term_seen.is_some());
     }
 }
 

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
 use workloads::DriverKind;
-use workloads::mongodb::{ReplicaSet, SET_NAME, member_role};
+use workloads::mongodb::{ReplicaSet, SET_NAME};
 
 use crate::{
     Durability, FormFuture, Layout, MemberCommand, MemberTask, ReadGuarantee, StatusFuture, Target,
@@ -130,7 +130,7 @@ impl Target for Mongodb {
     }
 
     fn status(&self, client_address: SocketAddr) -> StatusFuture<'_> {
-        Box::pin(status::from_role(member_role(client_address)))
+        Box::pin(status::from_mongodb(client_address))
     }
 
     fn version_command(&self) -> Option<Vec<String>> {

@@ -15,7 +15,7 @@ use results::ErrorKind;
 use self::bson::Bson::{Array, Bool, Doc, Int, Text};
 use self::bson::{Document, DocumentBuilder};
 pub(super) use self::driver::MongodbDriver;
-pub use self::replica_set::{ReplicaSet, SET_NAME, known_primary, member_role};
+pub use self::replica_set::{ReplicaSet, SET_NAME, known_primary, role_and_term};
 use crate::exchange::{invalid, length_at, set_length, unsolicited};
 use crate::load::{Access, read_value};
 use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};

@@ -96,6 +96,11 @@ impl<'b> Document<'b> {
         })
     }
 
+    pub(super) fn object_id(self, name: &str) -> io::Result<Option<&'b [u8]>> {
+        let field = self.field(name)?;
+        Ok(field.and_then(|(kind, bytes)| (kind == OBJECT_ID).then_some(bytes)))
+    }
+
     /// Servers choose the type of a number freely.
     pub(super) fn number(self, name: &str) -> io::Result<Option<i64>> {
         Ok(self.field(name)?.and_then(|(kind, bytes)| match kind {

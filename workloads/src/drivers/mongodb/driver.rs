@@ -1,6 +1,6 @@
 use vocab::ids::Role;
 
-use super::{MongodbProtocol, member_role};
+use super::{MongodbProtocol, role_and_term};
 use crate::drivers::prelude::*;
 use crate::pipelined::{self, PipelinedReader};
 
@@ -23,7 +23,7 @@ impl Driver for MongodbDriver {
     }
 
     fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
-        let leads = async |server| Ok(member_role(server).await? == Some(Role::Leader));
+        let leads = async |server| Ok(role_and_term(server).await?.0 == Some(Role::Leader));
         let watch = LeaderWatch::start(job, leads)?;
         pipelined::run::<MongodbProtocol>(job, Some(watch), reporter)
     }

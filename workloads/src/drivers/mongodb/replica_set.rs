@@ -61,11 +61,11 @@ impl ReplicaSet<'_> {
     }
 }
 
-/// Asks a member for its role. The caller must apply a timeout.
+/// Asks a member for its role, and for its term if it is the primary. The caller must apply a timeout.
 ///
 /// # Errors
 /// Fails if it does not answer as MongoDB does.
-pub async fn member_role(server: SocketAddr) -> io::Result<Option<Role>> {
+pub async fn role_and_term(server: SocketAddr) -> io::Result<(Option<Role>, Option<u64>)> {
     let read = |reply: Document<'_>| {
         let role = match (
             reply.number("isWritablePrimary")?,
@@ -75,7 +75,9 @@ pub async fn member_role(server: SocketAddr) -> io::Result<Option<Role>> {
             (_, Some(1)) => Some(Role::Follower),
             _ => None,
         };
-        Ok(role)
+        // The election's id ends with the term (`OID::initFromTermNumber` in MongoDB's source).
+        let term = reply.object_id("electionId")?.and_then(<[u8]>::last_chunk);
+        Ok((role, term.copied().map(u64::from_be_bytes)))
     };
     administer(server, ("hello", Int(1)), read).await
 }
