@@ -82,9 +82,7 @@ form:
   - --user=root
   - --execute
   - CREATE DATABASE depbench; CREATE USER depbench; GRANT ALL ON depbench.* TO depbench
-# Galera elects nobody, so the first member stands for the leader throughout.
 leader: {text: "{index}", is: "1"}
-term: {text: "1"}
 group:
   command: [mariadb, "--socket={data}/my.sock", --user=root, --execute, SHOW STATUS LIKE 'wsrep_cluster_size']
   matches: '\s{count}$'
