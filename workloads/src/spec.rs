@@ -30,6 +30,9 @@ const MIN_RECORDED_VALUE: Bytes = Bytes(16);
 /// Latencies are recorded up to a minute.
 const MAX_TIMEOUT: Span = Span::seconds(60);
 
+/// This is long enough for a cold start or an election.
+pub(crate) const DEFAULT_TIMEOUT: Span = Span::seconds(5);
+
 /// Clients that retry more often than this are better described by a longer timeout.
 const MAX_RETRIES: u8 = 10;
 
@@ -112,7 +115,7 @@ impl Default for Workload {
             value: Bytes(16),
             keys: Keys::default(),
             mode: Mode::default(),
-            timeout: Span::seconds(5),
+            timeout: DEFAULT_TIMEOUT,
             exactly_once: false,
             retries: None,
             sticky: false,

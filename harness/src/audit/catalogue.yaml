@@ -4,7 +4,8 @@
 # and all but the last two may have a factor, as in "{2*length}":
 #   {failover}  the time to replace a leader          {length}    the length of the fault phase, four times that
 #   {delay}     a tenth of the time to fail over      {traffic}   the member's usual bytes per second with its peers
-#   {capacity}  the highest rate of requests          {crowd}     as many clients as the driver can keep waiting
+#   {capacity}  the highest rate of requests          {warmup}    the time to warm up under the light load below
+#   {crowd}     as many clients as the driver can keep waiting
 #   {file}      each kind of file that the leader syncs, in a scenario of its own
 
 # The load is light, so that only waiting can halve its throughput, and a busy machine cannot.
@@ -123,5 +124,5 @@ scenarios:
     roles: [leader]
     workload: {clients: "{crowd}", keys: {uniform: {count: 1000}}, mode: {open: {rate: "{0.5*capacity}"}}, timeout: 300ms, retries: 3}
     faults: [{type: {cpu.quota: {share: 20%, of: usage}}}]
-    phases: {fault: 5s, recovery: "{length}"}
+    phases: {warmup: "{5*warmup}", fault: 5s, recovery: "{length}"}
     never: [stays-slow]

@@ -23,8 +23,8 @@ const MIN_TRAFFIC: f64 = 1e3;
 /// The number of clients in an overload, with shared connections and with one connection each.
 const CROWDS: [u32; 2] = [512, 64];
 
-const PLACEHOLDERS: [&str; 7] = [
-    "failover", "length", "delay", "traffic", "capacity", "crowd", "file",
+const PLACEHOLDERS: [&str; 8] = [
+    "warmup", "failover", "length", "delay", "traffic", "capacity", "crowd", "file",
 ];
 
 /// The measured properties of a system. Those that have not been measured keep their defaults.
@@ -169,6 +169,7 @@ impl Profile {
             .map_err(|_| format!("the factor in `{{{expression}}}` is not a number"))?;
         let millis = |seconds: f64| json!(format!("{:.0}ms", 1e3 * factor * seconds));
         Ok(match name.trim_start() {
+            "warmup" => millis(self.warmup as f64),
             "failover" => millis(self.failover),
             "length" => json!(format!("{}s", (factor * self.length()).ceil())),
             "delay" => millis((self.failover / 10.0).min(MAX_DELAY)),

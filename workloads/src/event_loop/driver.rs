@@ -159,6 +159,7 @@ impl<G: ClientGroup> EventLoop<'_, G> {
 
     /// Reconnects closed connections, handles timeouts, and sends the requests that are ready.
     fn maintain(&mut self, now: Monotonic) {
+        self.timeout = self.context.generator.recorder.timeout();
         for index in 0..self.groups.len() {
             self.groups[index].maintain(now, self.timeout, &mut self.context);
             self.maintain_connections(index, now);

@@ -246,6 +246,24 @@ mod tests {
     }
 
     #[test]
+    fn clients_that_retry_are_patient_until_the_warm_up_is_over() {
+        for (retries, expected) in [(3, [5000, 5000, 300]), (0, [300; 3])] {
+            let workload = serde_json::json!({"retries": retries, "timeout": "300ms"});
+            let workload = serde_json::from_value(workload).unwrap();
+            let phases = [Phase::Warmup, Phase::Baseline].map(|phase| (phase, Span::seconds(1)));
+            let job = LoadJob::new(crate::DriverKind::Resp, Vec::new(), workload, &phases);
+            let connecting = Generator::idle(&job).recorder.timeout();
+            let mut recorder = Recorder::start(&job, Rc::default());
+            let warming_up = recorder.timeout();
+            recorder.advance(recorder.start + Duration::from_millis(1500));
+            assert_eq!(
+                [connecting, warming_up, recorder.timeout()],
+                expected.map(Duration::from_millis)
+            );
+        }
+    }
+
+    #[test]
     fn a_retried_write_gets_a_new_value_and_counts_once() {
         let workload = r#"{"retries": 2, "sample_keys": 1, "keys": {"uniform": {"count": 1}}}"#;
         for (failures, attempts, ok, errors) in [(2, 3, 1, 0), (9, 3, 0, 1)] {

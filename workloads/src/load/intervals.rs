@@ -88,6 +88,12 @@ impl Intervals {
         self.end
     }
 
+    /// Whether the current interval is after the warm-up.
+    pub(super) fn is_measuring(&self) -> bool {
+        self.current
+            .is_some_and(|interval| interval.phase != Phase::Warmup)
+    }
+
     /// Whether the load is over.
     pub(super) fn are_over(&self) -> bool {
         self.current.is_none()

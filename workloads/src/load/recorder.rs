@@ -17,6 +17,7 @@ use super::values::Found;
 use crate::clock;
 use crate::job::LoadJob;
 use crate::report::{LoadNotice, LoadReport, LoadTotals, NoticeKind, Unserved};
+use crate::spec::DEFAULT_TIMEOUT;
 
 /// The shortest time between notices of one kind. In an outage, every request would otherwise add an event.
 const NOTICE_INTERVAL: Duration = Duration::from_secs(1);
@@ -48,6 +49,7 @@ pub(crate) struct Recorder {
     totals: LoadTotals,
     sample_keys: u32,
     retries: u8,
+    timeout: Duration,
     /// The member whose answers are being recorded.
     answering: Option<SocketAddr>,
     /// The send time of the newest successful request, and the server that answered it. It is set only if keys are sampled.
@@ -91,6 +93,7 @@ impl Recorder {
             totals: LoadTotals::default(),
             sample_keys: job.workload.sample_keys,
             retries: job.workload.retries.unwrap_or(0),
+            timeout: job.workload.timeout.duration(),
             answering: None,
             last_served: None,
             last_loss: None,
@@ -107,6 +110,16 @@ impl Recorder {
             ended_inserts: Vec::new(),
             preload: None,
             reporter,
+        }
+    }
+
+    /// Returns how long a client now waits for a connection or an answer. Clients that retry are patient until the warm-up is
+    /// over, because a cold server would otherwise set off their retry storm before any fault.
+    pub(crate) fn timeout(&self) -> Duration {
+        if self.retries == 0 || self.intervals.is_measuring() {
+            self.timeout
+        } else {
+            self.timeout.max(DEFAULT_TIMEOUT.duration())
         }
     }
 

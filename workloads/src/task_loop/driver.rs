@@ -52,7 +52,6 @@ async fn drive<C: TaskClient>(
         clients: clients.into_iter().map(Mutex::new).collect(),
         connections: (0..connections).map(|_| RefCell::default()).collect(),
         leader_watch,
-        timeout: job.workload.timeout.duration(),
         generator: RefCell::new(Generator::idle(job)),
         churn: RefCell::default(),
         restarts: RefCell::new(Restarts::new(&job.workload)),
@@ -83,7 +82,6 @@ struct TaskLoop<C> {
     connections: Vec<RefCell<ServiceRecord>>,
     /// Present if all connections should go to the leader.
     leader_watch: Option<LeaderWatch>,
-    timeout: Duration,
     generator: RefCell<Generator>,
     churn: RefCell<Churn>,
     restarts: RefCell<Restarts>,
@@ -206,7 +204,8 @@ impl<C: TaskClient> TaskLoop<C> {
                     result => result,
                 }
             };
-            let result = match tokio::time::timeout(self.timeout, attempts).await {
+            let timeout = self.generator.borrow().recorder.timeout();
+            let result = match tokio::time::timeout(timeout, attempts).await {
                 Ok(result) => result,
                 Err(_) => Err(Failure::new(ErrorKind::Timeout, "no answer in time")),
             };
