@@ -21,6 +21,8 @@ use crate::experiment::Cell;
 /// If less than this share of the service remains with a dead member, the reference gets more trials, because an unlucky
 /// one would excuse every fault.
 const FULL_SERVICE: f64 = 0.8;
+/// A system is steady under a load if a long trial without a fault has this share of the throughput of a short baseline.
+const STEADY_THROUGHPUT: f64 = 0.8;
 const MAX_DEAD_TRIALS: usize = 3;
 /// The number of trials for each follower, if the critical follower changes between starts.
 const BLIND_TRIALS: usize = 3;
@@ -254,9 +256,7 @@ impl<'a> Assessment<'a> {
                     );
                 }
                 Standing::Fine => {}
-                Standing::Confirmed
-                    if is_election && let Some(gap) = self.election_control(cell) =>
-                {
+                Standing::Confirmed if let Some(gap) = self.control(cell, &tally) => {
                     coverage = gap;
                 }
                 Standing::Confirmed => result
@@ -318,22 +318,33 @@ impl<'a> Assessment<'a> {
         }
     }
 
-    /// Some systems hold elections on a schedule, so a fault is blamed only once an equally long trial without it has had none.
-    /// Returns why it cannot be blamed yet.
-    fn election_control(&mut self, cell: &Cell) -> Option<Coverage> {
+    /// Some systems hold elections on a schedule, or slow down under their load alone. A fault is blamed for either only once an
+    /// equally long trial without it has been free of it. Returns why the fault cannot be blamed yet.
+    fn control(&mut self, cell: &Cell, tally: &Tally<'_>) -> Option<Coverage> {
+        let normal_rps = tally.typical()?.0.baseline_rps;
+        let (is_stable, doubt): (&dyn Fn(&Observation) -> bool, _) = match tally.check {
+            Check::Never(Symptom::NeedlessElection) => (
+                &|trial| !trial.diagnosis.has_early_election,
+                "there were elections, but the leadership was not stable for that long without a fault either",
+            ),
+            Check::Never(Symptom::StaysSlow) => (
+                &|trial| trial.baseline_rps >= STEADY_THROUGHPUT * normal_rps,
+                "the system stayed slow, but it did not sustain this load for that long without a fault either",
+            ),
+            _ => return None,
+        };
         let control = without_faults(cell);
         let trials = self.evidence.trials(&control.id);
-        let is_stable =
-            |trial: &Observation| trial.invalid.is_none() && !trial.diagnosis.has_early_election;
-        if trials.iter().any(is_stable) {
+        if trials
+            .iter()
+            .any(|trial| trial.invalid.is_none() && is_stable(trial))
+        {
             None
         } else if trials.len() < MAX_ATTEMPTS {
             self.wanted.push((Purpose::Reference, control));
             Some(Coverage::NotReached)
         } else {
-            Some(Coverage::Undecided(
-                "there were elections, but the leadership was not stable for that long without a fault either".to_owned(),
-            ))
+            Some(Coverage::Undecided(doubt.to_owned()))
         }
     }
 

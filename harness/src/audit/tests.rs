@@ -163,6 +163,20 @@ fn scheduled_elections_are_not_blamed_on_a_fault() {
 }
 
 #[test]
+fn a_collapse_under_the_load_alone_is_not_blamed_on_a_fault() {
+    for (share, verdict) in [(1.0, BoundVerdict::Outside), (0.5, BoundVerdict::Undecided)] {
+        let (audit, _) = audit(&["retry-storm"], None, |id, trial| {
+            if id.starts_with("control-") {
+                trial.baseline_rps *= share;
+            }
+            let symptoms = &mut trial.diagnosis.symptoms;
+            symptoms.insert(Symptom::StaysSlow, Sighting::Seen(String::new()));
+        });
+        assert_eq!(audit.verdict(), verdict);
+    }
+}
+
+#[test]
 fn only_a_system_without_failover_needs_no_term() {
     for (service, election, verdict) in [
         (0.0, None, BoundVerdict::Inside),
