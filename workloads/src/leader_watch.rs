@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
 use tokio::time::timeout;
 
+use self::announced::LeaderFile;
 use crate::error::LoadError;
 use crate::job::LoadJob;
 
@@ -52,6 +53,7 @@ impl LeaderWatch {
     ) -> Result<LeaderWatch, LoadError> {
         let mut members = WatchedMembers {
             servers: job.servers.clone(),
+            announcements: LeaderFile::of(job)?,
             leads,
             runtime: tokio::runtime::Builder::new_current_thread()
                 .enable_all()
@@ -92,6 +94,7 @@ impl LeaderWatch {
 /// The members that the background thread polls.
 struct WatchedMembers<F> {
     servers: Vec<SocketAddr>,
+    announcements: Option<LeaderFile>,
     leads: F,
     runtime: Runtime,
 }
@@ -114,13 +117,22 @@ impl<F: AsyncFnMut(SocketAddr) -> io::Result<bool>> WatchedMembers<F> {
         suspect: &Mutex<Option<usize>>,
         stopped: &Receiver<()>,
     ) {
+        let mut followed = None;
         while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
             let last = leader.load(Ordering::Relaxed);
             let is_suspect = suspect
                 .lock()
                 .is_ok_and(|mut suspect| suspect.take() == Some(last));
-            // The last leader is asked first, or after all others if it is a suspect.
-            if let Ok(found) = self.find(last + usize::from(is_suspect)) {
+            let announced = self.announcements.as_ref();
+            let news = announced
+                .and_then(|file| file.leader(&self.servers))
+                .filter(|index| Some(*index) != followed);
+            // A newly announced leader is asked first, because the old one may go on claiming to lead. Otherwise the last leader
+            // is asked first, or after all others if it is a suspect.
+            if let Ok(found) = self.find(news.unwrap_or(last + usize::from(is_suspect))) {
+                if news == Some(found) {
+                    followed = news;
+                }
                 leader.store(found, Ordering::Relaxed);
             }
         }

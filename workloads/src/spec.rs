@@ -62,6 +62,7 @@ pub struct Workload {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retries: Option<u8>,
     /// Clients of the leader stay with a member until a request fails there, even if another member has become the leader.
+    /// Every eighth connection still moves at once.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub sticky: bool,
     /// An external program that generates the load. Pass the other fields to it with placeholders, such as `{clients}`.

@@ -1,4 +1,4 @@
-//! Tells the load workers who leads, for protocols in which they cannot ask.
+//! Tells the load workers who leads. In some protocols they cannot ask, and in the others a deposed leader may mislead them.
 
 use std::convert::Infallible;
 use std::path::PathBuf;

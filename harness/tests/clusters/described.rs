@@ -228,6 +228,26 @@ fn sentinel_replaces_a_primary_that_hangs() {
     );
 }
 
+/// The old primary answers every request, so no failure sends its clients away.
+#[test]
+fn sticky_clients_expose_the_two_primaries_of_a_partitioned_sentinel() {
+    if !needs_program("split-brain", "redis-server") {
+        return;
+    }
+    let lab = Lab::new("split-brain");
+    let options = [
+        "--trials=1",
+        "--set=cases=[]",
+        "--set=cluster.local={servers: 3, budget: none, pin: none, disk: shared}",
+        "--set=phases={warmup: 0s, baseline: 2s, fault: 20s}",
+        "--set=workload={clients: 8, connections: 8, sticky: true, think: 50ms, write: 20%, keys: {uniform: {count: 2}}, sample_keys: 2}",
+        "--set=faults=[{name: cut, type: {net.partition: {}}, on: {role: leader, clients: exempt}}]",
+    ];
+    lab.until_valid(|| lab.start_with(&options, &committed("sentinel")).end())
+        .expect(1)
+        .says(&["not linearizable"]);
+}
+
 /// A description of one member that starts a shell.
 fn shell(script: &str, rest: &str) -> String {
     format!(

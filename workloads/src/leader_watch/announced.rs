@@ -1,7 +1,7 @@
 //! Follows the leader that the controller announces, for protocols that do not tell who leads.
 
 use std::net::SocketAddr;
-use std::path::Path;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, channel};
@@ -11,6 +11,23 @@ use super::{INTERVAL, LeaderWatch};
 use crate::error::LoadError;
 use crate::exchange::Blocking;
 use crate::job::LoadJob;
+
+/// The file in which the controller, which asks all members for their roles, names the newest leader.
+pub(super) struct LeaderFile(PathBuf);
+
+impl LeaderFile {
+    /// Empties the job's file, which may still name the leader of the previous trial.
+    pub(super) fn of(job: &LoadJob) -> io::Result<Option<LeaderFile>> {
+        let empty = |path: PathBuf| fs::write(&path, "").map(|()| LeaderFile(path));
+        job.leader_file.clone().map(empty).transpose()
+    }
+
+    /// Returns the index of the server that the file names.
+    pub(super) fn leader(&self, servers: &[SocketAddr]) -> Option<usize> {
+        let named: SocketAddr = fs::read_to_string(&self.0).ok()?.parse().ok()?;
+        servers.iter().position(|server| *server == named)
+    }
+}
 
 impl LeaderWatch {
     /// Starts a watch if the load should go to the leader and a controller announces it. The first server counts as the leader
@@ -22,11 +39,9 @@ impl LeaderWatch {
         job: &LoadJob,
         greet: impl AsyncFn(SocketAddr) -> io::Result<T> + Send + 'static,
     ) -> Result<Option<LeaderWatch>, LoadError> {
-        let Some(file) = job.leader_file.clone().filter(|_| job.to_leader) else {
+        let Some(file) = LeaderFile::of(job)?.filter(|_| job.to_leader) else {
             return Ok(None);
         };
-        // The file may still name the leader of the previous trial.
-        fs::write(&file, "")?;
         let (servers, leader) = (job.servers.clone(), Arc::new(AtomicUsize::new(0)));
         let (stop, stopped) = channel();
         let watch = LeaderWatch {
@@ -58,12 +73,9 @@ impl LeaderWatch {
 }
 
 /// Waits until the file names another server than `last`.
-async fn successor(file: &Path, servers: &[SocketAddr], last: usize) -> usize {
+async fn successor(file: &LeaderFile, servers: &[SocketAddr], last: usize) -> usize {
     loop {
-        let named = fs::read_to_string(file)
-            .ok()
-            .and_then(|text| text.parse().ok());
-        match servers.iter().position(|server| Some(*server) == named) {
+        match file.leader(servers) {
             Some(next) if next != last => return next,
             _ => tokio::time::sleep(INTERVAL).await,
         }

@@ -20,6 +20,10 @@ use crate::job::LoadJob;
 /// At any high rate, requests briefly queue for a free client. A queue up to this age at the end of the load is normal.
 const BRIEF_QUEUE: Duration = Duration::from_millis(100);
 
+/// One in this many connections is never sticky. Otherwise nobody would leave a deposed leader that answers every request, and
+/// the history could not show that there are two leaders.
+const FOLLOWING_CONNECTION: u32 = 8;
+
 /// Generates requests when they are due, and records their outcomes.
 #[derive(Debug)]
 pub(crate) struct Generator {
@@ -29,7 +33,7 @@ pub(crate) struct Generator {
     /// The kind under which clients that cannot send are counted. Drawing a request for them would change the later requests.
     pub(crate) first_kind: OpKind,
     /// Whether a client that is served ignores a change of leader.
-    pub(crate) is_sticky: bool,
+    is_sticky: bool,
     /// The time of the last check for due requests. Any that were due then and are still unsent found no free client.
     last_turn: Monotonic,
     /// The longest wait of a queued request at the end of the load that does not mean that the target is behind.
@@ -90,6 +94,11 @@ impl Generator {
         let mut generator = Generator::start(&closed, &Rc::new(Reporter::default()));
         generator.recorder.preload = Some(preload);
         Some(generator)
+    }
+
+    /// Returns whether the connection with this index stays with a deposed leader for as long as it is served.
+    pub(crate) fn is_sticky(&self, connection: u32) -> bool {
+        self.is_sticky && !(connection + 1).is_multiple_of(FOLLOWING_CONNECTION)
     }
 
     /// Fails if keys remain to be preloaded.

@@ -14,6 +14,8 @@ use crate::load::{InFlight, LoadRequest, OperationOutcome, Requests, ServiceReco
 /// Clients that share a connection.
 #[derive(Debug)]
 pub(super) struct PipelinedClients<P> {
+    /// The index of the connection, which is also that of its first client.
+    index: u32,
     connection: ClientConnection,
     pipeline: Pipeline<P>,
     service: ServiceRecord,
@@ -34,6 +36,7 @@ impl<P: WireProtocol> PipelinedClients<P> {
         now: Monotonic,
     ) -> PipelinedClients<P> {
         PipelinedClients {
+            index: clients.first().copied().unwrap_or(0),
             connection: ClientConnection::new(server, now),
             pipeline: Pipeline::new(clients, timeout),
             service: ServiceRecord::default(),
@@ -80,7 +83,7 @@ impl<P: WireProtocol> ClientGroup for PipelinedClients<P> {
     fn maintain(&mut self, now: Monotonic, _: Duration, context: &mut Context<'_>) {
         self.pipeline.keep_alive(now);
         if let Some(watch) = &context.leader_watch
-            && !(self.is_served && context.generator.is_sticky)
+            && !(self.is_served && context.generator.is_sticky(self.index))
         {
             self.moving_to = watch
                 .leader()

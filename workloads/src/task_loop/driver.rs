@@ -211,7 +211,8 @@ impl<C: TaskClient> TaskLoop<C> {
             };
             self.in_flight.borrow_mut()[client as usize] = None;
             let now = clock::now();
-            stays_with = leader.filter(|_| result.is_ok() && self.generator.borrow().is_sticky);
+            stays_with = leader
+                .filter(|_| result.is_ok() && self.generator.borrow().is_sticky(index as u32));
             let outcome = match &result {
                 Ok(value) => OperationOutcome::Ok(*value),
                 Err(failure) => OperationOutcome::Failed(failure.kind),
