@@ -372,12 +372,14 @@ impl<'a> Assessment<'a> {
         let (harm, seen) = (tally.harm(), tally.seen.len());
         let file = format!("findings/{id}.{}.yaml", tally.check.name());
         let mut document = scenario.document.clone();
-        // `never` fails by the majority of the trials, whereas one wrong history or crash is enough.
+        // `never` fails by the majority of the trials, whereas one wrong history or crash is enough. Those get enough trials
+        // to expect three, counting two more misses than there were: a rare harm is only found by a lucky start.
         (document["expect"], document["trials"]) = match tally.check {
             Check::Never(symptom) => (json!([{"never": symptom}]), json!(3 + 2 * tally.missed)),
-            Check::History | Check::Crash => {
-                (json!([]), json!((3 * (seen + tally.missed)).div_ceil(seen)))
-            }
+            Check::History | Check::Crash => (
+                json!([]),
+                json!((3 * (seen + tally.missed + 2)).div_ceil(seen)),
+            ),
         };
         self.reproducers.push((file.clone(), document));
         let dead_trial = scenario.dead.as_ref().and_then(|cell| {
