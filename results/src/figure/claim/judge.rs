@@ -286,13 +286,12 @@ impl<'a> ClaimJudge<'a> {
                 ..comparison
             };
         }
-        let beyond = |value: f64| {
-            if claim.of.more_is_better() {
-                Bound::AtLeast(value).judge(ratio)
-            } else {
-                Bound::AtMost(value).judge(ratio)
-            }
+        let better_than = if claim.of.more_is_better() {
+            Bound::AtLeast
+        } else {
+            Bound::AtMost
         };
+        let beyond = |value: f64| better_than(value).judge(ratio);
         let beats = |value: Option<f64>| value.map(beyond) == Some(BoundVerdict::Inside);
         let [promise, harm] = [promise, harm].map(|side| side.map(vocab::units::Factor::ratio));
         let bounds = claim.bounds();
@@ -305,6 +304,15 @@ impl<'a> ClaimJudge<'a> {
             }
             verdict => verdict,
         };
+        let is_better = harm.is_none() && beats(promise) && beats(published);
+        // "As published" and "better than published" rest on stricter bounds than the wider margin does.
+        let stricter = [promise, harm, published.filter(|_| is_better)];
+        let is_clear_case = stricter
+            .into_iter()
+            .flatten()
+            .map(better_than)
+            .chain(bounds.iter().copied())
+            .any(|bound| bound.is_clear_case(measured));
         let remark = match verdict {
             BoundVerdict::Inside if promise.map(beyond) == Some(BoundVerdict::Outside) => {
                 ", which is worse than published"
@@ -315,9 +323,7 @@ impl<'a> ClaimJudge<'a> {
             _ if bounds.iter().any(|bound| bound.is_vetoed(measured)) => {
                 ", and the machines were not quiet"
             }
-            BoundVerdict::Inside | BoundVerdict::Outside
-                if bounds.iter().any(|bound| bound.is_clear_case(measured)) =>
-            {
+            BoundVerdict::Inside | BoundVerdict::Outside if is_clear_case => {
                 ", with every value far from the bound"
             }
             _ if measured.interval.is_none() => ", from a single trial",
@@ -327,7 +333,7 @@ impl<'a> ClaimJudge<'a> {
             ratio,
             found: format!("{}{remark}", measured.show(2)),
             verdict: match verdict {
-                _ if harm.is_none() && beats(promise) && beats(published) => ClaimVerdict::Better,
+                _ if is_better => ClaimVerdict::Better,
                 BoundVerdict::Inside if !is_between(ratio, claim.published_range()) => {
                     ClaimVerdict::WithinMargin
                 }
@@ -375,4 +381,51 @@ pub(super) fn is_between(ratio: Option<Ratio>, (low, high): (f64, f64)) -> bool 
     [Bound::AtLeast(low), Bound::AtMost(high)]
         .iter()
         .all(|bound| bound.judge(ratio) == BoundVerdict::Inside)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::figure::subject::Origin;
+
+    #[test]
+    fn a_verdict_that_the_interval_does_not_show_is_explained() {
+        let subject = Subject {
+            labels: crate::Parameters::new(),
+            origin: Origin::Planned,
+        };
+        let ratio = Ratio {
+            estimate: 0.9,
+            interval: Some((0.6, 1.3)),
+            range: (0.7, 1.0),
+            count: 5,
+            not_compared: 0,
+            disturbed: 0,
+            unbiased: None,
+            held: None,
+        };
+        for (bound, published, verdict, is_explained) in [
+            ("1.02x", 1.0, ClaimVerdict::WithinMargin, false),
+            ("1.15x", 1.0, ClaimVerdict::Holds, true),
+            ("1.4x", 1.0, ClaimVerdict::Holds, false),
+            ("1.4x", 1.1, ClaimVerdict::Better, true),
+            ("1.4x", 1.35, ClaimVerdict::Better, false),
+        ] {
+            let claim = json!({"says": "x", "of": "p99", "at_most": bound, "accept": "1.5x"});
+            let claim: ClaimSpec = serde_json::from_value(claim).unwrap();
+            let judge = ClaimJudge {
+                claim: &claim,
+                ours: &[],
+                published: &[],
+            };
+            let result = judge.bounded(&[&subject], Some(ratio), Some(published));
+            assert_eq!(
+                (result.verdict, result.found.contains("far from the bound")),
+                (verdict, is_explained),
+                "{bound}, published as {published}"
+            );
+        }
+    }
 }
