@@ -309,6 +309,18 @@ fn the_overview_lists_only_the_worst_of_many_cells() {
 }
 
 #[test]
+fn the_tally_leaves_out_cells_without_a_fault() {
+    let cell: Cell<'_> = ("etcd", &[], SLOW, 500);
+    let mut analysis = analysed(&[cell; 21], 5, &[], &[]);
+    for trial in &mut analysis.cells[0].trials {
+        trial.record.setup.phases.truncate(1);
+    }
+    let text = terminal(&analysis);
+    let tally = "Of 20 cells with a fault, throughput fell in 20.";
+    assert!(text.contains(tally), "{text}");
+}
+
+#[test]
 fn escapes_user_text_in_markdown() {
     let mut analysis = analysed(
         &[("<b>", &[], "<i>", 500), ("[a](b)", &[], "<i>", 500)],

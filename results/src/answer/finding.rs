@@ -444,7 +444,7 @@ fn in_trials(what: &str, count: usize, cell: &CellAnalysis) -> Option<String> {
     }
 }
 
-/// Counts the cells by how their throughput changed. Returns `None` if no cell has an interval or a crash.
+/// Counts the cells with a fault by how their throughput changed. Returns `None` if none has an interval or a crash.
 pub(super) fn tally(cells: &[CellAnalysis]) -> Option<String> {
     const OUTCOMES: [&str; 6] = [
         "fell",
@@ -454,8 +454,9 @@ pub(super) fn tally(cells: &[CellAnalysis]) -> Option<String> {
         "has no interval",
         "is not judged because of a crash",
     ];
+    let faulty = Vec::from_iter(cells.iter().filter(|cell| has_fault_phase(cell)));
     let mut counts = [0; OUTCOMES.len()];
-    for cell in cells {
+    for cell in &faulty {
         counts[match throughput(cell).and_then(change) {
             _ if cell.crashes().is_some() => 5,
             Some(change) if change.is_fall() => 0,
@@ -467,8 +468,12 @@ pub(super) fn tally(cells: &[CellAnalysis]) -> Option<String> {
     }
     let parts = OUTCOMES.iter().zip(counts).filter(|(_, count)| *count > 0);
     let parts = Vec::from_iter(parts.map(|(outcome, count)| format!("{outcome} in {count}")));
-    (counts[4] < cells.len())
-        .then(|| format!("Of {} cells, throughput {}.", cells.len(), listed(&parts)))
+    let counted = match faulty.len() {
+        all if all == cells.len() => format!("{all} cells"),
+        1 => "1 cell with a fault".to_owned(),
+        some => format!("{some} cells with a fault"),
+    };
+    (counts[4] < faulty.len()).then(|| format!("Of {counted}, throughput {}.", listed(&parts)))
 }
 
 /// Returns advice on how to get a more precise answer, once for all cells.
