@@ -123,6 +123,32 @@ figures: [{{name: f, panels: [{{draw: bars}}], published: {{source: x, data: dep
     lab.assert_clean();
 }
 
+#[test]
+fn a_resumed_run_announces_only_the_rest_of_its_time() {
+    let lab = Lab::new("rest");
+    lab.file(&format!(
+        "cluster: {{local: {{servers: 3, disk: shared}}}}
+targets: [{{depfast-raft: {{durability: memory}}}}]
+{LIGHT}phases: {{warmup: 0s, baseline: 2s}}
+measure: {{until: claims, longest: 20m, total: 20m}}
+figures: [{{name: f, panels: [{{draw: bars}}], published: {{source: x, data: depfast-waits}}, claims: [{{says: x, shows: quorums}}]}}]"
+    ));
+    lab.depbench(&["run", "experiment.yaml", "--trials", "3", "--out", "out"])
+        .end()
+        .expect(0);
+    let trials = lab.results().trials().unwrap();
+    let mut record = serde_json::to_value(trials[0].record()).unwrap();
+    record["began"] = "2020-01-01T00:00:00Z".into();
+    fs::write(trials[0].path().join("trial.json"), record.to_string()).unwrap();
+    fs::remove_dir_all(trials[2].path()).unwrap();
+    // The first trial has used up `total`, so only the plan's estimate for the last one is left.
+    lab.depbench(&["run", "--resume", "out"])
+        .end()
+        .expect(0)
+        .says(&["depfast-raft/3 (at most 4 s left)"]);
+    lab.assert_clean();
+}
+
 /// In a group of two, the leader must wait for its only follower.
 #[test]
 fn a_group_that_waits_for_every_member_refutes_the_claim_about_quorums() {

@@ -97,7 +97,7 @@ impl Executor for ClusterExecutor<'_, '_> {
 
     async fn run(&mut self, batch: &Batch, mut done: usize) -> Result<(), RunError> {
         if let Some(left) = batch.time_left {
-            self.progress.at_most(left);
+            self.progress.at_most(self.session.time_left(left)?);
         }
         for (position, group) in batch.groups.iter().enumerate() {
             let open = &batch.groups[position..];

@@ -16,6 +16,15 @@ const SHARES: u32 = 3;
 const ADDED_TRIALS: u32 = 2;
 
 impl RunSession<'_> {
+    /// Limits an estimate to what is left of `measure.total`, which a resumed run or a repeated trial does not get anew.
+    pub(super) fn time_left(&self, estimate: Duration) -> Result<Duration, ResultsError> {
+        let total = self.experiment.spec.measure.and_then(|rule| rule.total);
+        let (Some(total), Some(dir)) = (total, &self.dir) else {
+            return Ok(estimate);
+        };
+        Ok(estimate.min(total.duration().saturating_sub(time_spent(dir)?)))
+    }
+
     /// The cell with the time that its next trial may take. `open` has that trial and all planned ones after it.
     pub(super) fn with_time_share(
         &self,
@@ -27,11 +36,7 @@ impl RunSession<'_> {
         if let (Some(rule), Some(paired)) = (&mut cell.measure, &cell.phases.paired)
             && let Some(total) = rule.total
         {
-            let spent: Duration = dir
-                .completed_trials()?
-                .iter()
-                .map(TrialRecord::time_spent)
-                .sum();
+            let spent = time_spent(dir)?;
             let planned: Duration = open.iter().map(|trial| trial.estimate()).sum();
             let cells = self.experiment.cells.iter();
             let adding = cells
@@ -50,6 +55,11 @@ impl RunSession<'_> {
         }
         Ok(cell)
     }
+}
+
+fn time_spent(dir: &RunDir) -> Result<Duration, ResultsError> {
+    let records = dir.completed_trials()?;
+    Ok(records.iter().map(TrialRecord::time_spent).sum())
 }
 
 /// Returns the next trial's share of the spare time, in whole seconds. Some time is always left for later trials, and
