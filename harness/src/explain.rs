@@ -210,8 +210,11 @@ fn write(dir: &Path, all: &[Explanation]) -> Result<PathBuf, RunError> {
     let systems = all.iter().map(|found| {
         let mut system = serde_json::json!(found);
         system["durability_check"] = serde_json::json!(found.check_durability());
-let tested = |suspicion: &Suspicion| serde_json::json!({"cell": suspicion.cell, "cause": suspicion.cause, "result": suspicion.test(found).0});
-system["suspicions"] = found.suspicions.iter().map(tested).collect();
+        let tested = |suspicion: &Suspicion| {
+            let result = suspicion.test(found).0;
+            serde_json::json!({"cell": suspicion.cell, "cause": suspicion.cause, "result": result})
+        };
+        system["suspicions"] = found.suspicions.iter().map(tested).collect();
         system
     });
     let file = serde_json::json!({"format": 1, "systems": Vec::from_iter(systems)});

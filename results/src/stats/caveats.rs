@@ -17,8 +17,9 @@ const MIN_REPORTED_PART: f64 = 0.1;
 /// Shorter gaps are normal: a program that prints a line every second leaves up to a second unreported at each end of a phase.
 const MIN_REPORTED_HOLE: Span = Span::seconds(2);
 
-const UNWATCHED_CHILDREN: &str = "a member had child processes whose crash would not have been noticed; depbench sees that as \
-                                  root, or for a limited number of processes from Linux 6.15 on";
+const UNWATCHED_CHILDREN: &str = "a member had child processes whose crash would not have been \
+                                  noticed; depbench sees that as root, or for a limited number of \
+                                  processes from Linux 6.15 on";
 
 /// All but the warm-up.
 const JUDGED_PHASES: [Phase; 3] = [Phase::Baseline, Phase::Fault, Phase::Recovery];
@@ -116,15 +117,17 @@ impl CellAnalysis {
             (count > 0).then_some((what, count))
         });
         let partly = self.remarks(|phase, trials| {
-let takes_turns = self.valid_trials().any(|trial| trial.record.takes_turns);
-if phase == Phase::Fault && (self.tolerance.is_some() || takes_turns) {
-// Windows and turns have their own line.
+            let takes_turns = self.valid_trials().any(|trial| trial.record.takes_turns);
+            if phase == Phase::Fault && (self.tolerance.is_some() || takes_turns) {
+                // Windows and turns have their own line.
                 return None;
             }
-            let whole = |summary: &PhaseSummary| summary.covered.as_secs_f64() + summary.left_out.as_secs_f64();
-            let partly = trials
-                .iter()
-                .filter(|summary| summary.left_out.as_secs_f64() > whole(summary) * MIN_REPORTED_PART);
+            let whole = |summary: &PhaseSummary| {
+                summary.covered.as_secs_f64() + summary.left_out.as_secs_f64()
+            };
+            let partly = trials.iter().filter(|summary| {
+                summary.left_out.as_secs_f64() > whole(summary) * MIN_REPORTED_PART
+            });
             let partly: Vec<_> = partly.collect();
             let most = partly.iter().max_by_key(|summary| summary.left_out)?;
             let when = if most.faulty {
@@ -133,7 +136,8 @@ if phase == Phase::Fault && (self.tolerance.is_some() || takes_turns) {
                 "were cleared"
             };
             let what = format!(
-                "the results of the {phase} phase cover only the {:.1} of {:.1} s in which the faults {when}",
+                "the results of the {phase} phase cover only the {:.1} of {:.1} s in which the \
+                 faults {when}",
                 most.covered.as_secs_f64(),
                 whole(most),
             );
@@ -196,8 +200,8 @@ if phase == Phase::Fault && (self.tolerance.is_some() || takes_turns) {
             let holes = of_programs.map(|summary| summary.without_intervals);
             let holes: Vec<Span> = holes.filter(|hole| *hole >= MIN_REPORTED_HOLE).collect();
             let what = format!(
-                "there is no data for {:.1} s of the {phase} phase, because the status lines of the load program were too far \
-                 apart",
+                "there is no data for {:.1} s of the {phase} phase, because the status lines of \
+                 the load program were too far apart",
                 holes.iter().max()?.as_secs_f64()
             );
             Some((what, holes.len()))
@@ -210,7 +214,11 @@ if phase == Phase::Fault && (self.tolerance.is_some() || takes_turns) {
             .map(|trial| trial.effects.without_clients);
         let lost = Vec::from_iter(lost.filter(|time| *time > Span::ZERO));
         Vec::from_iter(lost.iter().max().map(|longest| {
-            let what = format!("{:.1} s count neither for nor against the system, because depbench was restarting its clients", longest.as_secs_f64());
+            let what = format!(
+                "{:.1} s count neither for nor against the system, because depbench was \
+                 restarting its clients",
+                longest.as_secs_f64()
+            );
             in_trials(what, lost.len(), self.valid_trials().count())
         }))
     }
