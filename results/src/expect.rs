@@ -131,6 +131,24 @@ impl Expectation {
             crashes,
         })
     }
+
+    /// Describes the hold if it lies on the other side of a bound than the short windows do.
+    pub(crate) fn contrary_hold(&self, ratio: Ratio) -> Option<String> {
+        let differs = |held: &f64| {
+            self.bounds()
+                .any(|bound| bound.keeps(*held) != bound.keeps(ratio.estimate))
+        };
+        Some(match ratio.held.filter(differs)? {
+            held if held == self.of.worse(0.0, f64::INFINITY) => {
+                "the hold was not measured, or served too few requests".to_owned()
+            }
+            held if self.of == Metric::Errors => format!(
+                "it was {} while the fault was held",
+                Metric::Errors.show(held)
+            ),
+            held => format!("it was {held:.2} while the fault was held"),
+        })
+    }
 }
 
 impl ExpectationResult {
@@ -160,21 +178,7 @@ impl ExpectationResult {
             };
             return Some(format!("{doubt}, so deciding it takes {remedy}"));
         }
-        let differs = |held: &f64| {
-            self.expectation
-                .bounds()
-                .any(|bound| bound.keeps(*held) != bound.keeps(ratio.estimate))
-        };
-        Some(match ratio.held.filter(differs)? {
-            held if held == self.expectation.of.worse(0.0, f64::INFINITY) => {
-                "the hold was not measured, or served too few requests".to_owned()
-            }
-            held if self.expectation.of == Metric::Errors => format!(
-                "it was {} while the fault was held",
-                Metric::Errors.show(held)
-            ),
-            held => format!("it was {held:.2} while the fault was held"),
-        })
+        self.expectation.contrary_hold(ratio)
     }
 
     /// Returns a suffix such as ` for read requests` if one kind of operation decided the verdict, and otherwise an empty string.

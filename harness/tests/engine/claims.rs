@@ -74,6 +74,24 @@ fn starved_trials_neither_refute_nor_confirm_and_are_repeated() {
 }
 
 #[test]
+fn a_claim_that_holds_names_the_harm_that_its_metric_hides() {
+    let claim = CLAIM.replace("at_least: 0.85x", "of: mean, at_most: 1.2x");
+    for (load, harm, caveat) in [
+        ("", Harm::None, None),
+        ("", Harm::Failures, Some("% of the requests failed")),
+        ("write: 50%", Harm::OneKind, Some("for read requests")),
+    ] {
+        let experiment = experiment(&format!("workload: {{{load}}}\n{FAULT}{claim}"));
+        let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, harm, 0.4));
+        let found = figure(&experiment, &mut executor);
+        let text = found.claims[0].sentences();
+        assert_eq!(found.verdict(), Holds, "{text}");
+        assert_eq!(text.contains("although"), caveat.is_some(), "{text}");
+        assert!(caveat.is_none_or(|caveat| text.contains(caveat)), "{text}");
+    }
+}
+
+#[test]
 fn a_repetition_hides_nothing_that_could_fail_the_run() {
     type Spoil = fn(&mut TrialAnalysis);
     let cases: [(&str, Spoil); 3] = [

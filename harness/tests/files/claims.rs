@@ -200,6 +200,28 @@ fn a_bound_has_a_side_and_the_worst_case_decides() {
             "worse than published",
         ],
     );
+    assert_has(
+        &judged("at_most: 0.1x, accept: 0.4x", |_| leaves(0.2)).sentences(),
+        &["within the wider margin", "misses the published bound"],
+    );
+}
+
+#[test]
+fn a_line_with_one_bound_reports_a_bend_to_the_other_side() {
+    for (power, bends) in [(1, false), (6, true)] {
+        let found = judged("of: p50, linear_in: replicas, at_most: 1.5x", |cell| {
+            Behaviour {
+                median_ms: (cell.servers() as f64 / 3.0).powi(power),
+                ..TOLERANT
+            }
+        });
+        let text = found.sentences();
+        assert_eq!(
+            (found.verdict(), text.contains("bends upwards")),
+            (Holds, bends),
+            "{text}"
+        );
+    }
 }
 
 #[test]

@@ -4,6 +4,7 @@
 //! does better than promised satisfies the claim. `judge` makes the comparisons, and `verdict` holds their results.
 //! `implied` derives claims from the panels of a figure that states none.
 
+mod caveat;
 mod implied;
 mod judge;
 mod verdict;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{ClaimComparison, ClaimResult, ClaimSpec, ClaimVerdict, Observation};
+use super::{ClaimComparison, ClaimResult, ClaimSpec, ClaimVerdict, Observation, caveat};
 use crate::error::ResultsError;
 use crate::figure::labels::{self, label_text};
 use crate::figure::subject::Subject;
@@ -189,7 +189,11 @@ impl<'a> ClaimJudge<'a> {
                 .choice
                 .outlasted
         });
-        if let (Some(doubt), ClaimVerdict::Undecided) = (doubt, comparison.verdict) {
+        let doubt = doubt
+            .map(|doubt| doubt.to_string())
+            .or_else(|| self.claim.judged().contrary_hold(comparison.ratio?))
+            .filter(|_| subject.starvation().is_none());
+        if let (Some(doubt), ClaimVerdict::Undecided) = (&doubt, comparison.verdict) {
             comparison.found = format!("{}, because {doubt}", comparison.found);
         }
         // A bound that was rounded from the authors' worst case can lie closer to it than any run resolves.
@@ -205,7 +209,8 @@ impl<'a> ClaimJudge<'a> {
                 comparison.found
             );
         }
-        comparison
+        let cell = subject.cell();
+        comparison.with_caveat(cell.and_then(|cell| caveat::hidden_harm(self.claim, cell)))
     }
 
     /// Compares a group with the cell that `against` selects. Returns `None` if the experiment has no such cell.
@@ -253,6 +258,7 @@ impl<'a> ClaimJudge<'a> {
             let part = (at - start) / (end - start);
             let ratio = subject.to_line([first, last], part, &self.claim.of);
             self.bounded(&[subject, first, last], ratio, None)
+                .with_caveat(caveat::unbounded_bend(self.claim, ratio))
         };
         between.iter().map(compare).collect()
     }
@@ -317,6 +323,7 @@ impl<'a> ClaimJudge<'a> {
             BoundVerdict::Inside if promise.map(beyond) == Some(BoundVerdict::Outside) => {
                 ", which is worse than published"
             }
+            BoundVerdict::Inside if beats(harm) => ", which misses the published bound",
             BoundVerdict::Outside if promise.is_none() => {
                 ", so the system does better than the claim says"
             }

@@ -79,6 +79,16 @@ pub struct ClaimComparison {
     pub verdict: ClaimVerdict,
 }
 
+impl ClaimComparison {
+    /// Adds a caveat to the description of the result, if the comparison holds.
+    pub(super) fn with_caveat(mut self, caveat: Option<String>) -> ClaimComparison {
+        if let (Some(caveat), BoundVerdict::Inside) = (caveat, self.verdict.agreement()) {
+            self.found = format!("{}, although {caveat}", self.found);
+        }
+        self
+    }
+}
+
 /// A claim and all its cases.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ClaimResult {
@@ -146,7 +156,8 @@ impl ClaimResult {
         let outcome = match worst.verdict {
             ClaimVerdict::Better | ClaimVerdict::Holds => "holds",
             ClaimVerdict::WithinMargin => "needs the margin",
-            ClaimVerdict::Impossible | ClaimVerdict::Undecided => "is undecided",
+            ClaimVerdict::Impossible => "cannot run",
+            ClaimVerdict::Undecided => "is undecided",
             ClaimVerdict::Fails => "fails",
         };
         format!("It {outcome} in {alike} of {count} cases. {lead} is {case}: {found}.")
