@@ -113,6 +113,7 @@ fn a_check_without_evidence_is_undecided_and_says_why() {
         ),
         (StaysBehind, 1, 0..30, steady(1000), "none could be behind"),
         (StaysDown, 2, 17..20, steady(0), "a longer fault"),
+        (StaysDown, 2, 18..20, steady(0), "the last 2 s"),
         (StaysSlow, 2, 25..30, steady(100), "too brief"),
         (
             MemoryGrowth,
@@ -151,6 +152,22 @@ fn a_check_without_evidence_is_undecided_and_says_why() {
             result.verdict == BoundVerdict::Undecided && result.found.contains(reason),
             "{reason}: {result}"
         );
+    }
+}
+
+#[test]
+fn an_outage_counts_in_any_of_several_holds() {
+    for (outage, verdict) in [
+        (0..0, BoundVerdict::Inside),
+        (10..15, BoundVerdict::Outside),
+        (15..20, BoundVerdict::Outside),
+    ] {
+        let held_twice = cell(1, None, |at| Moment {
+            holds: &[(10.0, 14.6), (15.4, 20.0)],
+            ..during(outage.clone(), steady(0))(at)
+        });
+        let result = judged(Symptom::StaysDown, &held_twice);
+        assert_eq!(result.verdict, verdict, "{outage:?}: {result}");
     }
 }
 

@@ -43,6 +43,8 @@ struct Moment {
     /// The clients' timeout and the time of the election, if there is one. Only the first second's values are used.
     timeout: Span,
     election_at: f64,
+    /// When the fault begins and ends. Only the first second's value is used.
+    holds: &'static [(f64, f64)],
     /// How many of the members exist.
     members: usize,
 }
@@ -64,6 +66,7 @@ fn steady(writes: u64) -> Moment {
         reports_term: true,
         timeout: Span::seconds(5),
         election_at: 12.0,
+        holds: &[(10.0, 20.0)],
         members: 3,
     }
 }
@@ -149,11 +152,11 @@ fn cell(slow: usize, new_leader: Option<usize>, at: impl Fn(u64) -> Moment) -> C
     if slow != 1 {
         trial.link(fault.clone(), node(slow));
     }
-    let events = [
-        (0.0, EventKind::LoadStarted, 1),
-        (10.0, EventKind::FaultEffective, 1),
-        (20.0, EventKind::FaultCleared, 1),
-    ];
+    let mut events = vec![(0.0, EventKind::LoadStarted, 1)];
+    for &(from, until) in at(0).holds {
+        events.push((from, EventKind::FaultEffective, 1));
+        events.push((until, EventKind::FaultCleared, 1));
+    }
     for (at, kind, on) in events
         .into_iter()
         .chain(new_leader.map(|on| (at(0).election_at, EventKind::LeaderChanged, on)))

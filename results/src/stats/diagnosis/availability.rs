@@ -1,7 +1,7 @@
 //! The two ways in which a failure detector can be wrong: it misses a member that is stuck, or it deposes a leader that is well.
 
 use super::Sighting;
-use super::period::length;
+use super::period::{Stretch, length};
 use super::scene::Scene;
 use super::symptoms::{end_of, is_long_enough, undecided, worst};
 use crate::record::{EventKind, IntervalRow};
@@ -25,7 +25,16 @@ pub(super) fn stays_down(scene: &Scene<'_>) -> Sighting {
     if !is_long_enough(&scene.episode) {
         return undecided("the fault never lasted for 5 s without a break");
     }
-    let end = end_of(scene, &scene.episode);
+    worst(
+        scene
+            .episodes
+            .iter()
+            .map(|episode| ends_down(scene, episode)),
+    )
+}
+
+fn ends_down(scene: &Scene<'_>, episode: &Stretch) -> Sighting {
+    let end = end_of(scene, episode);
     let although = if scene.has_healthy_majority() {
         ", although most of its members had no fault"
     } else {
@@ -38,19 +47,22 @@ pub(super) fn stays_down(scene: &Scene<'_>) -> Sighting {
     worst(scene.operations.iter().map(|series| {
         let (rows, noun) = (end.rows(series), series.noun());
         let last_success = rows.iter().rposition(|row| row.ok > 0);
-        let silence = &rows[last_success.map_or(0, |last| last + 1)..];
+        let mut silence = rows[last_success.map_or(0, |last| last + 1)..].to_vec();
+        // The interval in which the fault ends cannot prove that the system worked, but it can prove that it did not.
+        let closing = series.rows.iter().rfind(|row| row.start.seconds() < episode.end);
+        silence.extend(closing.filter(|row| row.ok == 0 && !end.includes(row.start, row.length)));
         if is_down(series, &rows) && series.was_exercised(&rows) {
             let scope = if is_total { String::new() } else { format!(" for {noun}s") };
             Sighting::Seen(format!(
                 "The system was still down{scope} {:.0} s after the fault began{although}.",
-                length(&scene.episode)
+                length(episode)
             ))
         } else if last_success.is_none() || is_down(series, &rows) {
             undecided(&format!("the load reported too few {noun}s at the end of the fault"))
-        } else if seconds(silence) >= MIN_FINAL_OUTAGE && series.was_exercised(silence) {
+        } else if seconds(&silence) >= MIN_FINAL_OUTAGE && series.was_exercised(&silence) {
             undecided(&format!(
                 "no {noun} succeeded in the last {:.0} s of the fault, and only a longer fault can show whether that lasts",
-                seconds(silence)
+                seconds(&silence)
             ))
         } else {
             Sighting::Absent

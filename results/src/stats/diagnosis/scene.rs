@@ -101,7 +101,9 @@ pub(super) struct Scene<'a> {
     pub(super) baseline: Stretch,
     /// The time from the start of the first fault in the fault phase to the end of the last.
     pub(super) faults: Stretch,
-    /// The longest time for which the faults were active without a break, such as the hold of paired windows.
+    /// The longest times for which the faults were active without a break, such as the holds of paired windows.
+    pub(super) episodes: Vec<Stretch>,
+    /// The first of the episodes. It shows memory and queues best, because later ones reuse the memory that it has freed.
     pub(super) episode: Stretch,
     pub(super) normal: Period<'a>,
     /// The later part of the faults, when queues have filled.
@@ -130,11 +132,9 @@ impl<'a> Scene<'a> {
             .map(|(from, until)| from.seconds()..until.seconds().min(phase.end) - CLEARING_SECONDS);
         let spans = Vec::from_iter(spans.filter(|span| length(span) > 0.0));
         let longest = spans.iter().map(length).fold(0.0, f64::max);
-        // Use the first of several holds, because later ones reuse the memory that it has freed.
-        let episode = spans
-            .iter()
-            .find(|span| length(span) >= MIN_EPISODE_SHARE * longest)?
-            .clone();
+        let mut episodes = spans.clone();
+        episodes.retain(|span| length(span) >= MIN_EPISODE_SHARE * longest);
+        let episode = episodes.first()?.clone();
         let faults = spans.first()?.start..spans.last()?.end;
         let last = |share: f64| {
             let long = spans
@@ -186,6 +186,7 @@ impl<'a> Scene<'a> {
             leader,
             baseline,
             faults,
+            episodes,
             episode,
             normal,
             faulty: if hurt_late { end } else { most },
