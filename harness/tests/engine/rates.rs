@@ -132,14 +132,19 @@ impl Scenario {
     }
 
     fn result(&self, analysis: &Analysis) -> (BoundVerdict, Option<Ratio>) {
-        let Some(comparison) = analysis.comparisons.first() else {
-            let result = &analysis.cells[0].expectations[0];
-            return (result.verdict, result.ratio);
-        };
         let (metric, ops) = match self.model.harm {
             Harm::Latency => (Metric::P50, Ops::All),
             Harm::OneKind => (Metric::Mean, OpKind::Read.into()),
             _ => (Metric::Throughput, Ops::All),
+        };
+        let Some(comparison) = analysis.comparisons.first() else {
+            // The truth is that of the harmed operations, whereas the result shows the total if their verdicts are the same.
+            let cell = &analysis.cells[0];
+            let result = &cell.expectations[0];
+            return (
+                result.verdict,
+                cell.ratio_of(&metric, result.expectation.during, ops),
+            );
         };
         let harmed = comparison
             .judged()
