@@ -11,7 +11,8 @@ name: mongodb-stuck-primary
 cluster: {local: {servers: 3, disk: {own: 2GiB}}}
 targets: [{mongodb: {election_timeout: 2s}}, {etcd: {endpoints: leader}}]
 workload: {clients: 4, think: 40ms, timeout: 2s}
-phases: {warmup: 2s, baseline: 6s, fault: 25s}
+# Writes go on for a while after the disk has stalled, on a busy machine for over 20 s.
+phases: {warmup: 2s, baseline: 6s, fault: 45s}
 faults:
   - {name: stuck-disk, type: {disk.stall: {on: all}}, on: {role: leader}}
 expect: [{never: stays-down}]
