@@ -53,7 +53,7 @@ pub use error::{CliError, Exit};
   depbench reproduce              list the papers' figures
 
 Exit codes:
-  0 pass, 1 an assertion failed, 2 undecided, 3 the file or the command line is invalid,
+  0 pass, 1 a check failed, 2 undecided, 3 the file or the command line is invalid,
   4 the infrastructure failed, 130 interrupted (after everything was undone)"
 )]
 struct Cli {

@@ -279,8 +279,8 @@ impl fmt::Display for ExpectationResult {
         let Some(ratio) = self.ratio else {
             return f.write_str(match self.valid_trials {
                 0 => "no valid trial",
-                _ => "nothing to compare: the baseline served too few, the faults were not in force, or the program that made \
-                      the load does not tell",
+                _ => "nothing to compare: the baseline served too few requests, the faults were not active for long enough \
+                      (try longer windows), or the load program does not report this metric",
             });
         };
         match self.expectation.of {

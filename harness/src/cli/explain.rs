@@ -23,8 +23,8 @@ use crate::runtime;
   depbench explain my.yaml
   depbench explain runs/my-20260101T120000Z
 
-Exit codes: 0 everything is explained, 1 a system is less durable than it declares, 2 something is undecided,
-  4 a system could not be measured")]
+Exit codes: 0 everything is explained, 1 a system is less durable than it declares,
+2 something is undecided, 4 a system could not be measured")]
 pub(super) struct ExplainArgs {
     /// The experiment file, or the directory of a run.
     #[arg(required_unless_present = "target", conflicts_with = "target")]
@@ -36,7 +36,7 @@ pub(super) struct ExplainArgs {
     /// Override a field of the experiment, named by its dotted path as in `sweep`. Can be repeated.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
-    /// The delay to add, from 5ms to 500ms. The default is five times the request latency, but at least 40ms and at most 150ms.
+    /// The delay to add, from 5ms to 500ms. The default grows with the request latency, from 40ms to 500ms.
     #[arg(long, value_name = "TIME", value_parser = between(Span::millis(5), Span::millis(500)))]
     delay: Option<Span>,
     /// The time limit for each system, up to 1h. The default is 110s, plus 90s for each member beyond three.

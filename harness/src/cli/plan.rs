@@ -153,7 +153,7 @@ fn fault(cell: &Cell, fault: &FaultSpec) -> String {
             paired.off,
             paired.on,
             paired.held().map_or(String::new(), |_| format!(
-                "; then held for {}, which adds to the fault phase below",
+                "; then held for {}, which lengthens the fault phase",
                 paired.hold
             ))
         ),

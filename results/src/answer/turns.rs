@@ -18,7 +18,7 @@ pub(super) fn sentence(cell: &CellAnalysis) -> Option<String> {
         )
     };
     Some(format!(
-        "these numbers are those of the worst turn; in trial {}, the operations a second were {}",
+        "these numbers are those of the worst turn; in trial {}, the throughput in operations per second was {}",
         trial.record.setup.id.number,
         listed(&Vec::from_iter(trial.turns.iter().map(describe)))
     ))

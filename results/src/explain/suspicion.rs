@@ -75,7 +75,7 @@ impl Suspicion {
             (Some(Cause::WaitsForSlowMember), Some(false)) => (
                 Support::Refuted,
                 format!(
-                    "This is refuted: {FREE}. So requests wait only under load, as with flow control that allows a small backlog."
+                    "This is refuted: {FREE}. Either requests wait only under load, as with flow control, or the cause is another."
                 ),
             ),
             (Some(_), Some(true)) => (

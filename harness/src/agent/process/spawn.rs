@@ -72,7 +72,7 @@ pub(super) fn start(
     let cwd = &spawn_context.data;
     let failed = |error: io::Error| {
         let hint = match error.kind() {
-            io::ErrorKind::NotFound => ": is it installed, and does the directory exist?",
+            io::ErrorKind::NotFound => ": check that it is installed and that the directory exists",
             _ if spawn.user.is_some() => ": with `user`, the machine must allow user namespaces",
             _ => "",
         };
