@@ -271,6 +271,15 @@ fn each_signature_names_its_cause_and_a_loss_without_one_is_unknown() {
                 ..left_behind(300)
             },
         ),
+        // A member that receives every write on time has no backlog, whatever the leader reads.
+        (
+            "unknown",
+            Moment {
+                leader_reads: 50_000,
+                leader_cpu_ms: 500,
+                ..steady(400)
+            },
+        ),
         (
             "",
             Moment {

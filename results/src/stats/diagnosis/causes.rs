@@ -248,7 +248,8 @@ fn backlog_from_disk(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> O
     let of_peer = of_peer.map_or(0.0, |peer| {
         added_reads(scene.normal.member(peer), scene.faulty.member(peer))
     });
-    (reads >= least.max(MIN_READS_OVER_PEER * of_peer) && is_steady).then(|| {
+    let has_added_reads = reads >= least.max(MIN_READS_OVER_PEER * of_peer) && is_steady;
+    (has_added_reads && scene.is_behind(slow, sender)).then(|| {
         let source = if faulty.per_second(|activity| activity.disk_read_bytes) < 0.5 * reads {
             "Most of that came from the page cache."
         } else {
