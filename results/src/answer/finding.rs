@@ -310,6 +310,9 @@ fn clear_case(ratio: Ratio) -> Option<Change> {
         .then(|| Change::of(ratio.estimate, narrowed))
 }
 
+/// Readers take "did not clearly change" for good news, so it is not said of an estimate that is this factor away from 1.
+const SHARP_CHANGE_FACTOR: f64 = 2.0;
+
 fn with_numbers(ratio: Ratio) -> String {
     let value = number(ratio.estimate);
     match change(ratio).zip(spread(ratio)) {
@@ -320,6 +323,12 @@ fn with_numbers(ratio: Ratio) -> String {
             number(ratio.range.0),
             number(ratio.range.1)
         ),
+        Some((Change::Unclear, spread)) if ratio.estimate <= SHARP_CHANGE_FACTOR.recip() => {
+            format!("may have fallen sharply ({value}, {spread})")
+        }
+        Some((Change::Unclear, spread)) if ratio.estimate >= SHARP_CHANGE_FACTOR => {
+            format!("may have risen sharply ({value}, {spread})")
+        }
         Some((change, spread)) => format!("{change} ({value}, {spread})"),
         None => format!("was {value} times normal"),
     }
@@ -546,5 +555,26 @@ mod tests {
             ..ratio
         };
         assert_eq!(change(near), Some(Change::Unclear));
+    }
+
+    #[test]
+    fn a_large_change_with_a_wide_interval_does_not_sound_harmless() {
+        for (estimate, words) in [
+            (0.1, "may have fallen sharply (0.10, from 0 to 9.00)"),
+            (0.8, "did not clearly change (0.80, from 0 to 9.00)"),
+            (3.0, "may have risen sharply (3.00, from 0 to 9.00)"),
+        ] {
+            let ratio = Ratio {
+                estimate,
+                interval: Some((0.0, 9.0)),
+                range: (0.05, 4.0),
+                count: 3,
+                not_compared: 0,
+                disturbed: 0,
+                unbiased: None,
+                held: None,
+            };
+            assert_eq!(with_numbers(ratio), words);
+        }
     }
 }

@@ -75,7 +75,7 @@ impl Suspicion {
             (Some(Cause::WaitsForSlowMember), Some(false)) => (
                 Support::Refuted,
                 format!(
-                    "This is refuted: {FREE}. Either requests wait only under load, as with flow control, or the cause is another."
+                    "This is refuted: {FREE}. Either requests wait only under load, as with flow control, or there is a different cause."
                 ),
             ),
             (Some(_), Some(true)) => (
