@@ -106,5 +106,5 @@ def drivers(runner: Runner) -> Table:
         with table.columns(2):
             if cell not in changes:
                 raise NotMeasured("one of the builds has no valid trial")
-            table.add(with_interval(changes[cell], "ratio"), changes[cell]["verdict"])
+            table.add(with_interval(changes[cell], "ratio"), changes[cell]["verdict"].replace("cannot tell", "undecided"))
     return table
