@@ -139,7 +139,8 @@ impl CandidateComparison {
                 } else {
                     0
                 };
-                let ratio = Ratio::of_pairs(&pairs, not_compared, average, looks);
+                let ratio = Ratio::of_pairs(&pairs, not_compared, average, looks)
+                    .map(|ratio| ratio.based_on(served(&valid, phase, ops), &metric));
                 let no_worse = metric.no_worse(Some(tolerance.fraction()));
                 let median = |side: fn(&Pair) -> f64| {
                     MedianRange::of(pairs.iter().map(side)).map(|range| range.median)
@@ -263,6 +264,14 @@ fn pairs(blocks: &[&[&TrialAnalysis]], metric: &Metric, phase: Phase, ops: Ops) 
         })
     };
     (0..).zip(blocks).filter_map(pair).collect()
+}
+
+/// Counts the candidate's successful requests in these pairs of trials.
+fn served(blocks: &[&[&TrialAnalysis]], phase: Phase, ops: Ops) -> u64 {
+    let phases = blocks
+        .iter()
+        .filter_map(|block| compared_phase(block[1], phase, ops));
+    phases.map(|summary| summary.n).sum()
 }
 
 /// The requests of the reference and of the candidate in each pair of trials.

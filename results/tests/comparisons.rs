@@ -86,6 +86,34 @@ fn a_rare_kind_that_fails_or_slows_down_is_worse_and_a_stray_error_is_not() {
 }
 
 #[test]
+fn the_p99_of_a_rare_kind_is_undecided() {
+    let analysis = reference();
+    let builds = CandidateComparison::of(
+        "store".to_owned(),
+        [&analysis.cells[0]; 2],
+        &[Metric::P99],
+        &[Metric::P99],
+        "10%".parse().unwrap(),
+    );
+    assert_eq!(builds.outcome(), ComparisonOutcome::Undecided);
+    assert!(
+        builds.sentence().contains("has only 150"),
+        "{}",
+        builds.sentence()
+    );
+
+    let run = stored(&analysis);
+    let changes = RunComparison::of(&run, &run, None, &[]).metrics;
+    let open = changes
+        .iter()
+        .filter(|change| change.outcome.verdict() != Inside);
+    assert_eq!(
+        Vec::from_iter(open.map(|change| (change.name.as_str(), change.verdict_in_csv()))),
+        [("baseline.read.p99", "too few requests")]
+    );
+}
+
+#[test]
 fn a_candidate_whose_failures_make_its_trials_invalid_is_worse() {
     for (cause, expected) in [
         (InvalidCause::Unhealthy, ComparisonOutcome::Worse),

@@ -132,7 +132,7 @@ fn requests_that_waited_for_the_end_of_the_fault_count_in_it() {
             *writes = second(
                 Phase::Recovery,
                 2.0,
-                &[[1000; 50], [1_400_000; 50]].concat(),
+                &[[1000; 150], [1_400_000; 150]].concat(),
             );
         }
     });

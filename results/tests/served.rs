@@ -173,6 +173,43 @@ fn windows_without_service_are_not_better_than_others() {
 }
 
 #[test]
+fn trials_with_few_requests_cannot_keep_a_bound_on_p99() {
+    let with = |fault| judged(&[served(Baseline, 100), fault], &[], P99_AT_MOST_TWICE);
+    assert_eq!(with(served(Fault, 123)).1, BoundVerdict::Inside);
+    let (analysis, verdict) = with(served(Fault, 122));
+    assert_eq!(verdict, BoundVerdict::Undecided);
+    let line = analysis.cells[0].expectations[0].to_string();
+    assert!(line.contains("has only 366"), "{line}");
+    assert_eq!(with((Fault, 10, 10, 0)).1, BoundVerdict::Outside);
+}
+
+#[test]
+fn windows_with_few_requests_cannot_keep_a_bound_on_p99() {
+    for (trials, rate, expected) in [
+        (1, 30, BoundVerdict::Undecided),
+        (1, 100, BoundVerdict::Inside),
+        (3, 10, BoundVerdict::Undecided),
+        (3, 30, BoundVerdict::Inside),
+    ] {
+        let run = run();
+        let seconds = [vec![served(Baseline, rate)], vec![served(Fault, rate); 20]].concat();
+        let names = Vec::from_iter(
+            (1..=5).flat_map(|pair| [format!("fault-free {pair}"), format!("fault {pair}")]),
+        );
+        let events = (1..).step_by(2).zip(&names);
+        let events = Vec::from_iter(
+            events.map(|(at, name)| (f64::from(at), EventKind::WindowStarted, name.as_str())),
+        );
+        (1..=trials).for_each(|number| write(&run, number, &seconds, &events));
+        let result = &analyse(&run, &[P99_AT_MOST_TWICE]).cells[0].expectations[0];
+        assert_eq!(
+            result.verdict, expected,
+            "{trials} trials at {rate}/s: {result}"
+        );
+    }
+}
+
+#[test]
 fn requests_that_are_never_answered_are_failures() {
     let seconds = faulty_after_first([100, 100, 100, 100, 100, 0, 0]);
     let (_, verdict) = judged(&seconds, &[], r#"{"of": "errors", "at_most": "5%"}"#);

@@ -195,12 +195,14 @@ impl<'a> Subject<'a> {
 
     /// Returns the ratio to `other`. Trials are paired by block, within which their order is random.
     pub(super) fn to(&self, other: &Subject<'_>, metric: &Metric) -> Option<Ratio> {
-        Ratio::by_block(
-            &self.values(metric, self.phase()),
-            &other.values(metric, other.phase()),
-            metric,
-            looks(self.valid_trials()),
-        )
+        self.to_values(&other.values(metric, other.phase()), metric)
+    }
+
+    fn to_values(&self, references: &TrialValues, metric: &Metric) -> Option<Ratio> {
+        let values = self.values(metric, self.phase());
+        let ratio = Ratio::by_block(&values, references, metric, looks(self.valid_trials()))?;
+        let measured = self.cell().and_then(|cell| cell.phase(self.phase()));
+        Some(measured.map_or(ratio, |phase| ratio.based_on(phase.n, metric)))
     }
 
     /// Returns the ratio to a value that is interpolated linearly between `ends`, at the fraction `part`.
@@ -218,12 +220,7 @@ impl<'a> Subject<'a> {
                 (start + part * (end - start), noise.max(more_noise)),
             ))
         });
-        Ratio::by_block(
-            &self.values(metric, self.phase()),
-            &line.collect(),
-            metric,
-            looks(self.valid_trials()),
-        )
+        self.to_values(&line.collect(), metric)
     }
 
     /// Why a value is missing.

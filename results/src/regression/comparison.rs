@@ -9,7 +9,7 @@ use crate::comparison::{ComparisonOutcome, FailureComparison};
 use crate::metric::Metric;
 use crate::record::Ops;
 use crate::sheet::Sheet;
-use crate::stats::{Bound, BoundVerdict, Crashes, Looks};
+use crate::stats::{Bound, BoundVerdict, Crashes, Looks, Ratio};
 use crate::string_enum::string_enum;
 
 /// The comparison of a run B with a reference run A.
@@ -55,6 +55,8 @@ string_enum! {
         NotQuiet = "not quiet",
         /// A run has fewer than two valid trials.
         TooFew = "too few trials",
+        /// B has too few requests for an upper bound on its p99.
+        TooFewRequests = "too few requests",
     }
 }
 
@@ -174,7 +176,8 @@ impl RunComparison {
                     ));
                     continue;
                 }
-                let change = MetricChange::of(&cell.id, before, after, tolerance, looks);
+                let requests = b.cell(&cell.id).and_then(|cell| cell.requests(before));
+                let change = MetricChange::of(&cell.id, before, after, requests, tolerance, looks);
                 metrics.push(
                     match b.cell(&cell.id).and_then(|cell| cell.crashes.as_ref()) {
                         Some(crashes) if before.phase > Phase::Baseline => {
@@ -293,10 +296,13 @@ impl MetricChange {
         cell: &CellId,
         before: &MetricSamples,
         after: Option<&MetricSamples>,
+        requests: Option<u64>,
         tolerance: Option<f64>,
         looks: Looks,
     ) -> MetricChange {
-        let ratio = after.and_then(|after| welch::ratio(before, after, looks));
+        let ratio = after
+            .and_then(|after| welch::ratio(before, after, looks))
+            .map(|ratio| requests.map_or(ratio, |count| ratio.based_on(count, &before.of)));
         let no_worse = before.of.no_worse(tolerance);
         let least = match no_worse {
             Bound::AtLeast(least) => least,
@@ -322,6 +328,12 @@ impl MetricChange {
             outcome: ComparisonOutcome::of(no_worse, ratio).max(ComparisonOutcome::NoWorse),
             doubt: match ratio {
                 None => Some(Doubt::TooFew),
+                Some(Ratio {
+                    too_few_requests: Some(_),
+                    ..
+                }) if no_worse.judge(ratio) == BoundVerdict::Undecided => {
+                    Some(Doubt::TooFewRequests)
+                }
                 Some(ratio) => no_worse.is_vetoed(ratio).then_some(Doubt::NotQuiet),
             },
         }

@@ -111,6 +111,21 @@ impl RunMetrics {
 }
 
 impl CellMetrics {
+    /// Counts the requests behind a metric. Returns `None` if the run did not store their number.
+    pub(super) fn requests(&self, metric: &MetricSamples) -> Option<u64> {
+        let counts = self
+            .errors
+            .iter()
+            .find(|counts| (counts.phase, counts.op) == (metric.phase, metric.ops()))?;
+        Some(
+            counts
+                .trials
+                .iter()
+                .map(|trial| trial.requests)
+                .fold(0, u64::saturating_add),
+        )
+    }
+
     /// Adds the overall ratio of paired windows to data from earlier versions, which stored each pair as if it were a trial.
     fn join_windows(&mut self) {
         if self.settings["phases"]["paired"].is_null() {

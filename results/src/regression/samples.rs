@@ -170,7 +170,7 @@ impl MetricSamples {
         self.name_for(self.ops())
     }
 
-    fn ops(&self) -> Ops {
+    pub(super) fn ops(&self) -> Ops {
         self.op.map_or(Ops::All, Ops::Only)
     }
 

@@ -248,6 +248,7 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
             let these: Vec<&PhaseSummary> = valid()
                 .filter_map(|trial| trial.phase(phase, ops))
                 .collect();
+            let served = these.iter().map(|summary| summary.n).sum();
             let ratio = |metric: Metric| {
                 let pairs = valid().map(|trial| {
                     let compared = trial.phase(phase, ops).filter(|summary| summary.comparable);
@@ -262,6 +263,7 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
                 let mixed = phase == Phase::Fault && valid().any(|trial| !trial.pairs.is_empty());
                 Ratio::of_trials(pairs, &metric, looks(trials))
                     .filter(|_| phase > Phase::Baseline && !mixed)
+                    .map(|ratio| ratio.based_on(served, &metric))
             };
             let failures = these.iter().map(|summary| {
                 (summary.comparable && summary.errors.is_some())
@@ -273,7 +275,7 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
                     .and_then(|counts| Ratio::of_failures(&counts, looks(trials))),
                 phase,
                 ops,
-                n: these.iter().map(|summary| summary.n).sum(),
+                n: served,
                 errors: these.iter().map(|summary| summary.errors).sum(),
                 dropped: these.iter().map(|summary| summary.dropped).sum(),
                 rps: MedianRange::of(these.iter().map(|summary| summary.rps))?,

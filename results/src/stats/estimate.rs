@@ -109,8 +109,8 @@ impl CellAnalysis {
             &reference.unmixed_values(metric, phase)?,
             metric,
             looks(self.trials.iter().chain(&reference.trials)),
-        );
-        ratio.filter(|ratio| ratio.not_compared == 0)
+        )?;
+        (ratio.not_compared == 0).then_some(ratio.based_on(self.phase(phase)?.n, metric))
     }
 }
 

@@ -116,7 +116,7 @@ impl WindowLog {
                         held
                     }
                 });
-            ratio
+            ratio.based_on(self.served_under_faults(ops), metric)
         };
         Some(Reading {
             metric: metric.clone(),
@@ -130,6 +130,15 @@ impl WindowLog {
             },
             held: lasting.filter(|_| is_held),
         })
+    }
+
+    /// Counts the successful requests on which a reading rests, in the short windows with the faults and in the holds.
+    fn served_under_faults(&self, ops: Ops) -> u64 {
+        [self.short_series(), WindowSeries::Held]
+            .into_iter()
+            .flat_map(|series| self.after_first_fault(series, true))
+            .map(|slices| Sample::of(slices, ops).ok)
+            .sum()
     }
 
     /// The share of failures has no reference, so only the holds and the short windows with the faults must agree.
@@ -218,7 +227,8 @@ impl Reading {
             for (low, high) in doubted.filter_map(|trial| trial.ratio?.interval) {
                 ratio.widen(all.metric.worse(low, high), &all.metric);
             }
-            ratio
+            let requests: Option<u64> = ratios.iter().map(|ratio| ratio.too_few_requests).sum();
+            requests.map_or(ratio, |requests| ratio.based_on(requests, &all.metric))
         });
         Some(all)
     }
