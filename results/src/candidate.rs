@@ -266,12 +266,14 @@ fn pairs(blocks: &[&[&TrialAnalysis]], metric: &Metric, phase: Phase, ops: Ops) 
     (0..).zip(blocks).filter_map(pair).collect()
 }
 
-/// Counts the candidate's successful requests in these pairs of trials.
-fn served(blocks: &[&[&TrialAnalysis]], phase: Phase, ops: Ops) -> u64 {
-    let phases = blocks
-        .iter()
-        .filter_map(|block| compared_phase(block[1], phase, ops));
-    phases.map(|summary| summary.n).sum()
+/// Counts the successful requests of the candidate and of the reference in these pairs of trials.
+fn served(blocks: &[&[&TrialAnalysis]], phase: Phase, ops: Ops) -> [u64; 2] {
+    [1, 0].map(|side| {
+        let phases = blocks
+            .iter()
+            .filter_map(|block| compared_phase(block[side], phase, ops));
+        phases.map(|summary| summary.n).sum()
+    })
 }
 
 /// The requests of the reference and of the candidate in each pair of trials.

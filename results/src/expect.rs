@@ -160,7 +160,7 @@ impl ExpectationResult {
             _ if ratio.interval.is_none() => Some("a single value has no interval".to_owned()),
             BoundVerdict::Undecided => bounds.any(|bound| bound.is_vetoed(ratio)).then(|| {
                 "the machines were not quiet, and disturbed one phase so much more than the other that this could be the cause".to_owned()
-            }).or_else(|| self.disagreement(ratio)).or_else(|| self.expectation.at_most.and(ratio.lack_of_requests())),
+            }).or_else(|| ratio.advice_on_requests()).or_else(|| self.disagreement(ratio)),
             BoundVerdict::Inside if self.is_unconfirmed => Some("the holds agree, but were too noisy to prove it for a lasting fault".to_owned()),
             _ => bounds.any(|bound| bound.is_clear_case(ratio)).then(|| {
                 format!("this is decided because all {} values are far from the bound", ratio.count)

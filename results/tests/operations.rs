@@ -78,6 +78,26 @@ fn slow_writes_do_not_hide_behind_fast_reads() {
 }
 
 #[test]
+fn a_baseline_with_few_requests_cannot_break_a_bound_on_p99() {
+    for (baseline, verdict, found) in [
+        (122, "undecided", "a reference of 366"),
+        (123, "BROKEN", "4.000x"),
+    ] {
+        let analysis = trials(|writes| match writes.phase {
+            Phase::Baseline => *writes = second(Phase::Baseline, 0.0, &vec![500; baseline]),
+            Phase::Fault => *writes = second(Phase::Fault, 1.0, &[2000; 200]),
+            _ => {}
+        });
+        assert_judged(
+            &analysis,
+            r#"{"of": "p99", "at_most": "2x", "op": "write"}"#,
+            verdict,
+            found,
+        );
+    }
+}
+
+#[test]
 fn the_share_of_failures_can_be_bounded() {
     let analysis = trials(|writes| {
         if writes.phase == Phase::Fault {

@@ -541,7 +541,7 @@ mod tests {
             disturbed: 0,
             unbiased: None,
             held: None,
-            too_few_requests: None,
+            tail_requests: None,
         };
         assert_eq!(
             Bound::AtLeast(0.9).judge(Some(ratio)),
@@ -574,7 +574,7 @@ mod tests {
                 disturbed: 0,
                 unbiased: None,
                 held: None,
-                too_few_requests: None,
+                tail_requests: None,
             };
             assert_eq!(with_numbers(ratio), words);
         }

@@ -208,12 +208,20 @@ impl CandidateMetric {
             ComparisonOutcome::Undecided | ComparisonOutcome::NoWorse => format!("seems {change}"),
             ComparisonOutcome::Worse | ComparisonOutcome::Better => format!("is {change}"),
         };
-        let interval = match (ratio.interval, ratio.lack_of_requests()) {
-            (Some((low, _)), Some(lack)) => format!("at least {low:.2}; {lack}"),
-            (Some((low, high)), None) => format!("from {low:.2} to {high:.2}"),
-            (None, _) => "without an interval".to_owned(),
+        let interval = match ratio.interval {
+            Some((low, high)) => format!("from {low:.2} to {high:.2}").replace("inf", "∞"),
+            None => "without an interval".to_owned(),
         };
-        format!("{subject} {change} ({:.2}, {interval})", ratio.estimate)
+        let advice = ratio
+            .advice_on_requests()
+            .filter(|_| self.outcome == ComparisonOutcome::Undecided);
+        let advice = advice
+            .map(|advice| format!("; {advice}"))
+            .unwrap_or_default();
+        format!(
+            "{subject} {change} ({:.2}, {interval}{advice})",
+            ratio.estimate
+        )
     }
 }
 

@@ -195,14 +195,24 @@ impl<'a> Subject<'a> {
 
     /// Returns the ratio to `other`. Trials are paired by block, within which their order is random.
     pub(super) fn to(&self, other: &Subject<'_>, metric: &Metric) -> Option<Ratio> {
-        self.to_values(&other.values(metric, other.phase()), metric)
+        self.to_values(&other.values(metric, other.phase()), other.served(), metric)
     }
 
-    fn to_values(&self, references: &TrialValues, metric: &Metric) -> Option<Ratio> {
+    fn to_values(
+        &self,
+        references: &TrialValues,
+        their_requests: u64,
+        metric: &Metric,
+    ) -> Option<Ratio> {
         let values = self.values(metric, self.phase());
         let ratio = Ratio::by_block(&values, references, metric, looks(self.valid_trials()))?;
-        let measured = self.cell().and_then(|cell| cell.phase(self.phase()));
-        Some(measured.map_or(ratio, |phase| ratio.based_on(phase.n, metric)))
+        Some(ratio.based_on([self.served(), their_requests], metric))
+    }
+
+    /// The successful requests of the phase that is drawn. A published value is taken to rest on enough of them.
+    fn served(&self) -> u64 {
+        let phase = self.cell().and_then(|cell| cell.phase(self.phase()));
+        phase.map_or(u64::MAX, |phase| phase.n)
     }
 
     /// Returns the ratio to a value that is interpolated linearly between `ends`, at the fraction `part`.
@@ -220,7 +230,11 @@ impl<'a> Subject<'a> {
                 (start + part * (end - start), noise.max(more_noise)),
             ))
         });
-        self.to_values(&line.collect(), metric)
+        self.to_values(
+            &line.collect(),
+            ends[0].served().min(ends[1].served()),
+            metric,
+        )
     }
 
     /// Why a value is missing.

@@ -9,7 +9,7 @@ use crate::comparison::{ComparisonOutcome, FailureComparison};
 use crate::metric::Metric;
 use crate::record::Ops;
 use crate::sheet::Sheet;
-use crate::stats::{Bound, BoundVerdict, Crashes, Looks, Ratio};
+use crate::stats::{Bound, BoundVerdict, Crashes, Looks};
 use crate::string_enum::string_enum;
 
 /// The comparison of a run B with a reference run A.
@@ -55,7 +55,7 @@ string_enum! {
         NotQuiet = "not quiet",
         /// A run has fewer than two valid trials.
         TooFew = "too few trials",
-        /// B has too few requests for an upper bound on its p99.
+        /// A run has too few requests for a p99.
         TooFewRequests = "too few requests",
     }
 }
@@ -176,7 +176,11 @@ impl RunComparison {
                     ));
                     continue;
                 }
-                let requests = b.cell(&cell.id).and_then(|cell| cell.requests(before));
+                let requests = [b.cell(&cell.id), Some(cell)].map(|cell| {
+                    // A run that did not store the number is taken to have enough.
+                    cell.and_then(|cell| cell.requests(before))
+                        .unwrap_or(u64::MAX)
+                });
                 let change = MetricChange::of(&cell.id, before, after, requests, tolerance, looks);
                 metrics.push(
                     match b.cell(&cell.id).and_then(|cell| cell.crashes.as_ref()) {
@@ -296,13 +300,13 @@ impl MetricChange {
         cell: &CellId,
         before: &MetricSamples,
         after: Option<&MetricSamples>,
-        requests: Option<u64>,
+        requests: [u64; 2],
         tolerance: Option<f64>,
         looks: Looks,
     ) -> MetricChange {
         let ratio = after
             .and_then(|after| welch::ratio(before, after, looks))
-            .map(|ratio| requests.map_or(ratio, |count| ratio.based_on(count, &before.of)));
+            .map(|ratio| ratio.based_on(requests, &before.of));
         let no_worse = before.of.no_worse(tolerance);
         let least = match no_worse {
             Bound::AtLeast(least) => least,
@@ -328,10 +332,10 @@ impl MetricChange {
             outcome: ComparisonOutcome::of(no_worse, ratio).max(ComparisonOutcome::NoWorse),
             doubt: match ratio {
                 None => Some(Doubt::TooFew),
-                Some(Ratio {
-                    too_few_requests: Some(_),
-                    ..
-                }) if no_worse.judge(ratio) == BoundVerdict::Undecided => {
+                Some(found)
+                    if found.lacks_requests()
+                        && no_worse.judge(ratio) == BoundVerdict::Undecided =>
+                {
                     Some(Doubt::TooFewRequests)
                 }
                 Some(ratio) => no_worse.is_vetoed(ratio).then_some(Doubt::NotQuiet),

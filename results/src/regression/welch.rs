@@ -28,7 +28,7 @@ pub(super) fn ratio(before: &MetricSamples, after: &MetricSamples, looks: Looks)
         disturbed: before.disturbed.len() + after.disturbed.len(),
         unbiased: None,
         held: None,
-        too_few_requests: None,
+        tail_requests: None,
     };
     Some(Ratio {
         unbiased: unbiased([before, after], &ratio),
@@ -75,7 +75,7 @@ fn of_windows(before: WindowsRatio, after: WindowsRatio, estimate: f64) -> Optio
         disturbed: 0,
         unbiased: None,
         held: None,
-        too_few_requests: None,
+        tail_requests: None,
     })
 }
 

@@ -141,7 +141,7 @@ mod tests {
             disturbed: 0,
             unbiased: None,
             held: None,
-            too_few_requests: None,
+            tail_requests: None,
         })
     }
 

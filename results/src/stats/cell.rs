@@ -249,6 +249,8 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
                 .filter_map(|trial| trial.phase(phase, ops))
                 .collect();
             let served = these.iter().map(|summary| summary.n).sum();
+            let baselines = valid().filter_map(|trial| trial.phase(Phase::Baseline, ops));
+            let requests = [served, baselines.map(|summary| summary.n).sum()];
             let ratio = |metric: Metric| {
                 let pairs = valid().map(|trial| {
                     let compared = trial.phase(phase, ops).filter(|summary| summary.comparable);
@@ -263,7 +265,7 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
                 let mixed = phase == Phase::Fault && valid().any(|trial| !trial.pairs.is_empty());
                 Ratio::of_trials(pairs, &metric, looks(trials))
                     .filter(|_| phase > Phase::Baseline && !mixed)
-                    .map(|ratio| ratio.based_on(served, &metric))
+                    .map(|ratio| ratio.based_on(requests, &metric))
             };
             let failures = these.iter().map(|summary| {
                 (summary.comparable && summary.errors.is_some())

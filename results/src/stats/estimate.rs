@@ -110,7 +110,8 @@ impl CellAnalysis {
             metric,
             looks(self.trials.iter().chain(&reference.trials)),
         )?;
-        (ratio.not_compared == 0).then_some(ratio.based_on(self.phase(phase)?.n, metric))
+        let requests = [self.phase(phase)?.n, reference.phase(phase)?.n];
+        (ratio.not_compared == 0).then_some(ratio.based_on(requests, metric))
     }
 }
 

@@ -36,8 +36,8 @@ pub struct Ratio {
     pub unbiased: Option<(f64, f64)>,
     /// For windows, the ratio while the faults were held. A verdict must hold for it too.
     pub held: Option<f64>,
-    /// The number of requests behind a p99, if they are too few for its interval to have an upper end.
-    pub too_few_requests: Option<u64>,
+    /// For a p99, the numbers of requests behind the measured value and behind its reference.
+    pub tail_requests: Option<[u64; 2]>,
 }
 
 impl Ratio {

@@ -91,7 +91,7 @@ pub(crate) fn effort_to_decide(bounded: &[(Bound, Option<Ratio>)]) -> Option<f64
             BoundVerdict::Outside => return None,
             BoundVerdict::Inside => {}
             BoundVerdict::Undecided => {
-                let ratio = (*ratio)?;
+                let ratio = ratio.filter(|ratio| !ratio.lacks_requests())?;
                 let (limit, is_kept) = match *bound {
                     Bound::AtLeast(least) => (least, ratio.estimate >= least),
                     Bound::AtMost(most) => (most, ratio.estimate <= most),

@@ -334,9 +334,7 @@ impl<'a> ClaimJudge<'a> {
                 ", with every value far from the bound"
             }
             _ if measured.interval.is_none() => ", from a single trial",
-            _ if measured.too_few_requests.is_some() => {
-                ", from too few requests for an upper bound"
-            }
+            _ if measured.lacks_requests() => ", from too few requests for a p99",
             _ => "",
         };
         ClaimComparison {
@@ -415,7 +413,7 @@ mod tests {
             disturbed: 0,
             unbiased: None,
             held: None,
-            too_few_requests: None,
+            tail_requests: None,
         };
         for (bound, published, verdict, is_explained) in [
             ("1.02x", 1.0, ClaimVerdict::WithinMargin, false),

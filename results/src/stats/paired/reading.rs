@@ -116,7 +116,7 @@ impl WindowLog {
                         held
                     }
                 });
-            ratio.based_on(self.served_under_faults(ops), metric)
+            ratio.based_on(self.served(ops), metric)
         };
         Some(Reading {
             metric: metric.clone(),
@@ -132,13 +132,17 @@ impl WindowLog {
         })
     }
 
-    /// Counts the successful requests on which a reading rests, in the short windows with the faults and in the holds.
-    fn served_under_faults(&self, ops: Ops) -> u64 {
-        [self.short_series(), WindowSeries::Held]
-            .into_iter()
-            .flat_map(|series| self.after_first_fault(series, true))
-            .map(|slices| Sample::of(slices, ops).ok)
-            .sum()
+    /// Counts the successful requests on which a reading rests, with the faults and without them.
+    fn served(&self, ops: Ops) -> [u64; 2] {
+        let count = |slices| Sample::of(slices, ops).ok;
+        let [with, without] = [true, false].map(|faulty| {
+            [self.short_series(), WindowSeries::Held]
+                .into_iter()
+                .flat_map(|series| self.after_first_fault(series, faulty))
+                .map(count)
+                .sum::<u64>()
+        });
+        [with, without + count(self.before_first_fault())]
     }
 
     /// The share of failures has no reference, so only the holds and the short windows with the faults must agree.
@@ -227,8 +231,9 @@ impl Reading {
             for (low, high) in doubted.filter_map(|trial| trial.ratio?.interval) {
                 ratio.widen(all.metric.worse(low, high), &all.metric);
             }
-            let requests: Option<u64> = ratios.iter().map(|ratio| ratio.too_few_requests).sum();
-            requests.map_or(ratio, |requests| ratio.based_on(requests, &all.metric))
+            let counts = || ratios.iter().filter_map(|ratio| ratio.tail_requests);
+            let requests = [0, 1].map(|side| counts().map(|sides| sides[side]).sum());
+            ratio.based_on(requests, &all.metric)
         });
         Some(all)
     }

@@ -66,7 +66,7 @@ impl Ratio {
             disturbed: 0,
             unbiased: None,
             held: None,
-            too_few_requests: None,
+            tail_requests: None,
         })
     }
 

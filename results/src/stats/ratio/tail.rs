@@ -8,22 +8,39 @@ use crate::metric::Metric;
 const MIN_TAIL_REQUESTS: u64 = 368;
 
 impl Ratio {
-    /// Opens the upper end of the interval if the ratio's numerator is a p99 of too few `requests`.
+    /// Opens the interval of a p99 upwards if the measured side has too few requests, and downwards if its reference has.
     #[must_use]
-    pub(crate) fn based_on(mut self, requests: u64, metric: &Metric) -> Ratio {
-        if *metric == Metric::P99 && requests < MIN_TAIL_REQUESTS {
-            self.too_few_requests = Some(requests);
-            self.interval = self.interval.map(|(low, _)| (low, f64::INFINITY));
+    pub(crate) fn based_on(mut self, [measured, reference]: [u64; 2], metric: &Metric) -> Ratio {
+        if *metric != Metric::P99 {
+            return self;
+        }
+        self.tail_requests = Some([measured, reference]);
+        if let Some((low, high)) = &mut self.interval {
+            if measured < MIN_TAIL_REQUESTS {
+                *high = f64::INFINITY;
+            }
+            // Requests that were not served are worse than any tail that the reference may have missed.
+            if reference < MIN_TAIL_REQUESTS && self.estimate.is_finite() {
+                *low = 0.0;
+            }
         }
         self
     }
 
+    /// Whether this is a p99 with too few requests on either side.
+    pub(crate) fn lacks_requests(self) -> bool {
+        self.tail_requests
+            .into_iter()
+            .flatten()
+            .any(|count| count < MIN_TAIL_REQUESTS)
+    }
+
     /// Explains an interval that [`Ratio::based_on`] has opened.
-    pub(crate) fn lack_of_requests(self) -> Option<String> {
-        self.too_few_requests.map(|requests| {
-            format!(
-                "an upper bound on p99 needs {MIN_TAIL_REQUESTS} successful requests, and this measurement has only {requests}"
-            )
-        })
+    pub(crate) fn advice_on_requests(self) -> Option<String> {
+        let [measured, reference] = self.tail_requests.filter(|_| self.lacks_requests())?;
+        Some(format!(
+            "this compares {measured} requests with a reference of {reference}, but a p99 needs {MIN_TAIL_REQUESTS} on each side, \
+             so lengthen the phases or raise the load"
+        ))
     }
 }

@@ -97,7 +97,7 @@ fn of_ratios(mut ratios: Vec<f64>, looks: Looks) -> Option<Ratio> {
         disturbed: 0,
         unbiased: None,
         held: None,
-        too_few_requests: None,
+        tail_requests: None,
     })
 }
 
