@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use crate::blocking::{PoolHandle, SystemThread};
 use crate::detect::{Alerts, CpuTimes};
 use crate::disk::{Disk, DiskBackend};
 use crate::event::{DefaultTimeout, Releases, TimeoutEvent};
@@ -47,6 +48,7 @@ pub(crate) trait EnvBackend {
         None
     }
     fn spawn(&self, coroutine: LocalFuture<()>);
+    fn system_thread(&self) -> Box<dyn SystemThread>;
     fn disk(&self) -> Rc<dyn DiskBackend>;
     fn listen(&self, address: String) -> LocalFuture<io::Result<Listener>>;
     fn join(
@@ -101,6 +103,7 @@ struct Inner {
     rng: RefCell<Rng>,
     trace: Rc<Trace>,
     alerts: Rc<Alerts>,
+    blocking_pool: PoolHandle,
     releases: Releases,
     default_timeout: DefaultTimeout,
 }
@@ -113,6 +116,7 @@ impl Env {
             alerts: Rc::new(Alerts::new(Rc::clone(&trace))),
             trace,
             backend,
+            blocking_pool: PoolHandle::default(),
             releases: Releases::default(),
             default_timeout: DefaultTimeout::default(),
         }))
@@ -210,6 +214,14 @@ impl Env {
 
     pub(crate) fn is_linking(&self) -> bool {
         self.0.trace.is_linking()
+    }
+
+    pub(crate) fn blocking_pool(&self) -> &PoolHandle {
+        &self.0.blocking_pool
+    }
+
+    pub(crate) fn system_thread(&self) -> Box<dyn SystemThread> {
+        self.0.backend.system_thread()
     }
 
     pub(crate) fn releases(&self) -> &Releases {

@@ -4,7 +4,7 @@
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | [`event`] | what a coroutine may wait for: values, replies, disk, time, quorums |
+//! | [`event`] | what a coroutine may wait for: values, replies, disk, blocking calls, time, quorums |
 //! | [`env`](mod@env) | the interface for all I/O: time, randomness, spawning, files, streams, peers |
 //! | [`rpc`] | calls between nodes, with bounded queues; [`service!`] gives them types |
 //! | [`wire`] | the encoding of messages |
@@ -15,6 +15,7 @@
 //! | [`real`] | the environment of a process on Linux |
 //! | [`sim`] | the environment of a test: virtual time, one seed, every fault |
 
+mod blocking;
 pub mod detect;
 pub mod disk;
 pub mod env;
@@ -34,8 +35,8 @@ pub mod wire;
 pub use disk::{Disk, File};
 pub use env::Env;
 pub use event::{
-    AndEvent, DiskEvent, Event, OrEvent, Outcome, QuorumEvent, RpcEvent, TimeoutEvent, ValueEvent,
-    Verdict,
+    AndEvent, BlockingEvent, DiskEvent, Event, OrEvent, Outcome, QuorumEvent, RpcEvent,
+    TimeoutEvent, ValueEvent, Verdict,
 };
 pub use id::NodeId;
 pub use rng::Rng;

@@ -10,7 +10,7 @@ use crate::trace::{WaitStats, WaitsOn};
 /// been lately (a spike), or repeatedly longer than a limit that was set for that point.
 ///
 /// Waits for timers and for other coroutines of the node are ignored unless they have a limit, because their duration
-/// depends on the protocol and its clients.
+/// depends on the protocol and its clients. The same holds for blocking calls.
 pub struct WaitDetector {
     factor: f64,
     patience: u32,

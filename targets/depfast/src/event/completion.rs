@@ -25,8 +25,8 @@ struct PendingCompletion<T> {
     observer: Option<Box<dyn FnOnce(T)>>,
 }
 
-/// The state that is shared by the producer and the consumer of an [`RpcEvent`](super::RpcEvent) or
-/// [`DiskEvent`](super::DiskEvent).
+/// The state that is shared by the producer and the consumer of one result, such as that of an
+/// [`RpcEvent`](super::RpcEvent).
 pub(crate) struct Completion<T>(Rc<RefCell<CompletionState<T>>>);
 
 impl<T> Clone for Completion<T> {
@@ -148,6 +148,11 @@ impl<T> Completion<T> {
                 unreachable!("an event is consumed once")
             }
         }
+    }
+
+    /// Waits for the result on behalf of the framework, so that neither the trace nor the default timeout applies.
+    pub(crate) async fn untraced(self) -> T {
+        poll_fn(|cx| self.poll_take(cx)).await
     }
 
     /// Waits for the result. Returns `None` if the default timeout expires.

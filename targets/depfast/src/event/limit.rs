@@ -1,4 +1,4 @@
-//! The default timeout, a debugging aid that ends every overlong wait for a peer, a quorum or the disk.
+//! The default timeout, a debugging aid that ends every overlong wait for a peer, a quorum, the disk or a blocking call.
 
 use std::cell::Cell;
 use std::future::Future;
@@ -13,12 +13,13 @@ use crate::env::{Env, with_deadline};
 pub(crate) struct DefaultTimeout(Cell<Option<Duration>>);
 
 impl Env {
-    /// Sets a debugging timeout for this node's waits on a quorum, a peer, the disk or a compound event. A wait that
-    /// exceeds `limit` ends, and raises a `stall` alert with its label and its dependencies. With `None`, the default,
-    /// every wait lasts until its event is decided.
+    /// Sets a debugging timeout for this node's waits on a quorum, a peer, the disk, a blocking call or a compound event.
+    /// A wait that exceeds `limit` ends, and raises a `stall` alert with its label and its dependencies. With `None`, the
+    /// default, every wait lasts until its event is decided.
     ///
     /// Quorums and compound events end with [`Outcome::Timeout`](crate::Outcome::Timeout), calls with
-    /// [`RpcError::TimedOut`](crate::RpcError::TimedOut), file operations with an error of kind
+    /// [`RpcError::TimedOut`](crate::RpcError::TimedOut), blocking calls with
+    /// [`BlockingError::TimedOut`](super::BlockingError::TimedOut), and file operations with an error of kind
     /// [`TimedOut`](std::io::ErrorKind::TimedOut). The operation itself may still complete. Waits on values are exempt,
     /// because a value may legitimately stay unchanged for a long time, but
     /// [`StallDetector`](crate::detect::StallDetector) names those waits too.

@@ -5,11 +5,13 @@
 //! | [`ValueEvent`] | a value satisfies a condition |
 //! | [`RpcEvent`] | one peer has answered, or never will |
 //! | [`DiskEvent`] | a file operation is finished |
+//! | [`BlockingEvent`] | a call on a system thread has returned |
 //! | [`TimeoutEvent`] | a time has come |
 //! | [`QuorumEvent`] | enough members have accepted, or too many have refused |
 //! | [`AndEvent`] | all its parts are, which are events of any kind |
 //! | [`OrEvent`] | any of its parts is |
 
+mod blocking;
 mod completion;
 mod compound;
 mod condition;
@@ -23,6 +25,7 @@ mod timeout;
 mod value;
 mod waiters;
 
+pub use blocking::{BlockingError, BlockingEvent};
 pub(crate) use completion::Completion;
 pub use compound::{AndEvent, Event, OrEvent};
 pub use condition::Condition;

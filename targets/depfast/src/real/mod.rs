@@ -1,5 +1,6 @@
 //! The environment of a process on Linux: tokio on one thread, I/O threads for files, timers by timerfd.
 
+mod blocking;
 mod budget;
 mod clock;
 mod connection;
@@ -25,6 +26,7 @@ use nix::sys::resource::{UsageWho, getrusage};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::LocalSet;
 
+use crate::blocking::SystemThread;
 use crate::detect::CpuTimes;
 use crate::disk::DiskBackend;
 use crate::env::{Env, EnvBackend, Inbox, LocalFuture, Transport};
@@ -149,6 +151,10 @@ impl EnvBackend for RealBackend {
 
     fn spawn(&self, coroutine: LocalFuture<()>) {
         tokio::task::spawn_local(self.panics.guard(coroutine));
+    }
+
+    fn system_thread(&self) -> Box<dyn SystemThread> {
+        Box::new(blocking::RealThread::default())
     }
 
     fn disk(&self) -> Rc<dyn DiskBackend> {

@@ -4,11 +4,13 @@ use std::cell::{Cell, RefCell};
 use std::io;
 use std::rc::Rc;
 
+use super::blocking::SimThread;
 use super::clock::Clock;
 use super::disk::NodeDisk;
 use super::network::{NodeTransport, SendQueue};
 use super::stream;
 use super::world::World;
+use crate::blocking::SystemThread;
 use crate::detect::CpuTimes;
 use crate::disk::DiskBackend;
 use crate::env::{Env, EnvBackend, Inbox, LocalFuture, Transport};
@@ -71,6 +73,14 @@ impl EnvBackend for SimBackend {
         if self.world.is_alive(self.node, self.epoch) {
             self.world.spawn(self.node, coroutine);
         }
+    }
+
+    fn system_thread(&self) -> Box<dyn SystemThread> {
+        Box::new(SimThread {
+            world: Rc::clone(&self.world),
+            node: self.node,
+            epoch: self.epoch,
+        })
     }
 
     fn disk(&self) -> Rc<dyn DiskBackend> {

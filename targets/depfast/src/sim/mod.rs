@@ -7,8 +7,10 @@
 //! | nodes | crash, restart, pause, handle messages in bursts, be slow ([`CpuSpeed`]), have a wrong clock ([`ClockSkew`]) |
 //! | links | delay, lose, duplicate, reorder ([`Link`]); hold up their sender's queue; be cut in one direction or both, also to clients |
 //! | files | be slow ([`DiskSpeed`]), stall, fail, be full ([`DiskFault`]); lose, tear or keep what was not flushed; rot |
+//! | blocking calls | be slow ([`Sim::set_blocking_time`]); lose their result in a crash |
 
 mod backend;
+mod blocking;
 mod clock;
 mod content;
 mod cpu;

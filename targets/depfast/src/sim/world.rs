@@ -3,6 +3,7 @@
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::future::Future;
+use std::ops::Range;
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
@@ -31,6 +32,7 @@ pub(super) struct World {
     pub(super) wait_observer: RefCell<Option<WaitObserver>>,
     pub(super) send_observer: RefCell<Option<SendObserver>>,
     pub(super) marks: RefCell<BTreeMap<&'static str, u64>>,
+    pub(super) blocking_times: RefCell<BTreeMap<NodeId, Range<Duration>>>,
     clock: Cell<Instant>,
     executor: Executor,
     actions: RefCell<BTreeMap<(Instant, u64), SimAction>>,
@@ -64,6 +66,7 @@ impl World {
             wait_observer: RefCell::default(),
             send_observer: RefCell::default(),
             marks: RefCell::default(),
+            blocking_times: RefCell::default(),
             clock: Cell::new(Instant::START),
             executor: Executor::default(),
             actions: RefCell::default(),

@@ -31,7 +31,7 @@ pub use stats::{Histogram, WaitStats};
 /// The kind of thing that a wait depends on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum WaitsOn {
-    /// Another coroutine of the same node.
+    /// Another coroutine or a blocking call of the same node.
     Local,
     /// The node's own disk.
     Disk,

@@ -13,7 +13,7 @@ use depfast::{Env, RpcError, real};
 
 use crate::support::{MILLI, ONE, TWO, call, endpoint, free_addresses, join_at, open, read, write};
 
-fn run<T: 'static, F: Future<Output = T> + 'static>(main: impl FnOnce(Env) -> F) -> T {
+pub(crate) fn run<T: 'static, F: Future<Output = T> + 'static>(main: impl FnOnce(Env) -> F) -> T {
     let directory = tempfile::tempdir().unwrap();
     real::run(real::Options::new(directory.path().join("data")), main).unwrap()
 }
