@@ -15,6 +15,7 @@ mod promises;
 mod quorums;
 mod real;
 mod released;
+mod serde_messages;
 mod services;
 mod simulation;
 mod stalls;

@@ -16,8 +16,15 @@
 //! assert_eq!(Vote::decode(vote.encode()), Some(vote));
 //! ```
 
+#[cfg(feature = "serde")]
+mod bounded;
+#[cfg(feature = "serde")]
+mod serde;
+
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
+#[cfg(feature = "serde")]
+pub use self::serde::Serde;
 use crate::id::NodeId;
 
 /// A type with a binary encoding for messages and storage.
