@@ -5,6 +5,7 @@
 mod blocking;
 mod compound;
 mod detectors;
+mod embedding;
 mod events;
 mod fairness;
 mod faults;
