@@ -4,7 +4,7 @@
 //! [`real`](crate::real) and [`sim`](crate::sim), and code that names only this crate's types runs unchanged on both.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::{Future, poll_fn};
 use std::io;
 use std::ops::Range;
@@ -19,6 +19,7 @@ use crate::blocking::{PoolHandle, SystemThread};
 use crate::detect::{Alerts, CpuTimes};
 use crate::disk::{Disk, DiskBackend};
 use crate::event::{DefaultTimeout, Releases, TimeoutEvent};
+use crate::handshake::{Channel, Check, Handshake};
 use crate::id::NodeId;
 use crate::rng::Rng;
 use crate::rpc::Endpoint;
@@ -26,6 +27,9 @@ use crate::stream::Listener;
 use crate::time::Instant;
 use crate::timers::{TimerKey, Timers};
 use crate::trace::{Trace, WaitGuard, WaitsOn};
+
+/// A node logs no more warnings than this, so that its peers cannot fill its memory or its disk.
+const MAX_WARNINGS: usize = 1000;
 
 pub(crate) type LocalFuture<T> = Pin<Box<dyn Future<Output = T>>>;
 
@@ -47,6 +51,11 @@ pub(crate) trait EnvBackend {
     fn max_pending_calls(&self) -> Option<usize> {
         None
     }
+    /// The check of the handshake that a test leaves out.
+    fn skipped_check(&self) -> Option<Check> {
+        None
+    }
+    fn warn(&self, text: &str);
     fn spawn(&self, coroutine: LocalFuture<()>);
     fn system_thread(&self) -> Box<dyn SystemThread>;
     fn disk(&self) -> Rc<dyn DiskBackend>;
@@ -70,6 +79,8 @@ pub(crate) trait Transport {
     /// Keeps a connection to `id` from now on; it replaces an earlier one.
     fn add_peer(&self, id: NodeId, address: String);
     fn remove_peer(&self, id: NodeId);
+    /// Sends a new hello over every connection, ahead of all later frames.
+    fn greet_all(&self);
 }
 
 /// A framed message: the four-byte length first, then header and body in pieces.
@@ -87,7 +98,8 @@ pub(crate) enum SendError {
 
 /// The receiver to which a transport delivers the frames of peers.
 pub(crate) trait Inbox {
-    fn deliver(&self, from: NodeId, frame: Bytes);
+    fn handshake(&self) -> &Handshake;
+    fn deliver(&self, channel: &Channel, frame: Bytes);
     fn disconnected(&self, peer: NodeId);
 
     /// Called when the node has shut down. Its pending calls are discarded, and none of its code runs any more.
@@ -104,6 +116,7 @@ struct Inner {
     trace: Rc<Trace>,
     alerts: Rc<Alerts>,
     blocking_pool: PoolHandle,
+    warned: RefCell<BTreeSet<String>>,
     releases: Releases,
     default_timeout: DefaultTimeout,
 }
@@ -117,6 +130,7 @@ impl Env {
             trace,
             backend,
             blocking_pool: PoolHandle::default(),
+            warned: RefCell::default(),
             releases: Releases::default(),
             default_timeout: DefaultTimeout::default(),
         }))
@@ -139,6 +153,15 @@ impl Env {
     /// simulation this does nothing.
     pub fn mark(&self, situation: &'static str) {
         self.0.backend.mark(situation);
+    }
+
+    /// Tells the operator about a mistake, unless there was a warning on this `topic` already. A real node writes `text`
+    /// to its standard error, and a simulation [collects](crate::sim::Sim::warnings) it.
+    pub fn warn_once(&self, topic: &str, text: &str) {
+        let mut warned = self.0.warned.borrow_mut();
+        if warned.len() < MAX_WARNINGS && warned.insert(topic.to_owned()) {
+            self.0.backend.warn(text);
+        }
     }
 
     /// An event that is triggered after `delay`.
@@ -210,6 +233,10 @@ impl Env {
 
     pub(crate) fn max_pending_calls(&self) -> Option<usize> {
         self.0.backend.max_pending_calls()
+    }
+
+    pub(crate) fn skipped_check(&self) -> Option<Check> {
+        self.0.backend.skipped_check()
     }
 
     pub(crate) fn is_linking(&self) -> bool {

@@ -7,6 +7,7 @@
 //! | [`event`] | what a coroutine may wait for: values, replies, disk, blocking calls, time, quorums |
 //! | [`env`](mod@env) | the interface for all I/O: time, randomness, spawning, files, streams, peers |
 //! | [`rpc`] | calls between nodes, with bounded queues; [`service!`] gives them types |
+//! | [`handshake`] | the check that a peer is the member, with the log, that was meant |
 //! | [`wire`] | the encoding of messages |
 //! | [`disk`], [`stream`] | files and client connections as protocol code sees them |
 //! | [`trace`] | every wait, counted and timed, and its links to other nodes |
@@ -20,6 +21,7 @@ pub mod detect;
 pub mod disk;
 pub mod env;
 pub mod event;
+pub mod handshake;
 mod id;
 pub mod real;
 mod rng;

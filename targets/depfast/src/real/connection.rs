@@ -2,7 +2,6 @@
 
 use std::cell::RefCell;
 use std::io;
-use std::rc::Rc;
 
 use bytes::{Buf, Bytes, BytesMut};
 use tokio::io::AsyncReadExt;
@@ -11,8 +10,7 @@ use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::sync::Notify;
 
 use super::queue::FrameQueue;
-use crate::env::{Frame, FrameId, Inbox, SendError};
-use crate::id::NodeId;
+use crate::env::{Frame, FrameId, SendError};
 
 /// The maximum size of a frame. No protocol here sends larger ones, so their sender cannot be a peer.
 const FRAME_LIMIT: usize = 64 << 20;
@@ -46,36 +44,23 @@ impl PeerOutbox {
         self.queue.borrow_mut().withdraw(frame_id)
     }
 
-    pub(super) fn clear(&self) {
-        self.queue.borrow_mut().clear();
+    pub(super) fn force(&self, frame_id: FrameId, frame: Frame) {
+        self.queue.borrow_mut().force(frame_id, frame);
+        self.filled.notify_one();
     }
 }
 
-/// Sends the frames of `outbox` and delivers received frames to `inbox`, until either direction ends.
+/// Sends the frames of `outbox` and passes received frames to `deliver`, until either direction ends.
 pub(super) async fn run_connection(
     stream: &mut TcpStream,
-    peer: NodeId,
     outbox: &PeerOutbox,
-    inbox: &Rc<dyn Inbox>,
+    deliver: impl FnMut(Bytes),
 ) -> io::Result<()> {
     let (from_peer, to_peer) = stream.split();
     tokio::select! {
         sent = send_frames(&to_peer, outbox) => sent,
-        received = receive_frames(from_peer, peer, inbox) => received,
+        received = receive_frames(from_peer, deliver) => received,
     }
-}
-
-/// Sends the handshake, bypassing the queue.
-pub(super) async fn send_handshake(stream: &TcpStream, mut hello: Bytes) -> io::Result<()> {
-    while hello.has_remaining() {
-        stream.writable().await?;
-        match stream.try_write(&hello) {
-            Ok(written) => hello.advance(written),
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(())
 }
 
 async fn send_frames(to_peer: &WriteHalf<'_>, outbox: &PeerOutbox) -> io::Result<()> {
@@ -98,8 +83,7 @@ async fn send_frames(to_peer: &WriteHalf<'_>, outbox: &PeerOutbox) -> io::Result
 
 async fn receive_frames(
     mut from_peer: ReadHalf<'_>,
-    peer: NodeId,
-    inbox: &Rc<dyn Inbox>,
+    mut deliver: impl FnMut(Bytes),
 ) -> io::Result<()> {
     let mut buffer = BytesMut::with_capacity(READ_AHEAD);
     let (mut bytes, mut messages) = (0, 0);
@@ -116,7 +100,7 @@ async fn receive_frames(
                 break;
             }
             buffer.advance(4);
-            inbox.deliver(peer, buffer.split_to(length).freeze());
+            deliver(buffer.split_to(length).freeze());
             bytes += length;
             messages += 1;
             if bytes > READ_BUDGET || messages > MESSAGE_BUDGET {

@@ -165,6 +165,12 @@ impl EnvBackend for RealBackend {
         Box::pin(stream::listen(address))
     }
 
+    fn warn(&self, text: &str) {
+        // Unlike `eprintln`, this does not panic when nobody reads the stream any more.
+        let _unread =
+            io::Write::write_all(&mut io::stderr(), format!("warning: {text}\n").as_bytes());
+    }
+
     fn join(
         &self,
         endpoint: Endpoint,

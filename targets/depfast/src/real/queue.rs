@@ -59,6 +59,12 @@ impl FrameQueue {
         Ok(())
     }
 
+    /// Queues a frame that must not be lost, whatever the limit.
+    pub(super) fn force(&mut self, frame_id: FrameId, frame: Frame) {
+        self.cost += cost(&frame);
+        self.frames.push_back((frame_id, frame));
+    }
+
     /// Removes a frame that has not been prepared for writing yet. Returns whether it was found.
     pub(super) fn withdraw(&mut self, frame_id: FrameId) -> bool {
         let Ok(place) = self
@@ -82,10 +88,6 @@ impl FrameQueue {
 
     pub(super) const fn is_empty(&self) -> bool {
         self.cost == 0 && self.ready.bytes == 0
-    }
-
-    pub(super) fn clear(&mut self) {
-        *self = Self::new(self.limit);
     }
 
     /// Passes the front of the queue to `write`, and removes the bytes that were written.

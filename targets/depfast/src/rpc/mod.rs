@@ -22,6 +22,7 @@ use bytes::Bytes;
 
 use crate::env::{Addresses, Env, FrameId, Inbox, Transport};
 use crate::event::{Completion, QuorumEvent, RpcEvent, RpcResult, Verdict};
+use crate::handshake::{Channel, Handshake, Identity, Standing};
 use crate::id::NodeId;
 use crate::trace::{CallId, TracedCall};
 pub(crate) use call::Call;
@@ -55,6 +56,7 @@ pub struct Rpc(Rc<Inner>);
 struct Inner {
     env: Env,
     me: NodeId,
+    handshake: Handshake,
     transport: RefCell<Option<Rc<dyn Transport>>>,
     peers: RefCell<Addresses>,
     pending: RefCell<PendingCalls>,
@@ -68,9 +70,19 @@ impl Rpc {
     ///
     /// Fails if the address of `endpoint` is not available.
     pub async fn join(env: &Env, endpoint: Endpoint) -> io::Result<Self> {
+        Self::join_as(env, endpoint, Identity::default()).await
+    }
+
+    /// Like [`join`](Self::join), but the [handshake](crate::handshake) also checks the group, the logs and the settings.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the address of `endpoint` is not available.
+    pub async fn join_as(env: &Env, endpoint: Endpoint, identity: Identity) -> io::Result<Self> {
         let inner = Rc::new(Inner {
             env: env.clone(),
             me: endpoint.me,
+            handshake: Handshake::new(env, endpoint.me, identity),
             transport: RefCell::new(None),
             peers: RefCell::new(endpoint.peers.clone()),
             pending: RefCell::new(PendingCalls::with_random_start(env.random_u64())),
@@ -78,9 +90,15 @@ impl Rpc {
         });
         let inbox: Rc<dyn Inbox> = Rc::<Inner>::clone(&inner);
         let transport = env.join(endpoint, inbox).await?;
+        inner.handshake.attach(&transport);
         *inner.transport.borrow_mut() = Some(transport);
         inner.name_members();
         Ok(Self(inner))
+    }
+
+    /// Returns this node's side of the handshake.
+    pub fn handshake(&self) -> &Handshake {
+        &self.0.handshake
     }
 
     /// Sets the service that handles the calls of peers. Calls that arrive before a service is set are dropped.
@@ -249,7 +267,22 @@ impl Inner {
 }
 
 impl Inbox for Inner {
-    fn deliver(&self, from: NodeId, mut frame: Bytes) {
+    fn handshake(&self) -> &Handshake {
+        &self.handshake
+    }
+
+    fn deliver(&self, channel: &Channel, mut frame: Bytes) {
+        let (from, before) = (channel.peer, channel.standing());
+        if !channel.receive(&frame) {
+            if channel.is_dialled
+                && before != Standing::Refused
+                && channel.standing() == Standing::Refused
+            {
+                // The calls that went out before the peer's hello came will not be answered.
+                self.disconnected(from);
+            }
+            return;
+        }
         let Some(header) = frame::open(&mut frame) else {
             return;
         };

@@ -1,19 +1,20 @@
 //! One node's view of the simulated world.
 
-use std::cell::{Cell, RefCell};
+use std::cell::Cell;
 use std::io;
 use std::rc::Rc;
 
 use super::blocking::SimThread;
 use super::clock::Clock;
 use super::disk::NodeDisk;
-use super::network::{NodeTransport, SendQueue};
+use super::routes::NodeTransport;
 use super::stream;
 use super::world::World;
 use crate::blocking::SystemThread;
 use crate::detect::CpuTimes;
 use crate::disk::DiskBackend;
 use crate::env::{Env, EnvBackend, Inbox, LocalFuture, Transport};
+use crate::handshake::Check;
 use crate::id::NodeId;
 use crate::rpc::Endpoint;
 use crate::stream::Listener;
@@ -65,6 +66,17 @@ impl EnvBackend for SimBackend {
         *self.world.marks.borrow_mut().entry(situation).or_default() += 1;
     }
 
+    fn skipped_check(&self) -> Option<Check> {
+        self.world.network.borrow().skipped_check
+    }
+
+    fn warn(&self, text: &str) {
+        self.world
+            .warnings
+            .borrow_mut()
+            .push((self.node, text.to_owned()));
+    }
+
     fn max_pending_calls(&self) -> Option<usize> {
         self.world.network.borrow().max_pending_calls
     }
@@ -104,13 +116,8 @@ impl EnvBackend for SimBackend {
         endpoint: Endpoint,
         inbox: Rc<dyn Inbox>,
     ) -> LocalFuture<io::Result<Rc<dyn Transport>>> {
-        self.world.set_inbox(endpoint.me, inbox);
-        let transport: Rc<dyn Transport> = Rc::new(NodeTransport {
-            world: Rc::downgrade(&self.world),
-            node: endpoint.me,
-            epoch: self.epoch,
-            queue: Rc::new(RefCell::new(SendQueue::new(endpoint.queue_bytes))),
-        });
+        let transport: Rc<dyn Transport> =
+            NodeTransport::join(&self.world, self.node, self.epoch, endpoint, inbox);
         Box::pin(std::future::ready(Ok(transport)))
     }
 

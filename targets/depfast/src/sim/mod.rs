@@ -6,6 +6,7 @@
 //! |---|---|
 //! | nodes | crash, restart, pause, handle messages in bursts, be slow ([`CpuSpeed`]), have a wrong clock ([`ClockSkew`]) |
 //! | links | delay, lose, duplicate, reorder ([`Link`]); hold up their sender's queue; be cut in one direction or both, also to clients |
+//! | addresses | be reused, swapped, or lead to another group ([`Sim::route_by_address`]) |
 //! | files | be slow ([`DiskSpeed`]), stall, fail, be full ([`DiskFault`]); lose, tear or keep what was not flushed; rot |
 //! | blocking calls | be slow ([`Sim::set_blocking_time`]); lose their result in a crash |
 
@@ -17,6 +18,7 @@ mod cpu;
 mod disk;
 mod executor;
 mod network;
+mod routes;
 mod stream;
 mod world;
 
@@ -34,6 +36,7 @@ pub use network::{Link, SentMessage};
 
 use crate::detect::CpuTimes;
 use crate::env::Env;
+use crate::handshake::Check;
 use crate::id::NodeId;
 use crate::rng::Rng;
 use crate::stream::Stream;
@@ -132,6 +135,29 @@ impl Sim {
     /// Fails if no node listens at the address, or if that node is unreachable.
     pub fn connect_from(&self, client: NodeId, address: &str) -> io::Result<Stream> {
         stream::connect(&self.world, Some(client), address)
+    }
+
+    /// Delivers each message to the node that has last listened at the peer's address, as a real network does. Call this
+    /// before any node starts. Otherwise a message reaches the node with the peer's ID, whatever its address.
+    ///
+    /// The ID in a node's [`Endpoint`](crate::Endpoint) may then differ from the one by which the test knows it, so that
+    /// several groups can use the same IDs.
+    pub fn route_by_address(&self) {
+        self.world
+            .network
+            .borrow_mut()
+            .listeners
+            .get_or_insert_default();
+    }
+
+    /// Makes all nodes leave out one check of the handshake, so that a test can show that it would notice.
+    pub fn skip_check(&self, check: Option<Check>) {
+        self.world.network.borrow_mut().skipped_check = check;
+    }
+
+    /// The [warnings](Env::warn_once) of all nodes so far.
+    pub fn warnings(&self) -> Vec<(NodeId, String)> {
+        self.world.warnings.borrow().clone()
     }
 
     /// Sets how all links behave that have no setting of their own.

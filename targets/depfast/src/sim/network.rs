@@ -8,8 +8,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use super::routes::{NodeTransport, Packet};
 use super::world::World;
-use crate::env::{Frame, FrameId, SendError, Transport};
+use crate::env::{FrameId, SendError};
+use crate::handshake::Check;
 use crate::id::NodeId;
 use crate::rpc::frame::{self, Kind};
 
@@ -42,6 +44,8 @@ pub struct SentMessage {
     pub from: NodeId,
     /// The receiver.
     pub to: NodeId,
+    /// The ID that the sender has named. It differs from the receiver's if another node listens at that member's address.
+    pub meant_for: NodeId,
     /// The method that is called or answered.
     pub method: u8,
     /// The number that a call shares with its answer.
@@ -64,8 +68,12 @@ pub(super) struct Network {
     pub(super) cuts: BTreeSet<(NodeId, NodeId)>,
     /// The nodes that handle their messages in bursts, and the longest time for which each collects them.
     pub(super) bursts: BTreeMap<NodeId, Duration>,
-    /// The next burst of each node, with the senders.
-    unread: BTreeMap<NodeId, Vec<(NodeId, Bytes)>>,
+    /// The next burst of each node.
+    unread: BTreeMap<NodeId, Vec<Packet>>,
+    /// The node that has last listened at each address. Without this, messages travel by ID.
+    pub(super) listeners: Option<BTreeMap<String, NodeId>>,
+    pub(super) transports: BTreeMap<NodeId, Weak<NodeTransport>>,
+    pub(super) skipped_check: Option<Check>,
 }
 
 impl Network {
@@ -78,19 +86,12 @@ impl Network {
     }
 }
 
-pub(super) struct NodeTransport {
-    pub(super) world: Weak<World>,
-    pub(super) node: NodeId,
-    pub(super) epoch: u64,
-    pub(super) queue: Rc<RefCell<SendQueue>>,
-}
-
 /// The messages that have not left a node yet.
 pub(super) struct SendQueue {
     /// How many bytes may wait for one peer.
     limit: usize,
     last: FrameId,
-    waiting: BTreeMap<FrameId, (NodeId, Bytes)>,
+    waiting: BTreeMap<FrameId, Packet>,
 }
 
 impl SendQueue {
@@ -102,14 +103,21 @@ impl SendQueue {
         }
     }
 
-    fn push(&mut self, to: NodeId, message: Bytes) -> Result<FrameId, SendError> {
-        let same = self.waiting.values().filter(|(peer, _)| *peer == to);
-        let waiting: usize = same.map(|(_, message)| message.len()).sum();
-        if waiting + message.len() > self.limit {
+    pub(super) fn remove(&mut self, frame_id: FrameId) -> Option<Packet> {
+        self.waiting.remove(&frame_id)
+    }
+
+    fn push(&mut self, packet: Packet) -> Result<FrameId, SendError> {
+        let same = self
+            .waiting
+            .values()
+            .filter(|other| other.route.node == packet.route.node);
+        let waiting: usize = same.map(|other| other.message.len()).sum();
+        if waiting + packet.message.len() > self.limit {
             return Err(SendError::QueueFull);
         }
         self.last += 1;
-        self.waiting.insert(self.last, (to, message));
+        self.waiting.insert(self.last, packet);
         Ok(self.last)
     }
 }
@@ -118,7 +126,8 @@ impl SendQueue {
 const NEVER_WAITED: FrameId = 0;
 
 /// Sends a message on its way.
-fn travel(world: &Rc<World>, from: NodeId, to: NodeId, message: &Bytes) {
+fn travel(world: &Rc<World>, packet: &Packet) {
+    let (from, to) = (packet.from, packet.route.node);
     let network = world.network.borrow();
     let link = network.link(from, to);
     let mut rng = world.rng.borrow_mut();
@@ -129,19 +138,20 @@ fn travel(world: &Rc<World>, from: NodeId, to: NodeId, message: &Bytes) {
         if lost || network.is_cut(from, to) {
             continue;
         }
-        let message = message.clone();
-        world.schedule(delay, move |world| arrive(world, from, to, message));
+        let packet = packet.clone();
+        world.schedule(delay, move |world| arrive(world, packet));
     }
 }
 
-fn arrive(world: &Rc<World>, from: NodeId, to: NodeId, message: Bytes) {
+pub(super) fn arrive(world: &Rc<World>, packet: Packet) {
+    let to = packet.route.node;
     let window = world.network.borrow().bursts.get(&to).copied();
     let Some(window) = window else {
-        return world.on_cpu(to, move |world| deliver(world, from, to, message));
+        return world.on_cpu(to, move |world| deliver(world, packet));
     };
     let mut network = world.network.borrow_mut();
     let unread = network.unread.entry(to).or_default();
-    unread.push((from, message));
+    unread.push(packet);
     if unread.len() == 1 {
         let delay = world.rng.borrow_mut().duration(&(Duration::ZERO..window));
         world.schedule(delay, move |world| {
@@ -155,28 +165,35 @@ fn deliver_burst(world: &World, to: NodeId) {
     let mut unread = unread.unwrap_or_default();
     // A real node reads one connection after the other, in no particular order.
     let order = world.rng.borrow_mut().next_u64();
-    unread.sort_by_key(|(from, _)| u64::from(from.0) ^ order);
-    for (from, message) in unread {
-        deliver(world, from, to, message);
+    unread.sort_by_key(|packet| u64::from(packet.from.0) ^ order);
+    for packet in unread {
+        deliver(world, packet);
     }
 }
 
-fn deliver(world: &World, from: NodeId, to: NodeId, message: Bytes) {
-    if let Some(inbox) = world.inbox(to) {
-        inbox.deliver(from, message);
+fn deliver(world: &World, packet: Packet) {
+    let receiver = world
+        .network
+        .borrow()
+        .transports
+        .get(&packet.route.node)
+        .and_then(Weak::upgrade);
+    if let Some(receiver) = receiver {
+        receiver.receive(packet);
     }
 }
 
 /// Shows a message to the test's observer, if there is one.
-fn report(world: &World, from: NodeId, to: NodeId, message: &Bytes) {
+fn report(world: &World, packet: &Packet) {
     let Some(observe) = &*world.send_observer.borrow() else {
         return;
     };
-    let mut body = message.clone();
+    let mut body = packet.message.clone();
     if let Some(header) = frame::open(&mut body) {
         observe(&SentMessage {
-            from,
-            to,
+            from: packet.from,
+            to: packet.route.node,
+            meant_for: packet.route.peer,
             method: header.method,
             call: header.id,
             is_answer: header.kind == Kind::Response,
@@ -185,39 +202,31 @@ fn report(world: &World, from: NodeId, to: NodeId, message: &Bytes) {
     }
 }
 
-impl Transport for NodeTransport {
-    fn send(&self, to: NodeId, frame: Frame) -> Result<FrameId, SendError> {
-        let world = self.world.upgrade().ok_or(SendError::Disconnected)?;
-        if !world.is_alive(self.node, self.epoch) {
-            return Err(SendError::Disconnected);
+/// Sends a message at once, or through the queue of its sender, which runs in `epoch`.
+pub(super) fn send(
+    world: &Rc<World>,
+    epoch: u64,
+    queue: &Rc<RefCell<SendQueue>>,
+    packet: Packet,
+) -> Result<FrameId, SendError> {
+    report(world, &packet);
+    let wait = world
+        .network
+        .borrow()
+        .queues
+        .get(&(packet.from, packet.route.node))
+        .cloned();
+    let Some(wait) = wait else {
+        travel(world, &packet);
+        return Ok(NEVER_WAITED);
+    };
+    let frame_id = queue.borrow_mut().push(packet)?;
+    let (wait, queue) = (world.rng.borrow_mut().duration(&wait), Rc::clone(queue));
+    world.schedule(wait, move |world| {
+        let left = queue.borrow_mut().remove(frame_id);
+        if let Some(packet) = left.filter(|packet| world.is_alive(packet.from, epoch)) {
+            travel(world, &packet);
         }
-        let from = self.node;
-        // Only streams need the length prefix. The simulated network delivers whole messages.
-        let message = Bytes::from(frame.concat()).slice(4..);
-        report(&world, from, to, &message);
-        let wait = world.network.borrow().queues.get(&(from, to)).cloned();
-        let Some(wait) = wait else {
-            travel(&world, from, to, &message);
-            return Ok(NEVER_WAITED);
-        };
-        let frame_id = self.queue.borrow_mut().push(to, message)?;
-        let wait = world.rng.borrow_mut().duration(&wait);
-        let (queue, epoch) = (Rc::clone(&self.queue), self.epoch);
-        world.schedule(wait, move |world| {
-            let left = queue.borrow_mut().waiting.remove(&frame_id);
-            if let Some((to, message)) = left.filter(|_| world.is_alive(from, epoch)) {
-                travel(world, from, to, &message);
-            }
-        });
-        Ok(frame_id)
-    }
-
-    fn withdraw(&self, _to: NodeId, frame_id: FrameId) -> bool {
-        self.queue.borrow_mut().waiting.remove(&frame_id).is_some()
-    }
-
-    // The simulated network reaches every node by its ID.
-    fn add_peer(&self, _id: NodeId, _address: String) {}
-
-    fn remove_peer(&self, _id: NodeId) {}
+    });
+    Ok(frame_id)
 }

@@ -33,6 +33,7 @@ pub(super) struct World {
     pub(super) send_observer: RefCell<Option<SendObserver>>,
     pub(super) marks: RefCell<BTreeMap<&'static str, u64>>,
     pub(super) blocking_times: RefCell<BTreeMap<NodeId, Range<Duration>>>,
+    pub(super) warnings: RefCell<Vec<(NodeId, String)>>,
     clock: Cell<Instant>,
     executor: Executor,
     actions: RefCell<BTreeMap<(Instant, u64), SimAction>>,
@@ -67,6 +68,7 @@ impl World {
             send_observer: RefCell::default(),
             marks: RefCell::default(),
             blocking_times: RefCell::default(),
+            warnings: RefCell::default(),
             clock: Cell::new(Instant::START),
             executor: Executor::default(),
             actions: RefCell::default(),
@@ -183,10 +185,6 @@ impl World {
 
     pub(super) fn epoch(&self, node: NodeId) -> u64 {
         self.nodes.borrow().get(&node).map_or(0, |node| node.epoch)
-    }
-
-    pub(super) fn inbox(&self, node: NodeId) -> Option<Rc<dyn Inbox>> {
-        self.nodes.borrow().get(&node)?.inbox.clone()
     }
 
     pub(super) fn set_inbox(&self, node: NodeId, inbox: Rc<dyn Inbox>) {

@@ -10,6 +10,7 @@ mod events;
 mod fairness;
 mod faults;
 mod graph;
+mod handshake;
 mod links;
 mod membership;
 mod promises;

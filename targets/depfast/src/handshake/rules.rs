@@ -1,0 +1,191 @@
+//! Decides whether two nodes may work together. Both ends come to the same result from the same two identities.
+
+use super::identity::{Incarnation, Party};
+use super::mismatch::Mismatch;
+use crate::id::NodeId;
+
+/// One check of the handshake. A simulation can [leave it out](crate::sim::Sim::skip_check).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Check {
+    /// Each end is the node that the other one meant.
+    Ids,
+    /// The protocol, a version and the settings are shared.
+    Settings,
+    /// Each end has the log by which the other one knows it.
+    Logs,
+    /// Both ends belong to one group.
+    Group,
+}
+
+/// The two ends of a connection.
+#[derive(Clone, Copy)]
+pub(super) struct Meeting<'a> {
+    pub(super) own: &'a Party,
+    pub(super) peer: &'a Party,
+    /// The node that this end meant, and the one that the peer meant.
+    pub(super) meant: (NodeId, NodeId),
+    /// The node that opened the connection. It is unknown for a peer without the handshake.
+    pub(super) dialler: Option<NodeId>,
+    pub(super) skipped: Option<Check>,
+}
+
+impl Meeting<'_> {
+    pub(super) fn check(&self) -> Result<(), Mismatch> {
+        let found = [
+            (Check::Ids, self.wrong_node()),
+            (Check::Settings, self.wrong_setting()),
+            (
+                Check::Group,
+                self.are_rivals().then_some(Mismatch::OtherGroup),
+            ),
+            (Check::Logs, self.on_both_sides(Self::wrong_log)),
+            (Check::Group, self.on_both_sides(Self::stranger)),
+        ];
+        let mut applied = found
+            .into_iter()
+            .filter(|(check, _)| self.skipped != Some(*check));
+        applied
+            .find_map(|(_, mismatch)| mismatch)
+            .map_or(Ok(()), Err)
+    }
+
+    /// Whether both ends know each other by their present logs, if at all. Until then a message may be meant for a
+    /// predecessor.
+    pub(super) fn is_current(&self) -> bool {
+        self.skipped == Some(Check::Logs) || self.on_both_sides(Self::other_log).is_none()
+    }
+
+    /// This end's log, with the epoch that it has once the peer has admitted it.
+    pub(super) fn own_log(&self) -> Incarnation {
+        let (own, peer) = (&self.own.identity, &self.peer.identity);
+        let known = peer.peer_logs.get(&self.own.id).map_or(0, |known| {
+            if known.id == own.log.id {
+                known.epoch
+            } else if own.is_replacement {
+                known.epoch.saturating_add(1)
+            } else {
+                0
+            }
+        });
+        let epoch = own.log.epoch.max(known);
+        Incarnation { epoch, ..own.log }
+    }
+
+    /// An invitation is for the first log that is found at the given address, and not for any other node with the same ID.
+    fn is_invited(&self) -> bool {
+        let fits = |(id, log)| id == self.own.id && [0, self.own.identity.log.id].contains(&log);
+        self.dialler == Some(self.peer.id) && self.peer.identity.invited.is_some_and(fits)
+    }
+
+    fn on_both_sides<T>(&self, find: impl Fn(&Self) -> Option<T>) -> Option<T> {
+        find(self).or_else(|| find(&self.reversed()))
+    }
+
+    const fn reversed(&self) -> Self {
+        Self {
+            own: self.peer,
+            peer: self.own,
+            meant: (self.meant.1, self.meant.0),
+            ..*self
+        }
+    }
+
+    fn wrong_node(&self) -> Option<Mismatch> {
+        if self.meant.0 != self.peer.id {
+            Some(Mismatch::WrongPeer {
+                found: self.peer.id,
+            })
+        } else if self.meant.1 != self.own.id || self.peer.id == self.own.id {
+            Some(Mismatch::WrongRecipient {
+                meant: self.meant.1,
+            })
+        } else {
+            None
+        }
+    }
+
+    fn wrong_setting(&self) -> Option<Mismatch> {
+        let (own, peer) = (&self.own.identity, &self.peer.identity);
+        let differs = |name: &str, own: &str, theirs: &str| {
+            (own != theirs).then(|| Mismatch::Setting {
+                name: name.to_owned(),
+                own: own.to_owned(),
+                theirs: theirs.to_owned(),
+            })
+        };
+        let is_older = peer.versions.end() < own.versions.start();
+        let is_newer = peer.versions.start() > own.versions.end();
+        let mut settings = own.settings.iter();
+        differs("the protocol", &own.protocol, &peer.protocol)
+            .or((is_older || is_newer).then_some(Mismatch::Version { is_older }))
+            .or_else(|| {
+                settings.find_map(|(name, own)| differs(name, own, peer.settings.get(name)?))
+            })
+    }
+
+    /// The log by which the peer knows this end, if this end has another one.
+    fn other_log(&self) -> Option<Incarnation> {
+        let known = self.peer.identity.peer_logs.get(&self.own.id).copied();
+        known.filter(|known| known.id != self.own.identity.log.id && !self.is_invited())
+    }
+
+    fn wrong_log(&self) -> Option<Mismatch> {
+        let (member, epoch) = (self.own.id, self.own_log().epoch);
+        let known = self.other_log().filter(|known| known.epoch >= epoch)?;
+        Some(if !self.peer.identity.members.contains(&member) {
+            Mismatch::OtherGroup
+        } else if known.epoch > epoch && self.are_related() {
+            Mismatch::Replaced { member }
+        } else {
+            Mismatch::LostLog { member, known }
+        })
+    }
+
+    /// The logs of the nodes that both ends know.
+    fn common_logs(&self) -> impl Iterator<Item = (NodeId, Incarnation, Incarnation)> {
+        let ids = self.own.identity.peer_logs.keys().chain([&self.own.id]);
+        ids.filter_map(|id| Some((*id, self.own.log_of(*id)?, self.peer.log_of(*id)?)))
+    }
+
+    fn are_related(&self) -> bool {
+        self.common_logs()
+            .any(|(_, own, theirs)| own.id == theirs.id)
+    }
+
+    /// Whether each end has a group in which another log holds the other end's place.
+    fn are_rivals(&self) -> bool {
+        let is_displaced =
+            |side: &Self| side.peer.log_of(side.own.id).is_some() && side.peer.is_established();
+        // A peer without the handshake names too few logs to show that.
+        self.dialler.is_some()
+            && !self.are_related()
+            && is_displaced(self)
+            && is_displaced(&self.reversed())
+    }
+
+    /// Why the peer cannot take this end into its group, if they know no log in common.
+    fn stranger(&self) -> Option<Mismatch> {
+        if self.are_related() {
+            return None;
+        }
+        let (own, peer) = (self.own, self.peer);
+        let mut third = self
+            .common_logs()
+            .filter(|(id, ..)| ![own.id, peer.id].contains(id));
+        if third.any(|(_, own, theirs)| own.epoch == theirs.epoch)
+            || (peer.is_established() && !peer.identity.lists(own.id))
+        {
+            return Some(Mismatch::OtherGroup);
+        }
+        let dialler = self.dialler?;
+        // Only the address shows that a new log was meant for this group.
+        let supersedes = peer
+            .log_of(own.id)
+            .is_some_and(|known| known.epoch < self.own_log().epoch);
+        // A peer that has not found its group yet may have lost its log too.
+        let is_early = own.identity.is_replacement && !peer.is_established();
+        ((supersedes && dialler != peer.id) || is_early)
+            .then_some(Mismatch::Unconfirmed { member: own.id })
+    }
+}
