@@ -25,8 +25,6 @@ pub enum Mutation {
     UnorderedGroups,
     /// Tells the pilots that a command was executed while the decision on it is still being flushed.
     AcknowledgeBeforeFlush,
-    /// Works with a member that has lost its log as if nothing had happened.
-    IgnoreLostLogs,
     /// Votes as a replacement as soon as its peers know it.
     VoteBeforeCatchingUp,
     /// Answers a validation without recording a fence.

@@ -2,30 +2,16 @@
 //!
 //! A replica without its log has forgotten its votes. If it voted again, a majority could decide an entry for the second time.
 //! Each log therefore gets a random ID, which is durable before the replica sends anything. Peers log the first ID that they
-//! hear of for each member, and pass it on in heartbeats. Every request names the ID of its sender and the one that the sender
-//! knows of the recipient:
-//!
-//! - A request from a different log than the known one is ignored, so it cannot mislead a healthy replica.
-//! - A request for a different log is not answered, so that log's votes never count. Its recipient stops.
-//!
-//! Only a replacement (`replica/replace.rs`) can take the place of a known log, by naming a greater epoch. A loss goes unnoticed
-//! by a peer that has never heard of the old log, and so does an old copy of the same log.
+//! hear of for each member, and the [handshake](depfast::handshake) refuses any other. Only a replacement
+//! (`replica/replace.rs`) can take the place of a known log, by naming a greater epoch.
 
 use bytes::{Bytes, BytesMut};
+pub use depfast::handshake::Incarnation;
 
 use crate::core::{FastQuorum, ReplicaId};
 use crate::wire::{Wire, fields};
 
-/// One log of a member.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Incarnation {
-    /// Identifies the log.
-    pub id: u64,
-    /// Orders the logs of one member. It is zero unless the replica was started as a replacement.
-    pub epoch: u64,
-}
-
-/// Precedes the body of every request.
+/// Precedes the body of every request, because version 0.3.0 expects it.
 #[derive(Clone, Copy, Debug)]
 pub struct Envelope {
     /// The sender's log.
@@ -47,7 +33,6 @@ pub struct Roster {
     pub is_three_of_five: bool,
 }
 
-fields!(Incarnation: id, epoch);
 fields!(Envelope: sender, recipient);
 
 /// The last field is written only if it is set. Versions that do not know it then refuse the log, and read all others.
@@ -90,7 +75,7 @@ pub enum QuorumMismatch {
 /// A peer knows this member by another log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "replica {} knows this member by another log, so it has lost votes and writes that it may have acknowledged. Check `--data`. If the log is gone, empty the data directory and start the replica with `--replace`",
+    "replica {} knows this member by another log, so it has lost votes and writes that it may have acknowledged. Check `--data` and the addresses in `--member`. If the log is gone, empty the data directory and start the replica with `--replace`",
     witness.0
 )]
 pub struct LostLog {
@@ -133,17 +118,5 @@ impl Roster {
             sender: self.own,
             recipient: self.of(peer),
         }
-    }
-
-    /// Notes a peer's log if it is the first one or replaces the known one, and returns whether it did.
-    pub(crate) fn learn(&mut self, peer: ReplicaId, incarnation: Incarnation) -> bool {
-        let is_news = self
-            .of(peer)
-            .is_none_or(|known| known.epoch < incarnation.epoch);
-        if is_news {
-            self.peers.retain(|(id, _)| *id != peer);
-            self.peers.push((peer, incarnation));
-        }
-        is_news
     }
 }

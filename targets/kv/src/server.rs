@@ -7,10 +7,11 @@ use std::io;
 use std::rc::Rc;
 use std::str::FromStr;
 
+use depfast::handshake::Identity;
 use depfast::{Env, NodeId, OrEvent, Outcome, ValueEvent, real};
 
 use crate::front::{ClientLimits, FrontEnd};
-use crate::owner::Owner;
+use crate::owner::{Owner, Protocol};
 use crate::replica::Replica;
 
 /// The two addresses of a member: one for its peers and one for clients.
@@ -122,6 +123,15 @@ pub async fn admit(
         Durability::Fsync => claimant.check(env).await.map(Some),
         Durability::Memory => Ok(None),
     }
+}
+
+/// Begins a replica's identity for the handshake. Stores with different limits on sessions would diverge.
+pub fn identity(protocol: Protocol, version: u32, max_sessions: usize) -> Identity {
+    let mut identity = Identity::new(&protocol.to_string(), version..=version);
+    identity
+        .settings
+        .insert("the limit on sessions".into(), max_sessions.to_string());
+    identity
 }
 
 fn client_address<'a>(

@@ -81,7 +81,7 @@ impl Replica for Raft {
     }
 
     fn needs_generations(&self) -> bool {
-        !self.mutates(Mutation::NoGenerations)
+        self.all_read_generations() && !self.mutates(Mutation::NoGenerations)
     }
 
     fn has_disk_space(&self) -> bool {

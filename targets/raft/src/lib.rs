@@ -11,7 +11,7 @@
 //! | `replica`, `state` | the parts of one replica, and its state between two steps |
 //! | `clients`, `peers`, `apply` | requests of clients, calls of peers, applying committed entries |
 //! | `election`, `follower`, `leader` | the three parts of the protocol |
-//! | `roster` | refusing a member that has lost its data directory |
+//! | `identity`, `older_peers` | the handshake with peers, and working with versions that have none |
 //! | `mitigation` | a slow leader transfers its leadership |
 //! | `snapshot`, `install` | snapshots and log compaction; installing a leader's snapshot |
 //! | [`server`] | a replica with its client port, as a process runs it |
@@ -21,6 +21,7 @@ mod clients;
 pub mod config;
 mod election;
 mod follower;
+mod identity;
 mod install;
 mod invariants;
 mod leader;
@@ -28,10 +29,10 @@ mod membership;
 pub mod message;
 mod mitigation;
 mod mutation;
+mod older_peers;
 mod peers;
 mod rate_limiter;
 mod replica;
-mod roster;
 pub mod server;
 mod snapshot;
 mod state;
@@ -39,8 +40,8 @@ pub mod storage;
 mod types;
 
 pub use config::{ClientLimits, Config, Durability, MemberEndpoints, Reads, Timing};
+pub use identity::LostLog;
 pub use mutation::Mutation;
 pub use replica::Raft;
-pub use roster::LostLog;
 pub use server::{ServeError, run, serve};
 pub use types::{LogIndex, ReplicaId, Term};

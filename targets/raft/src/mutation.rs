@@ -23,8 +23,6 @@ pub enum Mutation {
     CompactBeforeInstall,
     /// Grants its vote again to a candidate that has restarted and asks once more for the same term.
     RepeatVote,
-    /// Takes part with an empty directory, although its peers know that it had a log.
-    IgnoreRoster,
     /// Stops campaigning as soon as its removal is in its log.
     LeaveEarly,
     /// Leaves the generation out of stamps, so that a reopened session executes old commands again.

@@ -18,11 +18,9 @@ pub(crate) struct PeerService(pub(crate) Rc<Raft>);
 
 impl Service for PeerService {
     fn handle(&self, from: ReplicaId, method: u8, body: Bytes, respond: Responder) {
-        let is_admitted = self.0.is_admitted_by(&self.0.state.borrow(), from);
         match method {
-            PING => self.0.on_ping(from, body, respond),
-            // To the caller this is a lost message.
-            _ if !is_admitted => self.0.fetch_roster(&respond),
+            PING => self.0.on_ping(from, respond),
+            _ if !self.0.admits(&respond) => {}
             VOTE => self.0.on_vote_request(from, body, respond),
             APPEND => self.0.on_append(from, body, respond),
             SNAPSHOT => self.0.on_snapshot(from, body, respond),
@@ -50,19 +48,21 @@ impl Raft {
         self.group
             .replace(GroupMembers::clone(state.membership.group()));
         self.members_changed.set(());
-        let all_members = state.membership.all_members();
-        // A learner may have been a member before, at another address.
-        let learns =
-            |id| matches!(&state.role_state, RoleState::Leader(leading) if leading.is_learner(id));
-        for (id, member) in &all_members {
-            if *id != self.me && !learns(*id) {
-                self.rpc.add_peer(*id, &member.peer);
-            }
-        }
+        let group = state.membership.group();
+        let is_fed = |id| matches!(&state.role_state, RoleState::Leader(leading) if leading.replicates_to(id));
+        // A former member's address may belong to its successor by now.
         for id in self.rpc.peers() {
-            if !all_members.contains_key(&id) && !learns(id) {
+            if !group.contains_key(&id) && !is_fed(id) {
                 self.rpc.remove_peer(id);
             }
+        }
+        self.rpc.handshake().update(|own| {
+            own.members = group.keys().copied().collect();
+            own.invited
+                .take_if(|(id, _)| group.contains_key(id) || !is_fed(*id));
+        });
+        for (id, member) in group.iter().filter(|(id, _)| **id != self.me) {
+            self.rpc.add_peer(*id, &member.peer);
         }
     }
 }

@@ -1,19 +1,20 @@
 //! One replica: its parts, its start, and the steps that all roles share.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::rc::{Rc, Weak};
 
 use depfast::rpc::Promises;
 use depfast::{Endpoint, Env, Rpc, ValueEvent};
 use kv::Store;
+use kv::wal::Sidecar;
 
 use crate::config::{Config, MemberEndpoints, Reads, Timing};
+use crate::identity::{FOUNDING_DELAY, StoredIdentity};
 use crate::membership::{self, GroupMembers, Membership};
 use crate::mutation::Mutation;
 use crate::peers::PeerService;
-use crate::roster::Roster;
 use crate::snapshot;
 use crate::state::{RaftState, RoleState};
 use crate::storage::{self, Batch, Log, LogSlice, Lsn, SnapshotMeta, Snapshots, Wal};
@@ -41,7 +42,9 @@ pub struct Raft {
     pub(crate) rpc: Rpc,
     pub(crate) wal: Rc<Wal>,
     pub(crate) snapshots: Rc<Snapshots>,
-    pub(crate) roster: Roster,
+    pub(crate) identity: Sidecar<StoredIdentity>,
+    /// The older peers whose rosters this process has fetched.
+    pub(crate) fetched_rosters: RefCell<BTreeSet<ReplicaId>>,
     pub(crate) state: RefCell<RaftState>,
     /// A copy of the members outside of the state, because the front end reads them while the state is borrowed.
     pub(crate) group: RefCell<GroupMembers>,
@@ -87,26 +90,12 @@ impl Raft {
         store.set_max_sessions(config.max_sessions);
         let membership =
             find_members(&wal, &recovered.log, latest.as_ref(), config, founders).await?;
-        let roster = Roster::open(env, config.durability).await?;
+        let (term, group) = (recovered.hard_state.term, membership.group());
+        let identity = StoredIdentity::open(env, config, term, group).await?;
+        let founds_alone = term == Term(0) && wal.is_persistent() && group.len() == 1;
         let applied = latest.map(|meta| meta.index).unwrap_or_default();
-        let mut peers = membership.all_members();
-        let own = peers
-            .remove(&config.id)
-            .or_else(|| config.members.get(&config.id).cloned());
-        let endpoint = Endpoint {
-            me: config.id,
-            listen: config
-                .peer_listen
-                .clone()
-                .or(own.map(|own| own.peer))
-                .unwrap_or_default(),
-            peers: peers
-                .into_iter()
-                .map(|(id, member)| (id, member.peer))
-                .collect(),
-            queue_bytes: config.queue_bytes,
-        };
-        let rpc = Rpc::join(env, endpoint).await?;
+        let announced = identity.get().announced(config, group);
+        let rpc = Rpc::join_as(env, endpoint(config, &membership), announced).await?;
         let state = RaftState {
             hard: recovered.hard_state,
             log: recovered.log,
@@ -119,7 +108,7 @@ impl Raft {
             // After a restart the replica waits for a full election timeout: there may be a leader whose lease depends on
             // this replica not voting.
             last_contact: env.now(),
-            election_timer_start: env.now(),
+            election_timer_start: env.now() + FOUNDING_DELAY * founds_alone.into(),
             slow_leaders: 0,
             resigned_at: Lsn::default(),
             installed: 0,
@@ -145,7 +134,8 @@ impl Raft {
             promises: Promises::new(env, wal.durable()),
             wal,
             snapshots,
-            roster,
+            identity,
+            fetched_rosters: RefCell::default(),
             group: RefCell::new(GroupMembers::clone(state.membership.group())),
             state: RefCell::new(state),
             members_changed: ValueEvent::new(env, ()),
@@ -154,14 +144,16 @@ impl Raft {
             stepped_down: ValueEvent::new(env, ()),
         });
         raft.enter_term_of_snapshot();
+        raft.rpc.handshake().observe(raft.this.clone());
         raft.rpc.serve(Rc::new(PeerService(Rc::clone(&raft))));
         let this = || Rc::clone(&raft);
         env.spawn(this().elect_forever());
         env.spawn(this().apply_forever());
         env.spawn(this().compact_forever());
         env.spawn(this().free_disk_space_forever());
+        env.spawn(this().ping_older_peers_forever());
         if raft.wal.is_persistent() {
-            env.spawn(this().exchange_rosters_forever());
+            env.spawn(this().record_first_term());
         }
         if config.mitigation {
             kv::health::watch(env);
@@ -281,6 +273,25 @@ impl Raft {
             self.committed.set(());
             self.stepped_down.set(());
         }
+    }
+}
+
+fn endpoint(config: &Config, membership: &Membership) -> Endpoint {
+    let own = (membership.all_members().remove(&config.id))
+        .or_else(|| config.members.get(&config.id).cloned());
+    let peers = membership
+        .group()
+        .iter()
+        .filter(|(id, _)| **id != config.id);
+    Endpoint {
+        me: config.id,
+        listen: (config.peer_listen.clone())
+            .or(own.map(|own| own.peer))
+            .unwrap_or_default(),
+        peers: peers
+            .map(|(id, member)| (*id, member.peer.clone()))
+            .collect(),
+        queue_bytes: config.queue_bytes,
     }
 }
 

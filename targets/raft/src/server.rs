@@ -10,9 +10,9 @@ use kv::server::{admit, run_process, serve_clients, until_shutdown};
 use kv::{Replica, ReplicaRole};
 
 use crate::config::{Config, ConfigError};
+use crate::identity::LostLog;
 use crate::membership::GroupMembers;
 use crate::replica::Raft;
-use crate::roster::LostLog;
 
 /// How long the last replies have to reach their clients.
 const REPLY_TIME: Duration = Duration::from_millis(20);
@@ -82,7 +82,7 @@ pub async fn run(env: Env, config: Config) -> Result<(), ServeError> {
                 .get_ref()
                 .and_then(|why| why.downcast_ref::<LostLog>())
             {
-                Some(lost) => failed_to_start(io::Error::new(io::ErrorKind::InvalidInput, *lost)),
+                Some(lost) => failed_to_start(io::Error::from(*lost)),
                 None => ServeError::Log(error),
             }
         })

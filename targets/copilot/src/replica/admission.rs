@@ -1,99 +1,78 @@
-//! Puts envelopes on requests and checks them, by the rules of [`roster`](crate::roster).
+//! Copilot's part of the [handshake](depfast::handshake): what it announces, what it logs, and when it stops.
+//!
+//! A refused replica stops only if its group cannot depend on it, because it has never met a majority or has been replaced.
 
+use std::error::Error;
 use std::io;
 
-use bytes::Bytes;
-use depfast::RpcEvent;
+use depfast::handshake::{Identity, Mismatch, Observer};
+use kv::owner::Protocol;
 
 use super::Copilot;
+use crate::config::Config;
 use crate::core::ReplicaId;
-use crate::message::{HEARTBEAT, THREE_OF_FIVE};
-use crate::mutation::Mutation;
-use crate::roster::{Envelope, Incarnation, LostLog, QuorumMismatch, Roster};
-use crate::wire::Wire;
+use crate::roster::{LostLog, QuorumMismatch, Roster};
 
-impl Copilot {
-    pub(super) fn call(&self, peer: ReplicaId, method: u8, body: Bytes) -> RpcEvent {
-        let envelope = self.roster.borrow().envelope(peer).encode();
-        self.rpc
-            .call(peer, method | self.quorum_bit(), vec![envelope, body])
-    }
+/// The version of the messages and entries.
+const VERSION: u32 = 1;
+pub(super) const FAST_QUORUM: &str = "`--fast-quorum`";
 
-    pub(super) fn cast(&self, peer: ReplicaId, method: u8, body: Bytes) {
-        let envelope = self.roster.borrow().envelope(peer).encode();
-        self.rpc
-            .cast(peer, method | self.quorum_bit(), vec![envelope, body]);
-    }
+pub(super) fn identity(config: &Config, roster: &Roster) -> Identity {
+    let mut identity = kv::server::identity(Protocol::Copilot, VERSION, config.sizes.sessions);
+    let ids = Vec::from_iter(config.members.keys().map(|id| id.0.to_string()));
+    identity.settings.extend([
+        (
+            FAST_QUORUM.into(),
+            Roster::setting(roster.is_three_of_five).to_string(),
+        ),
+        ("the list of members".into(), ids.join(", ")),
+    ]);
+    identity.members.extend(config.members.keys());
+    identity.log = roster.own;
+    identity.peer_logs.extend(roster.peers.iter().copied());
+    identity.is_replacement = !roster.is_voter;
+    identity
+}
 
-    fn quorum_bit(&self) -> u8 {
-        if self.roster.borrow().is_three_of_five {
-            THREE_OF_FIVE
-        } else {
-            0
-        }
-    }
-
-    /// Whether the sender of a request has the same fast quorum. A replica stops only when a majority has the other one, so
-    /// that a misconfigured member cannot stop a healthy group.
-    pub(super) fn has_same_quorum(&self, from: ReplicaId, method: u8) -> bool {
-        let (mut state, bit) = (self.state.borrow_mut(), method & THREE_OF_FIVE);
-        if bit == self.quorum_bit() {
-            state.mismatched_peers.remove(&from);
-            return true;
-        }
-        state
-            .mismatched_peers
-            .extend(self.peers.contains(&from).then_some(from));
-        if state.mismatched_peers.len() >= state.core.quorums().majority() {
-            self.wal
-                .fail(io::Error::other(QuorumMismatch::Group(Roster::setting(
-                    bit != 0,
-                ))));
-        }
-        false
-    }
-
-    /// Whether a request is from the known log of a peer, and is meant for this replica's log.
-    pub(super) fn admits(&self, from: ReplicaId, envelope: Envelope) -> bool {
-        self.learn_incarnation(from, envelope.sender);
-        if self.mutates(Mutation::IgnoreLostLogs) && self.is_voter() {
-            return true;
-        }
-        let is_known = self
-            .roster
-            .borrow()
-            .of(from)
-            .is_some_and(|known| known.id == envelope.sender.id);
-        if !is_known || self.wal.failure().with(Option::is_some) {
-            return false;
-        }
-        let Some(expected) = envelope.recipient else {
-            // The peer should know this log by the time that it counts a vote from it.
-            self.cast(from, HEARTBEAT, self.heartbeat());
-            return true;
-        };
-        let mut roster = self.roster.borrow_mut();
-        if expected.id == roster.own.id {
-            roster.own.epoch = roster.own.epoch.max(expected.epoch);
-            return true;
-        }
-        // With a lower epoch it is a late request to a predecessor.
-        if expected.epoch >= roster.own.epoch {
-            if roster.is_voter {
-                self.env.mark("refused replicas without a log");
-                self.wal.fail(io::Error::other(LostLog { witness: from }));
-            } else {
-                roster.own.epoch = expected.epoch.saturating_add(1);
-            }
-        }
-        false
-    }
-
-    pub(super) fn learn_incarnation(&self, peer: ReplicaId, incarnation: Incarnation) {
-        let mut roster = self.roster.borrow_mut();
-        if self.peers.contains(&peer) && roster.learn(peer, incarnation) {
+impl Observer for Copilot {
+    /// Answers wait for the log, so the change is durable before any of them leaves.
+    fn logs_changed(&self, identity: &Identity) {
+        if identity.log.has_id() {
+            let mut roster = self.roster.borrow_mut();
+            roster.own = identity.log;
+            roster.peers = Vec::from_iter(identity.peer_logs.clone());
             self.wal.append_roster(&roster);
         }
+    }
+
+    fn refused(&self, peer: ReplicaId, why: &Mismatch, is_own_choice: bool) {
+        let may_stop = is_own_choice && !self.rpc.handshake().is_established();
+        match why {
+            Mismatch::LostLog { member, .. } if *member == self.me && may_stop => {
+                self.env.mark("refused replicas without a log");
+                self.stop(LostLog { witness: peer });
+            }
+            Mismatch::Replaced { member } if *member == self.me => {
+                self.stop(LostLog { witness: peer });
+            }
+            Mismatch::Setting { name, .. } if name == FAST_QUORUM && may_stop => {
+                let mut state = self.state.borrow_mut();
+                state.mismatched_peers.insert(peer);
+                if state.mismatched_peers.len() >= state.core.quorums().majority() {
+                    self.stop(QuorumMismatch::Group(Roster::setting(
+                        !self.roster.borrow().is_three_of_five,
+                    )));
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+impl Copilot {
+    fn stop(&self, why: impl Error + Send + Sync + 'static) {
+        self.wal
+            .fail(io::Error::new(io::ErrorKind::InvalidInput, why));
     }
 
     /// Whether this replica takes part in quorums.
@@ -104,5 +83,10 @@ impl Copilot {
     /// Returns the log incarnations that this replica knows for its group.
     pub fn roster(&self) -> Roster {
         self.roster.borrow().clone()
+    }
+
+    /// What this replica tells its peers about itself.
+    pub fn identity(&self) -> Identity {
+        self.rpc.handshake().identity().clone()
     }
 }

@@ -60,9 +60,7 @@ impl Copilot {
     }
 
     pub(crate) fn on_heartbeat(&self, from: ReplicaId, heartbeat: &Heartbeat) {
-        for (peer, incarnation) in &heartbeat.incarnations {
-            self.learn_incarnation(*peer, *incarnation);
-        }
+        self.learn_from_heartbeat(from, &heartbeat.incarnations);
         let mut state = self.state.borrow_mut();
         for role in PilotRole::BOTH {
             state.core.learn_view_state(role, heartbeat.views[role]);

@@ -10,8 +10,8 @@ use super::state::CopilotState;
 use crate::core::{Acceptor, Choice, Commit, Index, PerPilot, PilotRole, Rejection, ReplicaId};
 use crate::message::{
     ACCEPT, Accept, DECIDED, Decided, FAST_ACCEPT, FastAccept, HEARTBEAT, Heartbeat, LEARN,
-    LOG_ENDS, Learn, PREPARE, Prepare, SNAPSHOT, SUBMIT, SnapshotRequest, THREE_OF_FIVE, VALIDATE,
-    VIEW, VIEWS, Validate, ViewRequest,
+    LOG_ENDS, Learn, PREPARE, Prepare, SNAPSHOT, SUBMIT, SnapshotRequest, VALIDATE, VIEW, VIEWS,
+    Validate, ViewRequest,
 };
 use crate::wire::Wire;
 
@@ -19,12 +19,10 @@ use crate::wire::Wire;
 pub(crate) struct PeerService(pub(crate) Rc<Copilot>);
 
 impl Service for PeerService {
-    fn handle(&self, from: ReplicaId, method: u8, body: Bytes, respond: Responder) {
-        let (number, method) = (method, method & !THREE_OF_FIVE);
-        // The request of another version has no envelope.
-        if !(FAST_ACCEPT..=LOG_ENDS).contains(&method) || !self.0.has_same_quorum(from, number) {
+    fn handle(&self, from: ReplicaId, number: u8, mut body: Bytes, respond: Responder) {
+        let Some(method) = self.0.open_request(from, number, &mut body) else {
             return;
-        }
+        };
         if self.0.is_backlogged() && !matches!(method, HEARTBEAT | VIEW) {
             // To the sender this is a lost message. `memory.rs` explains why that is safe.
             return;
@@ -39,12 +37,9 @@ impl Copilot {
         self: &Rc<Self>,
         from: ReplicaId,
         method: u8,
-        mut body: Bytes,
+        body: Bytes,
         respond: Responder,
     ) -> Option<()> {
-        if !self.admits(from, Wire::take(&mut body)?) {
-            return None;
-        }
         match method {
             FAST_ACCEPT | ACCEPT | PREPARE | VALIDATE | VIEW if !self.is_voter() => {}
             FAST_ACCEPT => {

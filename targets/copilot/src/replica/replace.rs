@@ -49,6 +49,9 @@ impl Copilot {
         self.wal.flushed("caught up").await;
         self.roster.borrow_mut().is_voter = true;
         self.wal.append_roster(&self.roster.borrow());
+        self.rpc
+            .handshake()
+            .update(|own| own.is_replacement = false);
         self.env.mark("replacements");
     }
 

@@ -10,6 +10,7 @@ use depfast::{Endpoint, Env, Rpc, ValueEvent};
 use kv::{Command, Query, Replica, ReplicaStatus, Ticket};
 
 use super::Copilot;
+use super::admission::identity;
 use super::header::{LastChange, SnapshotHeader};
 use super::late::LateVoters;
 use super::peers::PeerService;
@@ -56,9 +57,9 @@ impl Copilot {
         }
         let roster = match recovered.roster {
             Some(roster) => roster,
+            None if !is_new => Roster::new(0, false, false),
             None => {
-                let roster =
-                    Roster::new(env.random_u64(), is_new && config.replace, is_three_of_five);
+                let roster = Roster::new(env.random_u64() | 1, config.replace, is_three_of_five);
                 wal.write_first_roster(&roster).await?;
                 roster
             }
@@ -77,7 +78,7 @@ impl Copilot {
         for record in recovered.records {
             core.replay(record);
         }
-        let rpc = Rpc::join(env, endpoint(config)).await?;
+        let rpc = Rpc::join_as(env, endpoint(config), identity(config, &roster)).await?;
         let state = CopilotState {
             core,
             machine,
@@ -125,7 +126,17 @@ impl Copilot {
         }
         copilot.configure(&mut copilot.state.borrow_mut().machine);
         kv::health::watch(env);
-        copilot.run(is_new && copilot.roster.borrow().own.epoch == 0);
+        copilot
+            .rpc
+            .handshake()
+            .observe(Rc::<Self>::downgrade(&copilot));
+        copilot.rpc.serve(Rc::new(PeerService(Rc::clone(&copilot))));
+        let log = copilot.roster().own;
+        if log.has_id() {
+            copilot.run(is_new && log.epoch == 0);
+        } else {
+            env.spawn(Rc::clone(&copilot).adopt_older_log());
+        }
         Ok(copilot)
     }
 
@@ -135,8 +146,7 @@ impl Copilot {
         machine.counts_refusals = self.mutates(Mutation::CountRefusedCommands);
     }
 
-    fn run(self: &Rc<Self>, is_new: bool) {
-        self.rpc.serve(Rc::new(PeerService(Rc::clone(self))));
+    pub(super) fn run(self: &Rc<Self>, is_new: bool) {
         let this = || Rc::clone(self);
         for role in PilotRole::BOTH {
             let mut state = self.state.borrow_mut();

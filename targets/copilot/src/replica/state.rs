@@ -36,7 +36,7 @@ pub(crate) struct CopilotState {
     /// The entries that this replica is recovering, with the view because of which it does.
     pub(crate) recovering: BTreeMap<(PilotRole, Index), View>,
     pub(crate) peers: BTreeMap<ReplicaId, PeerHeartbeat>,
-    /// The peers whose last request named another fast quorum.
+    /// The peers that were refused for another fast quorum.
     pub(crate) mismatched_peers: BTreeSet<ReplicaId>,
     /// Snapshots that are being sent.
     pub(crate) snapshots: BTreeMap<ReplicaId, OutgoingSnapshot>,

@@ -83,9 +83,12 @@ fn follower_endpoint() -> Endpoint {
 fn entries_that_were_only_prepared_do_not_block_the_pilot() {
     let scene = Scene::new(3);
     let envelope = scene.replica(FOLLOWER).roster().envelope(PILOT);
+    let identity = scene.replica(FOLLOWER).identity();
     scene.cluster.crash(FOLLOWER);
     scene.sim.start(FOLLOWER, move |env| async move {
-        let rpc = Rpc::join(&env, follower_endpoint()).await.unwrap();
+        let rpc = Rpc::join_as(&env, follower_endpoint(), identity)
+            .await
+            .unwrap();
         let asked = Prepare {
             role: PilotRole::Pilot,
             index: Index(9),
@@ -118,11 +121,14 @@ fn a_snapshot_stays_consistent_when_its_first_request_is_duplicated() {
     };
     write("one");
     let envelope = scene.replica(FOLLOWER).roster().envelope(PILOT);
+    let identity = scene.replica(FOLLOWER).identity();
     scene.cluster.crash(FOLLOWER);
     let pieces = Rc::new(RefCell::new(Vec::new()));
     let got = Rc::clone(&pieces);
     scene.sim.start(FOLLOWER, move |env| async move {
-        let rpc = Rpc::join(&env, follower_endpoint()).await.unwrap();
+        let rpc = Rpc::join_as(&env, follower_endpoint(), identity)
+            .await
+            .unwrap();
         let ask = |piece| {
             let request = SnapshotRequest { attempt: 7, piece };
             rpc.call(PILOT, SNAPSHOT, vec![envelope.encode(), request.encode()])

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::rc::Rc;
 
 use depfast::Env;
+use depfast::handshake::Check;
 use depfast_copilot::config::{DISK_BACKLOG, LOG_MEMORY, Sizes};
 use depfast_copilot::core::{Entry, Log, PilotRole};
 use depfast_copilot::{
@@ -41,6 +42,7 @@ pub(crate) struct Setup {
     pub(crate) timing: Timing,
     /// The deliberate violation that all replicas commit.
     pub(crate) mutation: Option<Mutation>,
+    pub(crate) skipped_check: Option<Check>,
 }
 
 impl Setup {
@@ -64,6 +66,7 @@ impl Setup {
             lost_disks: LostDisks::default(),
             timing: Timing::default(),
             mutation: None,
+            skipped_check: None,
         }
     }
 }
@@ -111,6 +114,23 @@ impl testkit::sim::Setup for Setup {
 
     async fn failed(replica: &Copilot) -> Rc<io::Error> {
         replica.failed().await
+    }
+}
+
+impl testkit::sim::CarelessSetup for Setup {
+    const CAN_GROW: bool = false;
+
+    fn with_other_setting(&self) -> Option<Self> {
+        let mut other = self.clone();
+        other.sizes.sessions += 1;
+        (self.sizes.sessions == Sizes::default().sessions).then_some(other)
+    }
+
+    fn for_outsider(&self, id: ReplicaId, is_successor: bool) -> Self {
+        Self {
+            lost_disks: LostDisks::replaced(is_successor.then_some(id)),
+            ..self.clone()
+        }
     }
 }
 

@@ -1,8 +1,9 @@
 //! The options of Copilot's random faults.
 
+use depfast::Rng;
 use depfast::sim::DiskFault;
 use depfast_copilot::Durability;
-use testkit::sim::{FaultOptions, Moments};
+use testkit::sim::{FaultOptions, Moments, RandomFaults};
 
 use crate::cluster::Setup;
 
@@ -35,7 +36,7 @@ pub(crate) const MOMENTS: &[Moments] = &[
 ];
 
 /// Returns the fault options of a group. In-memory replicas are not restarted.
-pub(crate) fn options(setup: &Setup) -> FaultOptions<Setup> {
+pub(crate) fn options(setup: &Setup, rng: &mut Rng) -> FaultOptions<Setup> {
     let restarts = setup.durability == Durability::Fsync;
     FaultOptions {
         failover: setup.timing.suspicion + setup.timing.heartbeat,
@@ -47,7 +48,9 @@ pub(crate) fn options(setup: &Setup) -> FaultOptions<Setup> {
             &[]
         },
         moments: MOMENTS,
-        own: if restarts {
+        own: if restarts && rng.chance(0.3) {
+            vec![RandomFaults::make_mistake; 3]
+        } else if restarts {
             vec![crate::replacement::lose_disk]
         } else {
             Vec::new()

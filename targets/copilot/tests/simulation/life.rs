@@ -90,6 +90,7 @@ pub(crate) fn live_with(seed: u64, adjust: impl FnOnce(Setup) -> Setup) -> Resul
         sessions: false,
         refusals: &["MISCONF"],
     };
+    sim.skip_check(setup.skipped_check);
     let cluster = Cluster::start(&sim, setup);
     let messages = check_messages(&cluster);
     let history = History::default();
@@ -107,7 +108,7 @@ pub(crate) fn live_with(seed: u64, adjust: impl FnOnce(Setup) -> Setup) -> Resul
     let clients: Vec<_> = (1..=plain)
         .map(|number| client(number, options.varied(rng)))
         .collect();
-    let faults = faults::options(&cluster.setup);
+    let faults = faults::options(&cluster.setup, limits);
     let happened = Rc::<RefCell<Counts>>::default();
     let (known, counted) = (cluster.clone(), Rc::clone(&succeeded));
     let counts = Rc::clone(&happened);

@@ -52,7 +52,7 @@ mod waits;
 
 use std::path::Path;
 
-use testkit::sim::{Life, Moments, check_seeds, marks_in};
+use testkit::sim::{Life, MISTAKES, check_seeds, marks_in};
 
 use life::live;
 
@@ -104,7 +104,11 @@ fn faults_break_no_promise() {
     {
         assert!(total.contains_key(mark.as_str()), "{mark}: {total:?}");
     }
-    for Moments { name, .. } in faults::MOMENTS {
+    for name in faults::MOMENTS
+        .iter()
+        .map(|moments| moments.name)
+        .chain(MISTAKES)
+    {
         assert!(total.get(name) > Some(&rare), "{name}: {total:?}");
     }
 }

@@ -2,10 +2,12 @@
 //!
 //! This is the test of the simulation: a violation that it cannot find stands for bugs that it would miss.
 
+use depfast::handshake::Check;
 use depfast_copilot::Mutation;
 use testkit::sim::first_violation;
 
-use crate::life::live;
+use crate::cluster::Setup;
+use crate::life::{live, live_with};
 
 /// The search ends at the first seed that finds the violation, which is far earlier.
 const SEEDS: u64 = 100_000;
@@ -63,8 +65,19 @@ fn executing_groups_out_of_order() {
 }
 
 #[test]
-fn ignoring_that_a_log_was_lost() {
-    expect_found(Mutation::IgnoreLostLogs);
+fn leaving_out_any_check_of_the_handshake() {
+    for check in [Check::Ids, Check::Settings, Check::Logs, Check::Group] {
+        let life = |seed, skipped_check| {
+            live_with(seed, |setup| Setup {
+                skipped_check,
+                ..setup
+            })
+        };
+        let found = first_violation(SEEDS, |seed| life(seed, Some(check)));
+        let (seed, violation) = found.expect("random lives find the violation");
+        println!("{check:?} is found by seed {seed}: {violation:.200}");
+        life(seed, None).expect("the seed passes with the check");
+    }
 }
 
 #[test]

@@ -28,6 +28,12 @@ pub(crate) enum Stage {
 pub(crate) struct LostDisks(Rc<RefCell<BTreeMap<ReplicaId, Stage>>>);
 
 impl LostDisks {
+    pub(crate) fn replaced(id: Option<ReplicaId>) -> Self {
+        Self(Rc::new(RefCell::new(
+            id.into_iter().map(|id| (id, Stage::Replaced)).collect(),
+        )))
+    }
+
     /// Prepares the disk for a start, and returns whether that is the start of a replacement.
     pub(crate) async fn prepare(&self, env: &Env, id: ReplicaId) -> io::Result<bool> {
         let stage = self.0.borrow().get(&id).copied();

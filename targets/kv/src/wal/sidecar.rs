@@ -1,6 +1,6 @@
 //! A small value that is kept beside a log, as evidence that shows when a log has lost data.
 //!
-//! Nothing waits for it, and a value that is missing or out of date only means that less is noticed. The file has two slots in
+//! Changes are written in the background, and a value that is out of date only means that less is noticed. The file has two slots in
 //! different pages, which are written in turn, so a crash during a write leaves the previous value.
 
 use std::io;
@@ -16,7 +16,10 @@ const SLOT_BYTES: usize = 4096;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// A value whose changes are written to its file in the background. Its encoding must be shorter than 4,000 bytes.
-pub struct Sidecar<T>(ValueEvent<T>);
+pub struct Sidecar<T> {
+    value: ValueEvent<T>,
+    durable: ValueEvent<T>,
+}
 
 impl<T: Wire + Clone + Default + PartialEq + 'static> Sidecar<T> {
     /// Reads the value, which is the default if the file is missing or damaged. The file is created by the first change.
@@ -25,14 +28,37 @@ impl<T: Wire + Clone + Default + PartialEq + 'static> Sidecar<T> {
     ///
     /// Fails on a disk error.
     pub async fn open(env: &Env, name: &'static str) -> io::Result<Self> {
+        Self::open_or_create(env, name, async { Ok(T::default()) }).await
+    }
+
+    /// Reads the value. If there is none, it awaits `first`, and returns when that value is durable.
+    ///
+    /// # Errors
+    ///
+    /// Fails on a disk error, or if `first` fails.
+    pub async fn open_or_create(
+        env: &Env,
+        name: &'static str,
+        first: impl Future<Output = io::Result<T>>,
+    ) -> io::Result<Self> {
         let bytes = match env.disk().open_existing(name).wait("read sidecar").await {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Bytes::new(),
             file => file?.read(0, 2 * SLOT_BYTES).wait("read sidecar").await?,
         };
         let slots = bytes.chunks(SLOT_BYTES).filter_map(decode::<T>);
-        let (mut version, mut stored) = slots.max_by_key(|slot| slot.0).unwrap_or_default();
+        let (mut version, mut stored) = match slots.max_by_key(|slot| slot.0) {
+            Some(slot) => slot,
+            None => {
+                let slot = (0, first.await?);
+                if slot.1 != T::default() {
+                    write(env, name, &mut None, &slot).await?;
+                }
+                slot
+            }
+        };
         let value = ValueEvent::new(env, stored.clone());
-        let (wanted, writer) = (value.clone(), env.clone());
+        let durable = ValueEvent::new(env, stored.clone());
+        let (wanted, written, writer) = (value.clone(), durable.clone(), env.clone());
         env.spawn(async move {
             let mut file = None;
             loop {
@@ -41,27 +67,48 @@ impl<T: Wire + Clone + Default + PartialEq + 'static> Sidecar<T> {
                     .await;
                 let next = (version + 1, wanted.with(T::clone));
                 match write(&writer, name, &mut file, &next).await {
-                    Ok(()) => (version, stored) = next,
+                    Ok(()) => {
+                        (version, stored) = next;
+                        written.set(stored.clone());
+                    }
                     Err(_) => writer.timeout("disk that refuses", RETRY_DELAY).await,
                 }
             }
         });
-        Ok(Self(value))
+        Ok(Self { value, durable })
     }
 
     /// Creates a value without a file, for an in-memory replica.
     pub fn in_memory(env: &Env) -> Self {
-        Self(ValueEvent::new(env, T::default()))
+        let value = ValueEvent::new(env, T::default());
+        Self {
+            durable: value.clone(),
+            value,
+        }
     }
 
     /// The latest value, which may not be durable yet.
     pub fn get(&self) -> T {
-        self.0.with(T::clone)
+        self.value.with(T::clone)
+    }
+
+    /// Suspends the coroutine until the value on disk satisfies `holds`.
+    pub async fn flushed(&self, holds: impl Fn(&T) -> bool) {
+        self.durable.wait("durable sidecar", holds).await;
+    }
+
+    /// Changes the value.
+    pub fn update(&self, change: impl FnOnce(&mut T)) {
+        let mut value = self.get();
+        change(&mut value);
+        if self.value.with(|old| *old != value) {
+            self.set(value);
+        }
     }
 
     /// Replaces the value.
     pub fn set(&self, value: T) {
-        self.0.set(value);
+        self.value.set(value);
     }
 }
 

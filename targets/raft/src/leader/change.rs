@@ -80,12 +80,15 @@ impl Raft {
         let Some(this) = self.this.upgrade() else {
             return ticket.refuse(Refusal::Busy);
         };
+        self.rpc
+            .handshake()
+            .update(|own| own.invited = Some((id, 0)));
         self.rpc.add_peer(id, &member.peer);
         let Some(leading) = state.leader_state(term) else {
             return ticket.refuse(Refusal::NotLeader(None));
         };
         leading.peers.insert(id, Progress::new(next, now));
-        leading.member_change = Some(PendingMembership::Learning(id));
+        leading.member_change = Some(PendingMembership::Learning);
         self.env.spawn(async move {
             let taught = this.learner_catches_up(term, id).await;
             let mut state = this.state.borrow_mut();
@@ -100,7 +103,7 @@ impl Raft {
                 leading.peers.remove(&id);
                 leading.member_change = None;
                 this.connect_members(&state);
-                ticket.refuse(Refusal::Rejected("the new member does not answer"));
+                ticket.refuse(Refusal::Rejected("the new member does not answer. If it is running, its standard error says why it is refused"));
             }
         });
     }
@@ -113,7 +116,12 @@ impl Raft {
                 return false;
             }
             if self.env.now().since(began) < self.timing.election_timeout.start {
-                return true;
+                let accepted = self.accept_learner(term);
+                return self
+                    .env
+                    .within("learner", LEARNER_TIMEOUT, accepted)
+                    .await
+                    .is_some();
             }
         }
     }

@@ -67,7 +67,7 @@ pub(crate) struct LeaderState {
 /// A membership change that is not committed yet.
 enum PendingMembership {
     /// The new member catches up as a learner.
-    Learning(ReplicaId),
+    Learning,
     /// The change's entry is in the log or in the next batch.
     Proposed,
 }
@@ -157,9 +157,9 @@ impl LeaderState {
         self.add_request(BatchedRequest::Members(ticket))
     }
 
-    /// Whether a replica is the learner of the current membership change.
-    pub(crate) fn is_learner(&self, id: ReplicaId) -> bool {
-        matches!(self.member_change, Some(PendingMembership::Learning(learner)) if learner == id)
+    /// Whether a replica gets entries, as a learner and a member whose removal is not committed do too.
+    pub(crate) fn replicates_to(&self, id: ReplicaId) -> bool {
+        self.peers.contains_key(&id)
     }
 
     /// Refuses all waiting requests, because leadership is lost.

@@ -13,14 +13,14 @@ use testkit::process::{Group, pause, reserve_address};
 
 use crate::{QUICK, expect_all, write};
 
-/// Starts three replicas, and waits until each has a snapshot and a roster. Also returns the parent of their directories.
+/// Starts three replicas, and waits until each has a snapshot and an identity. Also returns the parent of their directories.
 fn established_group() -> (Group, PathBuf) {
     let directory = tempfile::tempdir().unwrap();
     let root = directory.path().to_owned();
     let group = Group::start(directory, 3, &QUICK);
     write(&group, 0..10);
     let has_files = |id| {
-        ["snapshot", "raft.roster", "raft.owner"]
+        ["snapshot", "raft.identity", "raft.owner"]
             .iter()
             .all(|file| root.join(format!("{id}/{file}")).exists())
     };

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::Duration;
 
+use depfast::handshake::Check;
 use depfast::{Env, Rng};
 use depfast_raft::config::{
     BATCH_REQUESTS, DISK_BACKLOG, LOG_MEMORY, MESSAGE_BYTES, QUEUE_BYTES, SNAPSHOT_BYTES,
@@ -47,6 +48,7 @@ pub(crate) struct Setup {
     pub(crate) election_spread: Duration,
     pub(crate) reads: Reads,
     pub(crate) mutation: Option<Mutation>,
+    pub(crate) skipped_check: Option<Check>,
     /// Replicas that may be added to the group.
     pub(crate) spares: u32,
     pub(crate) mitigation: bool,
@@ -69,6 +71,7 @@ impl Setup {
             election_spread: ELECTION_TIMEOUT,
             reads: Reads::Quorum,
             mutation: None,
+            skipped_check: None,
             spares: 0,
             mitigation: false,
         }
@@ -90,6 +93,7 @@ impl Setup {
             snapshot_bytes: pick(rng, &[1, 1, 4 << 10, 64 << 10, 1 << 20]),
             reads: pick(rng, &[Reads::Lease, Reads::Quorum]),
             mutation: None,
+            skipped_check: None,
             spares: u32::from(rng.chance(0.3)),
             mitigation: rng.chance(0.15),
             disk_backlog: pick(rng, &[DISK_BACKLOG, DISK_BACKLOG, DISK_BACKLOG, 256]),
@@ -151,6 +155,25 @@ impl testkit::sim::Setup for Setup {
 
     async fn failed(replica: &Raft) -> Rc<io::Error> {
         replica.failed().await
+    }
+}
+
+impl testkit::sim::CarelessSetup for Setup {
+    const CAN_GROW: bool = true;
+
+    fn with_other_setting(&self) -> Option<Self> {
+        (self.max_sessions == MAX_SESSIONS).then(|| Self {
+            max_sessions: MAX_SESSIONS + 1,
+            ..self.clone()
+        })
+    }
+
+    fn for_outsider(&self, id: ReplicaId, is_successor: bool) -> Self {
+        // The replicas beyond the size wait to be added.
+        Self {
+            size: id.0 - u32::from(is_successor),
+            ..self.clone()
+        }
     }
 }
 

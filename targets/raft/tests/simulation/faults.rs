@@ -49,11 +49,7 @@ pub(crate) const MOMENTS: &[Moments] = &[
 ];
 
 /// Returns the fault options of a group. With `disks_lie`, disks ignore flushes, which no protocol survives.
-pub(crate) fn options(
-    cluster: &Cluster,
-    disks_lie: bool,
-    has_complete_rosters: bool,
-) -> FaultOptions<Setup> {
+pub(crate) fn options(cluster: &Cluster, disks_lie: bool) -> FaultOptions<Setup> {
     let setup = &cluster.setup;
     let mut own: Vec<OwnFault<Setup>> = vec![
         transfer,
@@ -68,8 +64,10 @@ pub(crate) fn options(
         // Many attempts are refused.
         own.extend([change as OwnFault<Setup>; 4]);
         own.extend([change_repeatedly as OwnFault<Setup>; 2]);
-    } else if has_complete_rosters {
+    } else if cluster.sim.rng().chance(0.5) {
         own.push(start_on_empty_disk);
+    } else {
+        own.extend([RandomFaults::make_mistake as OwnFault<Setup>; 2]);
     }
     let (usual_disk, disk_faults): (_, &[_]) = if disks_lie {
         (DiskFault::IgnoresFlush, &[])

@@ -23,6 +23,7 @@ const HEALING_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) fn live(seed: u64, setup: &Setup, disks_lie: bool) -> Result<Life, String> {
     let sim = Sim::new(seed);
+    sim.skip_check(setup.skipped_check);
     let cluster = Cluster::start(&sim, setup.clone());
     let started = cluster.started();
     let life = live_in(&sim, &cluster, disks_lie)?;
@@ -64,12 +65,6 @@ fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String
     faults::skew_clocks(cluster);
     let mut observer = Observer::new(cluster);
     observer.run_for(Duration::from_millis(500))?;
-    let has_complete_rosters = cluster
-        .ids
-        .iter()
-        .all(|id| cluster.replica(*id).roster() == cluster.ids);
-    // This lets the complete rosters become durable.
-    observer.run_for(Duration::from_millis(5))?;
 
     // The clients and the faults run on this node, which is crashed when it is time to heal.
     let world = depfast::NodeId(1000);
@@ -89,7 +84,7 @@ fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String
     let clients = 1..=pick(rng, &[3, 6]);
     let clients = clients.map(|number| Client::new(cluster, number, usual.varied(rng), &history));
     let clients: Vec<_> = clients.collect();
-    let options = faults::options(cluster, disks_lie, has_complete_rosters);
+    let options = faults::options(cluster, disks_lie);
     let happened = Rc::<RefCell<Counts>>::default();
     let (group, counts) = (cluster.clone(), Rc::clone(&happened));
     let recorded = History::clone(&history);

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use depfast_raft::ReplicaId;
+use kv::Replica;
 
-use crate::cluster::{Setup, is_healed};
+use crate::cluster::{Setup, change_members, is_healed};
 use crate::faults::shelf;
 use crate::scene::Scene;
 
@@ -66,4 +67,76 @@ fn a_member_that_crashed_during_its_first_start_is_admitted() -> Result<(), Stri
         scene.check_history()?;
     }
     Ok(())
+}
+
+/// A member that has missed two changes would need only the vote of the empty learner.
+#[test]
+fn a_learner_with_a_reused_id_does_not_vote_for_its_predecessor() -> Result<(), String> {
+    let mut scene = Scene::new(
+        1,
+        &Setup {
+            spares: 1,
+            ..Setup::of(3)
+        },
+    );
+    scene.write(1)?;
+    let (leader, lagging, added) = (scene.wait_for_leader()?, scene.follower(), ReplicaId(4));
+    let (reused, cluster) = (ReplicaId(6 - leader.0 - lagging.0), scene.cluster.clone());
+    let change = |id| {
+        let change = change_members(cluster.clone(), leader, id);
+        cluster.sim.env().spawn(async move {
+            change.await;
+        });
+        cluster.sim.run_for(SECOND);
+    };
+    cluster.crash(lagging);
+    change(added);
+    change(reused);
+    scene.write(2)?;
+    scene.sim.swap_files(reused, shelf(reused));
+    cluster.start_replica(reused);
+    scene.sim.cut(reused, leader);
+    change(reused);
+    let learner = cluster.replica(reused).status();
+    assert!(learner.term > 0 && learner.last == 0, "{learner:?}");
+    cluster.crash(leader);
+    cluster.crash(added);
+    cluster.start_replica(lagging);
+    scene.run(3 * SECOND)?;
+    assert_eq!(cluster.leader(), None);
+    Ok(())
+}
+
+#[test]
+fn a_founder_that_was_wiped_and_cut_off_stops_when_a_peer_reaches_it() -> Result<(), String> {
+    let (mut scene, founder) = (
+        Scene::new(
+            1,
+            &Setup {
+                spares: 2,
+                ..Setup::of(1)
+            },
+        ),
+        ReplicaId(1),
+    );
+    scene.write(1)?;
+    scene.change(ReplicaId(2))?;
+    scene.change(ReplicaId(3))?;
+    assert_eq!(scene.sim.warnings(), []);
+    scene.sim.swap_files(founder, shelf(founder));
+    scene.sim.partition(&[founder]);
+    scene.cluster.start_replica(founder);
+    scene.sim.run_for(2 * SECOND);
+    assert_eq!(
+        scene.cluster.replica(founder).status().leader,
+        Some(founder)
+    );
+    scene.sim.restore();
+    scene.sim.run_for(SECOND / 10);
+    assert_eq!(
+        Vec::from_iter(scene.cluster.errors().into_keys()),
+        [founder]
+    );
+    scene.read()?;
+    scene.check_history()
 }

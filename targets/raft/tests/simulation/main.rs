@@ -32,7 +32,7 @@ mod steps;
 
 use std::path::Path;
 
-use testkit::sim::{Life, check_seeds, marks_in, outcome};
+use testkit::sim::{Life, MISTAKES, check_seeds, marks_in, outcome};
 
 use cluster::Setup;
 use life::live;
@@ -65,7 +65,7 @@ fn random_faults_break_no_promise() {
             "reads at a deposed leader",
         ];
         let aimed = faults::MOMENTS.iter().map(|moments| moments.name);
-        for name in aimed.chain(rare) {
+        for name in aimed.chain(rare).chain(MISTAKES) {
             assert!(total.get(name) > Some(&1), "{name}: {total:?}");
         }
         let mut marks = marks_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"));

@@ -60,9 +60,7 @@ pub(crate) fn check_messages(cluster: &Cluster) -> Rc<RefCell<MessageRules>> {
         may_commit: BTreeMap::new(),
     }));
     let observer = Rc::clone(&rules);
-    cluster
-        .sim
-        .on_send(move |message| observer.borrow_mut().check(message));
+    cluster.on_send(move |message| observer.borrow_mut().check(message));
     rules
 }
 

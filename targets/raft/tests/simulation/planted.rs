@@ -2,6 +2,7 @@
 //!
 //! This is the test of the simulation: a violation that it cannot find stands for bugs that it would miss.
 
+use depfast::handshake::Check;
 use depfast_raft::Mutation;
 use testkit::sim::{Life, first_violation};
 
@@ -89,8 +90,23 @@ fn voting_again_for_a_restarted_candidate() {
 }
 
 #[test]
-fn taking_part_without_its_log() {
-    expect_found(Mutation::IgnoreRoster);
+fn leaving_out_any_check_of_the_handshake() {
+    for check in [Check::Ids, Check::Settings, Check::Logs, Check::Group] {
+        let life = |seed, skipped_check| {
+            live(
+                seed,
+                &Setup {
+                    skipped_check,
+                    ..Setup::varied(seed)
+                },
+                false,
+            )
+        };
+        let found = first_violation(SEEDS, |seed| life(seed, Some(check)));
+        let (seed, violation) = found.expect("random lives find the violation");
+        println!("{check:?} is found by seed {seed}: {violation:.200}");
+        life(seed, None).expect("the seed passes with the check");
+    }
 }
 
 #[test]

@@ -12,6 +12,7 @@ use depfast::{Env, NodeId, Rng, Stream};
 use kv::server::serve_clients;
 use kv::{ClientLimits, MemberEndpoints, Replica, ReplicaRole, ReplicaStatus};
 
+use super::operator::{Mistakes, WrongStart};
 use super::pick;
 
 /// How the replicas of a group are configured and started.
@@ -60,6 +61,7 @@ pub struct SimCluster<S: Setup> {
     running: Rc<RefCell<BTreeMap<NodeId, Rc<S::Replica>>>>,
     started: Started<S::Replica>,
     errors: Rc<RefCell<BTreeMap<NodeId, String>>>,
+    pub(super) mistakes: Rc<Mistakes<S>>,
 }
 
 // A derived implementation would require the replicas to be `Clone`.
@@ -72,6 +74,7 @@ impl<S: Setup> Clone for SimCluster<S> {
             running: self.running.clone(),
             started: self.started.clone(),
             errors: self.errors.clone(),
+            mistakes: self.mistakes.clone(),
         }
     }
 }
@@ -89,6 +92,7 @@ pub fn peer_address(id: NodeId) -> String {
 impl<S: Setup> SimCluster<S> {
     /// Starts all replicas.
     pub fn start(sim: &Sim, setup: S) -> Self {
+        sim.route_by_address();
         let cluster = Self {
             sim: sim.clone(),
             ids: (1..=setup.size() + setup.spares()).map(NodeId).collect(),
@@ -96,6 +100,7 @@ impl<S: Setup> SimCluster<S> {
             running: Rc::default(),
             started: Rc::default(),
             errors: Rc::default(),
+            mistakes: Rc::new(Mistakes::none()),
         };
         for id in &cluster.ids {
             cluster.start_replica(*id);
@@ -107,11 +112,17 @@ impl<S: Setup> SimCluster<S> {
     pub fn start_replica(&self, id: NodeId) {
         let (running, started) = (Rc::clone(&self.running), Rc::clone(&self.started));
         running.borrow_mut().remove(&id);
-        let (setup, members) = (self.setup.clone(), self.members(id));
-        let errors = Rc::clone(&self.errors);
+        let (setup, members) = match self.mistakes.wrong_starts.borrow().get(&id).cloned() {
+            None => (self.setup.clone(), self.members(id)),
+            Some(WrongStart::Addresses(members)) => (self.setup.clone(), members),
+            Some(WrongStart::Settings(setup)) => (setup, self.members(id)),
+            Some(WrongStart::Never) => return,
+        };
+        let (errors, mistakes) = (Rc::clone(&self.errors), Rc::clone(&self.mistakes));
         errors.borrow_mut().remove(&id);
         self.sim.start(id, move |env| async move {
             let ended = |error: &io::Error| {
+                mistakes.check_exit(id, error);
                 errors.borrow_mut().insert(id, error.to_string());
             };
             let replica = match setup.start(&env, id, members.clone()).await {
@@ -130,7 +141,7 @@ impl<S: Setup> SimCluster<S> {
     }
 
     /// Returns the initial members with which a replica is configured, including itself.
-    fn members(&self, id: NodeId) -> BTreeMap<NodeId, MemberEndpoints> {
+    pub(super) fn members(&self, id: NodeId) -> BTreeMap<NodeId, MemberEndpoints> {
         let first = (1..=self.setup.size()).map(NodeId).chain([id]);
         let member = |id| MemberEndpoints {
             peer: peer_address(id),

@@ -113,6 +113,10 @@ impl<S: Setup> RandomFaults<S> {
         Rc::clone(&self.counts)
     }
 
+    pub(super) const fn failover(&self) -> Duration {
+        self.options.failover
+    }
+
     fn rng(&self) -> RefMut<'_, Rng> {
         self.rng.borrow_mut()
     }
@@ -160,7 +164,7 @@ impl<S: Setup> RandomFaults<S> {
 }
 
 impl<S: Setup> SimCluster<S> {
-    /// Removes all faults of links, disks and CPUs. A pause runs to its end, for three failovers at most.
+    /// Removes all faults of links, disks and CPUs, and the operator's mistake. A pause runs to its end, for three failovers at most.
     pub fn heal(&self) {
         self.sim.restore();
         self.sim.reset_links();
@@ -174,6 +178,7 @@ impl<S: Setup> SimCluster<S> {
             self.sim.set_disk_fault(*id, DiskFault::None);
             self.sim.set_disk_speed(*id, DiskSpeed::default());
         }
+        self.undo_mistake();
     }
 
     /// Starts the replicas that are down.

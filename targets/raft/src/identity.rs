@@ -1,0 +1,194 @@
+//! Raft's part of the [handshake](depfast::handshake): what it stores, whom it invites, and when it stops.
+//!
+//! A replica without its log has forgotten its votes and the entries that it has acknowledged. Together with a member that
+//! lags, it would elect a leader that lacks committed writes. So each log has an ID, which is durable before the replica
+//! sends anything, and the handshake refuses a member that has another one.
+//!
+//! # Why epochs are safe
+//!
+//! A log takes the place of a known one in two cases only:
+//!
+//! - A learner has caught up. Its log then holds the committed removal of any predecessor, so it votes for no candidate
+//!   that still counts that one. Until then only its leader talks to it. The epoch grows with the leader's term, so a
+//!   deposed leader cannot displace a member that a later one has added.
+//! - A log that holds a term takes the place of the mere record that its member had one, which is all that version 0.3.0 keeps.
+//!
+//! # Who stops
+//!
+//! A refused replica stops only if no group can depend on it. Either it has never entered a term, or it has never had a peer
+//! and has founded its group at the very address at which the expected log began.
+
+use std::io;
+use std::rc::Rc;
+use std::time::Duration;
+
+use depfast::Env;
+use depfast::handshake::{Identity, Incarnation, Mismatch, Observer};
+use depfast::wire::fields;
+use kv::wal::Sidecar;
+
+use crate::config::{Config, Durability};
+use crate::membership::GroupMembers;
+use crate::replica::Raft;
+use crate::types::{ReplicaId, Term};
+
+/// The version of the messages and entries.
+const VERSION: u32 = 1;
+/// The least epoch of a log that peers may know without its ID.
+pub(crate) const LISTED_EPOCH: u64 = 1;
+/// The bits of a log's ID that come from the address at which it began.
+const ADDRESS_BITS: u64 = 0xff_ffff << 40;
+/// A lone founder delays its first election by this time, in which any former peers dial it at least once.
+pub(crate) const FOUNDING_DELAY: Duration = Duration::from_millis(600);
+
+/// A replica does not have the log that it is known to have had.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "the log is new, but replica {} has a record that this member had one before, so it has lost votes and writes that it may have acknowledged. Check `--data` and the addresses in `--member`. If the log is gone, remove the member with `DF.MEMBER REMOVE`, empty its directory, start it with `--join` and a new `--id`, and add it with `DF.MEMBER ADD`",
+    witness.0
+)]
+pub struct LostLog {
+    /// The replica that knows of the earlier log.
+    pub witness: ReplicaId,
+}
+
+impl From<LostLog> for io::Error {
+    fn from(lost: LostLog) -> Self {
+        Self::new(io::ErrorKind::InvalidInput, lost)
+    }
+}
+
+/// The content of the file `raft.identity`. A replica that keeps its log in memory has no file, and its log has no ID.
+#[derive(Clone, Default, PartialEq)]
+pub(crate) struct StoredIdentity {
+    log: Incarnation,
+    peer_logs: Vec<(ReplicaId, Incarnation)>,
+    /// Whether the log is known to hold a durable term.
+    pub(crate) has_term: bool,
+    /// The peers that may run version 0.2.0 or earlier.
+    pub(crate) outdated: Vec<ReplicaId>,
+}
+
+fields!(StoredIdentity: log, peer_logs, has_term, outdated);
+
+impl StoredIdentity {
+    /// Reads or creates the identity of a log that holds `term`.
+    pub(crate) async fn open(
+        env: &Env,
+        config: &Config,
+        term: Term,
+        group: &GroupMembers,
+    ) -> io::Result<Sidecar<Self>> {
+        if config.durability == Durability::Memory {
+            return Ok(Sidecar::in_memory(env));
+        }
+        let first = Self::first(env, config, term > Term(0), group);
+        let stored = Sidecar::open_or_create(env, "raft.identity", first).await?;
+        if stored.get().has_term && term == Term(0) {
+            return Err(LostLog { witness: config.id }.into());
+        }
+        Ok(stored)
+    }
+
+    /// The identity of a log that is new, or that an earlier version has written.
+    async fn first(
+        env: &Env,
+        config: &Config,
+        has_term: bool,
+        group: &GroupMembers,
+    ) -> io::Result<Self> {
+        let roster = Sidecar::<Vec<ReplicaId>>::open(env, "raft.roster")
+            .await?
+            .get();
+        let address = config.members.get(&config.id).map_or("", |own| &own.peer);
+        let place = u64::from(crc32fast::hash(address.as_bytes())) << 32;
+        let peers = group.keys().copied().filter(|id| *id != config.id);
+        Ok(Self {
+            log: Incarnation {
+                id: (place & ADDRESS_BITS) | (env.random_u64() & !ADDRESS_BITS) | 1,
+                epoch: if has_term { LISTED_EPOCH } else { 0 },
+            },
+            peer_logs: (peers.clone().filter(|id| roster.contains(id)))
+                .map(|id| (id, Incarnation::default()))
+                .collect(),
+            has_term: has_term || roster.contains(&config.id),
+            outdated: peers.filter(|_| has_term && roster.is_empty()).collect(),
+        })
+    }
+
+    pub(crate) fn announced(self, config: &Config, group: &GroupMembers) -> Identity {
+        let mut identity =
+            kv::server::identity(kv::owner::Protocol::Raft, VERSION, config.max_sessions);
+        identity.members.extend(group.keys());
+        identity.log = self.log;
+        identity.peer_logs.extend(self.peer_logs);
+        identity
+    }
+}
+
+impl Raft {
+    /// What this replica tells its peers about itself.
+    pub fn identity(&self) -> Identity {
+        self.rpc.handshake().identity().clone()
+    }
+
+    /// Records that the log has a term, so that its loss is noticed even if the identity survives.
+    pub(crate) async fn record_first_term(self: Rc<Self>) {
+        while self.state.borrow().term() == Term(0) {
+            self.env.timeout("first term", self.timing.heartbeat).await;
+        }
+        self.wal.flushed("durable term").await;
+        self.identity.update(|stored| stored.has_term = true);
+    }
+
+    /// Lets the invited learner, which has caught up, take the place of any log that its ID had up to `term`.
+    pub(crate) async fn accept_learner(&self, term: Term) {
+        let own = self.identity();
+        let Some((learner, id)) = own.invited.filter(|(_, log)| *log != 0) else {
+            return;
+        };
+        let known = own.peer_logs.get(&learner).copied().unwrap_or_default();
+        let first = term.0 << 24;
+        let epoch = known
+            .epoch
+            .saturating_add(1)
+            .clamp(first, first | 0xff_ffff);
+        let log = Incarnation { id, epoch };
+        self.rpc.handshake().update(|own| own.learn(learner, log));
+        if known.id != id {
+            // Otherwise a power cut could leave the group with a member that everybody refuses.
+            self.identity
+                .flushed(|stored| stored.peer_logs.contains(&(learner, log)))
+                .await;
+        }
+    }
+
+    pub(crate) fn stop_without_log(&self, witness: ReplicaId) {
+        self.env.mark("refused replicas without a log");
+        self.wal.fail(LostLog { witness }.into());
+    }
+}
+
+impl Observer for Raft {
+    fn logs_changed(&self, identity: &Identity) {
+        self.identity.update(|stored| {
+            stored.log = identity.log;
+            stored.peer_logs = Vec::from_iter(identity.peer_logs.clone());
+        });
+    }
+
+    fn refused(&self, peer: ReplicaId, why: &Mismatch, is_own_choice: bool) {
+        let Mismatch::LostLog { member, known } = *why else {
+            return;
+        };
+        let own = self.identity();
+        let is_lost = if own.members.iter().eq([&self.me]) {
+            own.peer_logs.is_empty() && (known.id ^ own.log.id) & ADDRESS_BITS == 0
+        } else {
+            self.state.borrow().term() == Term(0) && (is_own_choice || own.members.is_empty())
+        };
+        if member == self.me && is_lost {
+            self.stop_without_log(peer);
+        }
+    }
+}
