@@ -48,6 +48,9 @@ jobs:
       DEPBENCH_TEST_ALL: "1"
     steps:
       - uses: actions/checkout@v5
+        with:
+          # The tests of upgrades build earlier releases.
+          fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -8,6 +8,8 @@
 )]
 
 mod chaos;
+mod identity;
+mod upgrade;
 
 use std::thread;
 use std::time::{Duration, Instant};

@@ -24,6 +24,9 @@ pub(crate) const STEADY: Options = Options {
     snapshot_bytes: 16 << 10,
 };
 
+/// The options of a replica that waits to be added to a group.
+pub(crate) const JOINS: &str = "joins";
+
 /// Formats the options for a replica's process to parse.
 impl fmt::Display for Options {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -38,9 +41,16 @@ impl fmt::Display for Options {
 
 /// Becomes a replica if this process was started to be one; does not return then.
 pub(crate) fn become_replica_if_asked() {
-    testkit::process::become_replica_if_asked(|id, members, data_dir, options| {
+    testkit::process::become_replica_if_asked(|id, mut members, data_dir, options| {
         if options == DEFAULTS {
             return serve(Config::new(id, members, data_dir));
+        }
+        if options == JOINS {
+            members.retain(|member, _| *member == id);
+            return serve(Config {
+                joins: true,
+                ..Config::new(id, members, data_dir)
+            });
         }
         let (durability, numbers) = options.split_once(',').unwrap();
         let mut numbers = numbers.split(',').map(|number| number.parse().unwrap());

@@ -10,8 +10,10 @@
 mod chaos;
 mod full;
 mod group;
+mod identity;
 mod repair;
 mod slow;
+mod upgrade;
 
 use std::time::Duration;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::fmt::Display;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -28,8 +28,11 @@ const MAX_IDLE_CPU: f64 = if cfg!(debug_assertions) { 0.04 } else { 0.02 };
 /// Replicas on this machine, numbered from 0. They are killed when this is dropped.
 pub struct Group {
     directory: TempDir,
+    /// The standard error of each replica. It is kept apart, because some tests fill the disk of `directory`.
+    errors: TempDir,
     options: String,
-    members: Vec<MemberEndpoints>,
+    /// The members with which replicas are started from now on.
+    pub members: Vec<MemberEndpoints>,
     processes: BTreeMap<usize, Child>,
 }
 
@@ -67,6 +70,15 @@ impl Group {
     ///
     /// The calling test executable must have an ignored test `replica_process` that calls [`become_replica_if_asked`].
     pub fn start(directory: TempDir, size: usize, options: &impl Display) -> Self {
+        let mut group = Self::stopped(directory, size, options);
+        for id in 0..size {
+            group.start_replica(id);
+        }
+        group
+    }
+
+    /// Reserves the addresses of a group, and starts no replica.
+    pub fn stopped(directory: TempDir, size: usize, options: &impl Display) -> Self {
         let address = || super::reserve_address().to_string();
         let members = (0..size)
             .map(|_| MemberEndpoints {
@@ -74,26 +86,36 @@ impl Group {
                 client: address(),
             })
             .collect();
-        let mut group = Self {
+        Self {
             directory,
+            errors: tempfile::tempdir().unwrap(),
             options: options.to_string(),
             members,
             processes: BTreeMap::new(),
-        };
-        for id in 0..size {
-            group.start_replica(id);
         }
-        group
     }
 
     /// Starts a replica, or restarts it with the data that it had.
     pub fn start_replica(&mut self, id: usize) {
-        let directory = self.directory.path().join(id.to_string());
-        let mut spec = format!("{id} {} {}", directory.display(), self.options);
+        self.start_with(id, &self.options.clone());
+    }
+
+    /// Starts a replica with options of its own.
+    pub fn start_with(&mut self, id: usize, options: &str) {
+        self.start_program(id, &std::env::current_exe().unwrap(), options);
+    }
+
+    /// Starts a replica from any program that reads the same environment variable, such as one of a release.
+    pub fn start_program(&mut self, id: usize, program: &Path, options: &str) {
+        let mut spec = format!("{id} {} {options}", self.data(id).display());
+        let errors = fs::File::options()
+            .create(true)
+            .append(true)
+            .open(self.errors.path().join(id.to_string()));
         for MemberEndpoints { peer, client } in &self.members {
             spec.push_str(&[" ", peer, ",", client].concat());
         }
-        let child = Command::new(std::env::current_exe().unwrap())
+        let child = Command::new(program)
             .args([
                 "replica_process",
                 "--exact",
@@ -102,9 +124,49 @@ impl Group {
             ])
             .env(SPEC, spec)
             .stdout(Stdio::null())
+            .stderr(errors.unwrap())
             .spawn()
             .unwrap();
         self.processes.insert(id, child);
+    }
+
+    /// The data directory of a replica.
+    pub fn data(&self, id: usize) -> PathBuf {
+        self.directory.path().join(id.to_string())
+    }
+
+    /// Kills a replica and removes its data directory.
+    pub fn lose_disk(&mut self, id: usize) {
+        self.kill(id);
+        fs::remove_dir_all(self.data(id)).unwrap();
+    }
+
+    /// Whether a replica's process has not ended.
+    pub fn is_running(&mut self, id: usize) -> bool {
+        self.processes
+            .get_mut(&id)
+            .is_some_and(|child| child.try_wait().unwrap().is_none())
+    }
+
+    /// What all processes of a replica have written to their standard error.
+    pub fn said(&self, id: usize) -> String {
+        fs::read_to_string(self.errors.path().join(id.to_string())).unwrap_or_default()
+    }
+
+    /// Waits until a replica has written `text` to its standard error.
+    ///
+    /// # Panics
+    ///
+    /// Panics if that takes more than half a minute.
+    pub fn expect_said(&self, id: usize, text: &str) {
+        let has_said = |_| {
+            pause();
+            self.said(id).contains(text)
+        };
+        assert!(
+            (0..ATTEMPTS).any(has_said),
+            "replica {id} has not said: {text}"
+        );
     }
 
     /// Ends a replica with SIGKILL.
@@ -255,6 +317,9 @@ impl Drop for Group {
         for child in self.processes.values_mut() {
             let _gone_already = child.kill();
             let _status = child.wait();
+        }
+        for id in 0..self.members.len() {
+            eprint!("{}", self.said(id));
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Clients that run while a test injects faults, and the history that they record.
 
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -76,9 +77,11 @@ pub fn under_load(group: &mut Group, load: TestLoad, meanwhile: impl FnOnce(&mut
             scope.spawn(move || worker.run());
         }
         thread::sleep(Duration::from_millis(300));
-        meanwhile(group);
+        // The scope waits for the clients, so they must end even if the test fails.
+        let outcome = catch_unwind(AssertUnwindSafe(|| meanwhile(group)));
         thread::sleep(Duration::from_millis(300));
         shared.over.store(true, Ordering::Relaxed);
+        outcome.unwrap_or_else(|panic| resume_unwind(panic));
     });
     for key in 0..KEYS {
         let invoked = shared.now();

@@ -6,6 +6,7 @@ mod group;
 mod load;
 mod lock;
 mod ports;
+mod release;
 
 pub use catch_up::measure_catch_up;
 pub use client::Client;
@@ -13,3 +14,4 @@ pub use group::{DEFAULTS, Group, become_replica_if_asked, pause};
 pub use load::{TestLoad, under_load};
 pub use lock::MachineLock;
 pub use ports::reserve_address;
+pub use release::{Release, increment};
