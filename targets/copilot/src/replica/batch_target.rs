@@ -1,8 +1,10 @@
-//! The number of commands that a pilot waits for while its followers lag.
+//! The number of commands that a pilot waits for while its followers or the other pilot lag.
 //!
 //! Without prompt followers the pilots take strict turns, and each proposes whatever has arrived during one round trip. Those
 //! batches are smaller than before, so a busy pilot spends more CPU time on each command. It avoids that by waiting briefly
 //! until a batch has its usual size. With a single client, the usual size is one command, so that client never waits.
+//!
+//! While the other pilot lags there are no turns, and the same size keeps a pilot from proposing each command by itself.
 
 /// The weight of a new batch in the moving average. It forgets a load that has ended within some dozens of batches.
 const SMOOTHING: f64 = 1.0 / 16.0;

@@ -86,11 +86,11 @@ impl Copilot {
         let count = move |member, answer: Option<&FastReply>| {
             if answer.is_some() {
                 this.note_vote(member, &due);
-                if member != this.me && member != dep_view.pilot {
+                if member == dep_view.pilot {
+                    this.note_other_pilots_vote(role, index);
+                } else if member != this.me {
                     follower_votes.set(follower_votes.get() + 1);
-                    if follower_votes.get() == quorums.faults() {
-                        this.note_followed(role, index);
-                    }
+                    this.note_follower_votes(role, index, follower_votes.get());
                 }
             }
             let agrees = answer.is_some_and(|answer| answer.dep == dep || any_counts);
@@ -128,6 +128,7 @@ impl Copilot {
         let has_majority = round.majority("majority of votes").await;
         self.set_votes_due(&votes_due);
         if has_majority {
+            self.note_majority(role, index, began + flush_time);
             // The last votes for the fast path may be on their way.
             self.wait_for_prompt_voters(&fast).await;
         }

@@ -5,10 +5,15 @@
 //! and the fast path is taken. A pilot waits up to a millisecond for its turn, even if it was idle, because the other pilot
 //! receives the same commands and two simultaneous proposals would conflict.
 //!
-//! After that time it proposes out of turn, so that a slow pilot does not hold it up. That helps only if it can commit without
-//! the other pilot. While the followers are slow it cannot, and the early proposal would cross the other pilot's and cost both
-//! a second round. So it goes on waiting until enough followers for a majority have voted on its previous proposal.
-//! While they lag, it also waits briefly for its batch to fill (`batch_target.rs`).
+//! After that time it proposes out of turn, so that a slow pilot does not hold it up. That helps only if it has a fast quorum
+//! without the other pilot. While followers are slow it has none, and the early proposal would cross the other pilot's and cost
+//! both a second round. So it goes on waiting, but **only for as long as a proposal of the other pilot can be on its way**.
+//!
+//! The other pilot proposes when it has both the turn and commands, and may use the first millisecond of its turn to fill its
+//! batch (`batch_target.rs`). The votes show when it got the turn, and the round trip shows when it got the commands that wait
+//! here. If no proposal follows, it has nothing to propose, as when a session sends its commands to one pilot only.
+//! Nor is a proposal expected of a pilot that has fallen behind the followers, so a full batch then waits only for the votes on
+//! the previous one.
 //!
 //! These rules decide only when a proposal is made, which safety does not depend on. Every wait has a time limit.
 
@@ -26,12 +31,54 @@ use crate::core::{Index, PilotRole, Proposal, View};
 
 /// After this many proposals in a row the other pilot counts as silent, and only the time since the last proposal is waited for.
 const SILENT: u64 = 3;
-/// For how many batching times a pilot without prompt followers waits for its turn. The other one may have nothing to propose.
+/// For how many batching times a pilot without prompt followers waits for its turn at most, because votes can be lost.
 const MAX_TURN_WAIT: u32 = 20;
 /// The followers lag if they have not voted on this many proposals. Prompt ones are at most one or two behind.
 const MIN_FOLLOWER_LAG: u64 = 3;
-/// For how many batching times a pilot with lagging followers waits for its batch to fill.
-const MAX_FILL_WAIT: u32 = 3;
+
+impl Pilot {
+    /// Until when the queued commands wait at least, unless a message or a command arrives before then.
+    fn proposal_due(&self, now: Instant, batching: Duration, has_forwarded: bool) -> Instant {
+        match self.ball {
+            Some(since) if self.fills_batches() && !self.has_full_batch() => since + batching,
+            Some(since) => since,
+            None if self.is_alone() && self.voted_at.is_some() && self.has_full_batch() => now,
+            None if self.unanswered >= SILENT => self.may_propose_at,
+            None => {
+                let earliest = self.may_propose_at.max(self.queued_since + batching);
+                // The ball usually comes before `earliest`, so votes do not cost a new timer until then.
+                if now < earliest || self.followed_fast >= self.last_proposed {
+                    return earliest;
+                }
+                let latest = earliest + batching * MAX_TURN_WAIT;
+                self.ball_expected_by(batching, has_forwarded)
+                    .map_or(latest, |expected| expected.clamp(earliest, latest))
+            }
+        }
+    }
+
+    /// By when the other pilot's proposal arrives if it has the same commands. That is unknown until a majority has voted.
+    fn ball_expected_by(&self, batching: Duration, has_forwarded: bool) -> Option<Instant> {
+        let end_of_turn = self.voted_at? + batching;
+        // Commands reach both pilots at about the same time, unless one of them forwards them to the other.
+        let travel = if has_forwarded {
+            self.round_trip
+        } else {
+            self.round_trip / 2
+        };
+        let jitter = batching / 2;
+        Some(end_of_turn.max(self.queued_since + travel) + jitter)
+    }
+
+    /// Whether the other pilot neither proposes nor votes. One that is only idle may propose at any time, and needs pauses for that.
+    const fn is_alone(&self) -> bool {
+        self.unanswered >= SILENT && self.seen_by_other.0 + SILENT <= self.followed.0
+    }
+
+    const fn fills_batches(&self) -> bool {
+        self.unanswered < SILENT && self.followed.0 + MIN_FOLLOWER_LAG <= self.last_proposed.0
+    }
+}
 
 impl Copilot {
     /// Starts to serve as pilot of a role in the role's current view.
@@ -45,9 +92,13 @@ impl Copilot {
         state.pilots[role] = Some(Pilot {
             queue: BatchBuilder::default(),
             batch_target: BatchTarget::default(),
-            ball: role == PilotRole::Pilot,
+            ball: (role == PilotRole::Pilot).then(|| self.env.now()),
             unanswered: 0,
             followed: view.start.previous(),
+            followed_fast: view.start.previous(),
+            seen_by_other: view.start.previous(),
+            voted_at: None,
+            round_trip: Duration::ZERO,
             may_propose_at: self.env.now() + head_start,
             queued_since: self.env.now(),
             last_proposed: view.start.previous(),
@@ -68,17 +119,7 @@ impl Copilot {
                         .unwrap_or(true)
                 })
                 .await;
-            let batching = self.timing.batching;
-            let patience = |pilot: &Pilot| match pilot.unanswered {
-                ..SILENT => pilot.may_propose_at.max(pilot.queued_since + batching),
-                SILENT.. => pilot.may_propose_at,
-            };
-            let Some(patience) = self.with_pilot(role, view, patience) else {
-                return;
-            };
-            self.wait_for_ball(role, view, patience).await;
-            self.wait_for_ball_or_followers(role, view).await;
-            self.wait_for_full_batch(role, view).await;
+            self.wait_until_due(role, view).await;
             let Some((proposal, logged, left_out)) = self.propose(role, view) else {
                 if self.with_pilot(role, view, |_| ()).is_none() {
                     return;
@@ -94,54 +135,52 @@ impl Copilot {
         }
     }
 
-    async fn wait_for_ball(&self, role: PilotRole, view: View, patience: Instant) {
-        let turn = self.work[role].wait("the ball", |()| {
-            self.with_pilot(role, view, |pilot| pilot.ball)
-                .unwrap_or(true)
-        });
-        let limit = patience.since(self.env.now());
-        if !limit.is_zero() {
-            let _either_way = self.env.within("batching time", limit, turn).await;
-        }
-    }
-
-    async fn wait_for_ball_or_followers(&self, role: PilotRole, view: View) {
-        let may_propose = |(): &()| {
+    async fn wait_until_due(&self, role: PilotRole, view: View) {
+        let due = || {
+            let has_forwarded = self.state.borrow().proxy.has_forwarded();
             self.with_pilot(role, view, |pilot| {
-                pilot.ball || pilot.followed >= pilot.last_proposed || pilot.unanswered >= SILENT
+                pilot.proposal_due(self.env.now(), self.timing.batching, has_forwarded)
             })
-            .unwrap_or(true)
         };
-        let limit = self.timing.batching * MAX_TURN_WAIT;
-        if !limit.is_zero() && !may_propose(&()) {
-            let turn = self.work[role].wait("the ball", may_propose);
-            let _either_way = self.env.within("batching time", limit, turn).await;
+        while let Some(known) = due().filter(|due| *due > self.env.now()) {
+            let changed = self.work[role].wait("the ball", |()| due() != Some(known));
+            let limit = known.since(self.env.now());
+            let _either_way = self.env.within("batching time", limit, changed).await;
         }
     }
 
-    async fn wait_for_full_batch(&self, role: PilotRole, view: View) {
-        let followers_lag = |pilot: &Pilot| {
-            pilot.unanswered < SILENT
-                && pilot.followed.0 + MIN_FOLLOWER_LAG <= pilot.last_proposed.0
-        };
-        let holds_back = self.with_pilot(role, view, followers_lag) == Some(true);
-        let is_full = |(): &()| self.with_pilot(role, view, Pilot::has_full_batch) != Some(false);
-        let limit = self.timing.batching * MAX_FILL_WAIT;
-        if holds_back && !limit.is_zero() && !is_full(&()) {
-            let filled = self.work[role].wait("commands", is_full);
-            let _either_way = self.env.within("batching time", limit, filled).await;
-        }
+    /// Notes that a majority has voted on a proposal. If the other pilot is prompt, it has the ball by now.
+    pub(super) fn note_majority(&self, role: PilotRole, index: Index, own_vote: Instant) {
         if let Some(pilot) = &mut self.state.borrow_mut().pilots[role] {
-            pilot
-                .batch_target
-                .record(pilot.queue.commands(), holds_back);
+            let now = self.env.now();
+            pilot.round_trip = now.since(own_vote);
+            if index == pilot.last_proposed {
+                pilot.voted_at = Some(now);
+                if !pilot.queue.is_empty() && (now >= pilot.may_propose_at || pilot.is_alone()) {
+                    self.work[role].set(());
+                }
+            }
         }
     }
 
-    /// Notes that a majority has voted on a proposal without the other pilot.
-    pub(super) fn note_followed(&self, role: PilotRole, index: Index) {
+    pub(super) fn note_other_pilots_vote(&self, role: PilotRole, index: Index) {
         if let Some(pilot) = &mut self.state.borrow_mut().pilots[role] {
+            pilot.seen_by_other = pilot.seen_by_other.max(index);
+        }
+    }
+
+    /// Notes how many followers have voted on a proposal.
+    pub(super) fn note_follower_votes(&self, role: PilotRole, index: Index, votes: usize) {
+        let mut state = self.state.borrow_mut();
+        let quorums = state.core.quorums();
+        let Some(pilot) = &mut state.pilots[role] else {
+            return;
+        };
+        if votes == quorums.faults() {
             pilot.followed = pilot.followed.max(index);
+        }
+        if votes + 1 == quorums.fast() {
+            pilot.followed_fast = pilot.followed_fast.max(index);
             if index == pilot.last_proposed && !pilot.queue.is_empty() {
                 self.work[role].set(());
             }
@@ -163,11 +202,16 @@ impl Copilot {
             return None;
         }
         let pilot = pilots[role].as_mut()?;
+        let was_held_back = pilot.fills_batches();
+        pilot
+            .batch_target
+            .record(pilot.queue.commands(), was_held_back);
         let batch = pilot.queue.take(self.sizes.batch_bytes);
         if machine.is_batch_executed(&batch) {
             return None;
         }
-        pilot.ball = false;
+        pilot.ball = None;
+        pilot.voted_at = None;
         pilot.unanswered += 1;
         pilot.may_propose_at = now + self.timing.batching;
         let proposal = core.propose(role, batch);
@@ -212,11 +256,11 @@ impl Copilot {
         if !is_stale {
             pilot.unanswered = 0;
         }
-        if (role == PilotRole::Pilot || dep >= pilot.last_proposed)
-            && !std::mem::replace(&mut pilot.ball, true)
-            && !pilot.queue.is_empty()
-        {
-            self.work[role].set(());
+        if (role == PilotRole::Pilot || dep >= pilot.last_proposed) && pilot.ball.is_none() {
+            pilot.ball = Some(self.env.now());
+            if !pilot.queue.is_empty() {
+                self.work[role].set(());
+            }
         }
     }
 }

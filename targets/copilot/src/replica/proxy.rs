@@ -108,6 +108,11 @@ impl Proxy {
         }
     }
 
+    /// Whether commands that this replica has sent to both pilots are still unanswered.
+    pub(super) fn has_forwarded(&self) -> bool {
+        !self.sent.is_empty()
+    }
+
     fn next(&self) -> u64 {
         self.low + self.waiting.len() as u64
     }

@@ -1,6 +1,7 @@
 //! The state that the coroutines of a replica share. No coroutine borrows it across a wait.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use depfast::Instant;
 
@@ -51,12 +52,20 @@ pub(crate) struct Pilot {
     /// Commands that wait to be proposed.
     pub(crate) queue: BatchBuilder,
     pub(crate) batch_target: BatchTarget,
-    /// Whether the other pilot has proposed since this one did: ping-pong batching gives this one the ball.
-    pub(crate) ball: bool,
+    /// Since when it has the ball, which it gets when the other pilot proposes and loses when it proposes itself.
+    pub(crate) ball: Option<Instant>,
     /// The number of proposals since the last one of the other pilot that was not stale.
     pub(crate) unanswered: u64,
     /// The last proposal on which a majority has voted without the other pilot.
     pub(crate) followed: Index,
+    /// The last proposal on which a fast quorum has voted without the other pilot.
+    pub(crate) followed_fast: Index,
+    /// The last proposal on which the other pilot has voted.
+    pub(crate) seen_by_other: Index,
+    /// When a majority had voted on its last proposal, if one has.
+    pub(crate) voted_at: Option<Instant>,
+    /// How long after its own vote it last had a majority. All voters flush, so this estimates the network's round trip.
+    pub(crate) round_trip: Duration,
     /// When it may propose without the ball, at the earliest.
     pub(crate) may_propose_at: Instant,
     /// When the first of the waiting commands came.
