@@ -59,8 +59,11 @@ impl Copilot {
         }
     }
 
-    pub(crate) fn on_heartbeat(&self, from: ReplicaId, heartbeat: &Heartbeat) {
+    pub(crate) fn on_heartbeat(self: &Rc<Self>, from: ReplicaId, heartbeat: &Heartbeat) {
         self.learn_from_heartbeat(from, &heartbeat.incarnations);
+        for role in PilotRole::BOTH {
+            self.take_over_for_peer(role, from, heartbeat);
+        }
         let mut state = self.state.borrow_mut();
         for role in PilotRole::BOTH {
             state.core.learn_view_state(role, heartbeat.views[role]);

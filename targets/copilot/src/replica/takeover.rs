@@ -5,8 +5,8 @@ use std::rc::Rc;
 use depfast::Instant;
 
 use super::Copilot;
-use super::state::CopilotState;
-use crate::core::{Index, PilotRole};
+use crate::core::{Index, PilotRole, ReplicaId};
+use crate::message::Heartbeat;
 
 /// The waiting time never falls below the takeover time divided by this number.
 const MAX_TIMEOUT_DIVISOR: u32 = 16;
@@ -38,15 +38,9 @@ impl Copilot {
             }
             patience = (patience / 2).clamp(cost, takeover);
             let begun = self.env.now();
-            let (blocked, view) = {
-                let state = self.state.borrow();
-                let view = state.core.view_state(role.other()).current;
-                (undecided(&state, role, self.sizes.recoveries), view)
-            };
-            for index in blocked {
-                let this = Rc::clone(&self);
-                self.env
-                    .spawn(async move { this.recover(role.other(), index, view).await });
+            let blocked = self.state.borrow().core.blocked_on(role);
+            if let Some((first, last)) = blocked {
+                self.take_over(role.other(), first, last);
             }
             self.progressed
                 .wait("taken over entries", |()| self.blocked_at(role) != before)
@@ -55,6 +49,47 @@ impl Copilot {
             // A decaying minimum, because some takeovers are delayed by other causes.
             cost = took.min((cost * 7 + took) / 8);
             cost = cost.clamp(takeover / MAX_TIMEOUT_DIVISOR, takeover);
+        }
+    }
+
+    /// Recovers the entries of the other log at which a peer has been stuck since its previous heartbeat.
+    ///
+    /// This pilot may have skipped them as null dependencies, which a peer that lacks their batches cannot do. Any replica
+    /// may recover any entry, so this decides only when that happens.
+    pub(super) fn take_over_for_peer(
+        self: &Rc<Self>,
+        role: PilotRole,
+        peer: ReplicaId,
+        now: &Heartbeat,
+    ) {
+        let (state, other) = (self.state.borrow(), role.other());
+        let decided = state.core.log(other).committed();
+        let is_stuck = state.peers.get(&peer).is_some_and(|before| {
+            before.executed[role] == now.executed[role]
+                && now.executed[role] < before.committed[role]
+                && before.committed[other] == decided
+        });
+        if is_stuck
+            && state.pilots[role].is_some()
+            && let Some(waiting) = state.core.decision(role, now.committed[role])
+        {
+            self.take_over(other, decided.next(), waiting.choice.dep);
+        }
+    }
+
+    /// Begins to recover the undecided entries in a range, or as many of them as may be recovered at once.
+    fn take_over(self: &Rc<Self>, role: PilotRole, first: Index, last: Index) {
+        let core = &self.state.borrow().core;
+        let view = core.view_state(role).current;
+        let last = last.min(Index(first.previous().0 + self.sizes.recoveries));
+        for index in first
+            .previous()
+            .until(last)
+            .filter(|index| !core.is_decided(role, *index))
+        {
+            let this = Rc::clone(self);
+            self.env
+                .spawn(async move { this.recover(role, index, view).await });
         }
     }
 
@@ -79,16 +114,4 @@ impl Copilot {
         let is_to_act = state.pilots[role].is_some() || never_proposed;
         is_to_act.then(|| (state.core.log(role).executed(), first))
     }
-}
-
-fn undecided(state: &CopilotState, role: PilotRole, limit: u64) -> Vec<Index> {
-    let Some((first, last)) = state.core.blocked_on(role) else {
-        return Vec::new();
-    };
-    let last = last.min(Index(first.previous().0 + limit));
-    first
-        .previous()
-        .until(last)
-        .filter(|index| !state.core.is_decided(role.other(), *index))
-        .collect()
 }

@@ -449,3 +449,20 @@ fn a_slow_follower_costs_forty_clients_no_throughput() {
     let slow = writes();
     assert!(slow >= healthy, "{slow} of {healthy}");
 }
+
+/// A view change would take more than a second.
+#[test]
+fn a_follower_does_not_wait_for_entries_that_the_remaining_pilot_has_skipped() {
+    for seed in 0..60 {
+        let scene = scene_with_delays(seed, &Setup { size: 5, ..three() }, &NEAR);
+        let kinds = start_all(&scene, &vec![(1, TO_BOTH.reading(1), FOLLOWER)]);
+        scene.sim.run_for(millis(20));
+        scene.slow(PILOT, millis(40));
+        scene.sim.run_for(millis(100));
+        scene.cluster.crash(PILOT);
+        scene.sim.run_for(millis(300));
+        kinds[0].take();
+        scene.sim.run_for(millis(20));
+        assert!(!kinds[0].take()[1].is_empty(), "seed {seed}");
+    }
+}
