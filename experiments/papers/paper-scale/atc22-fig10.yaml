@@ -91,7 +91,7 @@ figures:
         - There each server had a virtual machine on Azure and one core, and the clients had 16 CPUs. Runs took 120 s, three times.
         - There a fault is compared with other runs, here with the same servers while they do not have it.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
-        - A pilot here waits up to 20 ms longer for its turn while it cannot commit without the other pilot, and does not wait for one whose proposals are stale.
+        - A pilot here with slow followers waits for its turn while the other pilot's proposal can be on its way, and does not wait for one whose proposals are stale.
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
         - The fast quorum is three of five, as there, but a recovery that is in doubt takes an extra round to stay safe.
         - The follower beside a slow pilot has the mild CPU contention of the authors' scripts. Their quota of 50 % would not limit our follower, so it has the 5 % of table 2.

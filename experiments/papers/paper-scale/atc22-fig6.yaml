@@ -71,7 +71,7 @@ figures:
         - There each server had a virtual machine on Azure and one core, and the clients had 16 CPUs. Runs took 120 s, three times.
         - There a fault is compared with other runs, here with the same servers while they do not have it.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
-        - A pilot here waits up to 20 ms longer for its turn while it cannot commit without the other pilot, and does not wait for one whose proposals are stale.
+        - A pilot here with slow followers waits for its turn while the other pilot's proposal can be on its way, and does not wait for one whose proposals are stale.
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
         - The paper says that a slow pilot adds up to 10 ms to p99, which is 4.7 times in its data.
     claims:

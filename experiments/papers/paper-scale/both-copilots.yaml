@@ -68,7 +68,7 @@ figures:
       differences:
         - There each server had a virtual machine on Azure and one core, and each system had a figure of its own.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
-        - A pilot here waits up to 20 ms longer for its turn while it cannot commit without the other pilot, and does not wait for one whose proposals are stale.
+        - A pilot here with slow followers waits for its turn while the other pilot's proposal can be on its way, and does not wait for one whose proposals are stale.
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
     claims:
       - says: With a slow follower, DepFast-Copilot loses at most 10 % of its throughput.
