@@ -75,13 +75,20 @@ pub enum QuorumMismatch {
 /// A peer knows this member by another log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "replica {} knows this member by another log, so it has lost votes and writes that it may have acknowledged. Check `--data` and the addresses in `--member`. If the log is gone, empty the data directory and start the replica with `--replace`",
+    "replica {} knows this member by another log, so it may have lost votes and writes that it has acknowledged. Check `--data` and the addresses in `--member`. If the log is gone, empty the data directory and start the replica with `--replace`",
     witness.0
 )]
 pub struct LostLog {
     /// The peer that knows the other log.
     pub witness: ReplicaId,
 }
+
+/// The replica runs on a log whose place another one has taken.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "this member has been replaced, and the data directory holds its earlier log. Start it with the directory of the replacement, unless that is running already"
+)]
+pub struct Replaced;
 
 impl Roster {
     /// The roster of a log that had none.

@@ -9,7 +9,7 @@ use kv::server::{admit, run_process, serve_clients, until_shutdown};
 
 use crate::config::{Config, ConfigError};
 use crate::replica::Copilot;
-use crate::roster::{LostLog, QuorumMismatch};
+use crate::roster::{LostLog, QuorumMismatch, Replaced};
 
 /// Why a replica does not start, or had to stop.
 pub type ServeError = kv::ServeError<ConfigError>;
@@ -53,7 +53,9 @@ pub async fn run(env: Env, config: Config) -> Result<(), ServeError> {
     until_shutdown(&env, async {}, copilot.wal.failure())
         .await
         .map_err(|error| match error.get_ref() {
-            Some(why) if why.is::<LostLog>() || why.is::<QuorumMismatch>() => {
+            Some(why)
+                if why.is::<LostLog>() || why.is::<Replaced>() || why.is::<QuorumMismatch>() =>
+            {
                 failed_to_start(io::Error::new(io::ErrorKind::InvalidInput, why.to_string()))
             }
             _ => ServeError::Log(error),

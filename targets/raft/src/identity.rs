@@ -44,7 +44,7 @@ pub(crate) const FOUNDING_DELAY: Duration = Duration::from_millis(600);
 /// A replica does not have the log that it is known to have had.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "the log is new, but replica {} has a record that this member had one before, so it has lost votes and writes that it may have acknowledged. Check `--data` and the addresses in `--member`. If the log is gone, remove the member with `DF.MEMBER REMOVE`, empty its directory, start it with `--join` and a new `--id`, and add it with `DF.MEMBER ADD`",
+    "the log is new, but replica {} has a record that this member had one before, so it may have lost votes and writes that it has acknowledged. Check `--data` and the addresses in `--member`. If the log is gone, remove the member with `DF.MEMBER REMOVE`, empty its directory, start it with `--join` and a new `--id`, and add it with `DF.MEMBER ADD`",
     witness.0
 )]
 pub struct LostLog {
@@ -82,8 +82,18 @@ impl StoredIdentity {
         if config.durability == Durability::Memory {
             return Ok(Sidecar::in_memory(env));
         }
-        let first = Self::first(env, config, term > Term(0), group);
+        let roster = Sidecar::<Vec<ReplicaId>>::open(env, "raft.roster")
+            .await?
+            .get();
+        let first = Self::first(env, config, term > Term(0), group, &roster);
         let stored = Sidecar::open_or_create(env, "raft.identity", first).await?;
+        // Version 0.3.0 may also have run on this log after it got its ID.
+        if roster.contains(&config.id) {
+            stored.update(|stored| {
+                stored.has_term = true;
+                stored.log.epoch = stored.log.epoch.max(LISTED_EPOCH);
+            });
+        }
         if stored.get().has_term && term == Term(0) {
             return Err(LostLog { witness: config.id }.into());
         }
@@ -91,19 +101,17 @@ impl StoredIdentity {
     }
 
     /// The identity of a log that is new, or that an earlier version has written.
-    async fn first(
+    fn first(
         env: &Env,
         config: &Config,
         has_term: bool,
         group: &GroupMembers,
-    ) -> io::Result<Self> {
-        let roster = Sidecar::<Vec<ReplicaId>>::open(env, "raft.roster")
-            .await?
-            .get();
+        roster: &[ReplicaId],
+    ) -> Self {
         let address = config.members.get(&config.id).map_or("", |own| &own.peer);
         let place = u64::from(crc32fast::hash(address.as_bytes())) << 32;
         let peers = group.keys().copied().filter(|id| *id != config.id);
-        Ok(Self {
+        Self {
             log: Incarnation {
                 id: (place & ADDRESS_BITS) | (env.random_u64() & !ADDRESS_BITS) | 1,
                 epoch: if has_term { LISTED_EPOCH } else { 0 },
@@ -111,15 +119,16 @@ impl StoredIdentity {
             peer_logs: (peers.clone().filter(|id| roster.contains(id)))
                 .map(|id| (id, Incarnation::default()))
                 .collect(),
-            has_term: has_term || roster.contains(&config.id),
+            has_term,
             outdated: peers.filter(|_| has_term && roster.is_empty()).collect(),
-        })
+        }
     }
 
-    pub(crate) fn announced(self, config: &Config, group: &GroupMembers) -> Identity {
+    pub(crate) fn announced(self, config: &Config, term: Term, group: &GroupMembers) -> Identity {
         let mut identity =
             kv::server::identity(kv::owner::Protocol::Raft, VERSION, config.max_sessions);
         identity.members.extend(group.keys());
+        identity.has_history = term > Term(0);
         identity.log = self.log;
         identity.peer_logs.extend(self.peer_logs);
         identity

@@ -94,7 +94,7 @@ impl Raft {
         let identity = StoredIdentity::open(env, config, term, group).await?;
         let founds_alone = term == Term(0) && wal.is_persistent() && group.len() == 1;
         let applied = latest.map(|meta| meta.index).unwrap_or_default();
-        let announced = identity.get().announced(config, group);
+        let announced = identity.get().announced(config, term, group);
         let rpc = Rpc::join_as(env, endpoint(config, &membership), announced).await?;
         let state = RaftState {
             hard: recovered.hard_state,

@@ -11,7 +11,7 @@ use kv::owner::Protocol;
 use super::Copilot;
 use crate::config::Config;
 use crate::core::ReplicaId;
-use crate::roster::{LostLog, QuorumMismatch, Roster};
+use crate::roster::{LostLog, QuorumMismatch, Replaced, Roster};
 
 /// The version of the messages and entries.
 const VERSION: u32 = 1;
@@ -52,9 +52,7 @@ impl Observer for Copilot {
                 self.env.mark("refused replicas without a log");
                 self.stop(LostLog { witness: peer });
             }
-            Mismatch::Replaced { member } if *member == self.me => {
-                self.stop(LostLog { witness: peer });
-            }
+            Mismatch::Replaced { member } if *member == self.me => self.stop(Replaced),
             Mismatch::Setting { name, .. } if name == FAST_QUORUM && may_stop => {
                 let mut state = self.state.borrow_mut();
                 state.mismatched_peers.insert(peer);

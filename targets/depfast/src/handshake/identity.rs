@@ -43,6 +43,8 @@ pub struct Identity {
     pub members: BTreeSet<NodeId>,
     /// This node's log. It must be durable before it is announced.
     pub log: Incarnation,
+    /// Whether the log holds the state of some group. The node can then not be added to another one.
+    pub has_history: bool,
     /// The logs by which this node knows the others. The handshake adds to them, and the node should store them.
     pub peer_logs: BTreeMap<NodeId, Incarnation>,
     /// Whether this node's log is meant to take the place of a lost one. The handshake raises its epoch as needed.
@@ -67,6 +69,7 @@ impl Identity {
             settings: BTreeMap::new(),
             members: BTreeSet::new(),
             log: Incarnation::default(),
+            has_history: false,
             peer_logs: BTreeMap::new(),
             is_replacement: false,
             invited: None,
@@ -147,7 +150,7 @@ impl Wire for Party {
             Vec::from_iter(said.peer_logs.clone()),
         )
             .put(out);
-        (said.is_replacement, said.invited).put(out);
+        (said.is_replacement, said.invited, said.has_history).put(out);
     }
 
     fn take(from: &mut Bytes) -> Option<Self> {
@@ -163,6 +166,7 @@ impl Wire for Party {
             peer_logs: BTreeMap::from_iter(Vec::take(from)?),
             is_replacement: Wire::take(from)?,
             invited: Wire::take(from)?,
+            has_history: Wire::take(from)?,
         };
         Some(Self { id, identity })
     }

@@ -57,10 +57,10 @@ impl Mismatch {
     pub(super) fn explain(&self, NodeId(peer): NodeId) -> String {
         match self {
             Self::WrongPeer { found: NodeId(found) } => format!(
-                "member {found} listens at that address. Correct the address of member {peer}, or remove that member from the group if it is gone"
+                "member {found} listens at that address. Correct the address of member {peer}, or replace that member if it is gone"
             ),
             Self::WrongRecipient { meant: NodeId(meant) } => format!(
-                "it expects member {meant} at this address. Give it the right address of member {meant}, or remove member {meant} from its group if that one is gone"
+                "it expects member {meant} at this address. Give it the right address of member {meant}, or replace that member if it is gone"
             ),
             Self::Version { is_older: true } => "it runs a version that is too old. Upgrade it".to_owned(),
             Self::Version { is_older: false } => "it runs a version that is too new. Upgrade this member".to_owned(),
@@ -69,12 +69,12 @@ impl Mismatch {
                 theirs.escape_debug().to_string()
             ),
             Self::LostLog { member: NodeId(member), .. } => format!(
-                "member {member} does not have the log by which it is known. Check its address and its data directory. If the log is gone, replace member {member}"
+                "member {member} does not have the log by which it is known. Check that no address leads to another group, and check its data directory. If the log is gone, replace member {member}"
             ),
             Self::Replaced { member: NodeId(member) } => format!(
                 "member {member} has been replaced and runs on its earlier log. Stop that process, or start it with the data directory of the replacement"
             ),
-            Self::OtherGroup => "they are not in the same group. Check the addresses and the data directories of both. A new member must start with an empty directory, and wait to be added".to_owned(),
+            Self::OtherGroup => "they are not in the same group. Check the addresses and the data directories of both. A member that joins a group must start with an empty directory".to_owned(),
             Self::Unconfirmed { member: NodeId(member) } => format!(
                 "member {member} has a new log, and the group has not reached it at its address. Check that all members are running and have the same addresses"
             ),

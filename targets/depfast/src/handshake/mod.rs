@@ -14,7 +14,8 @@
 //! Founders share nothing but IDs and addresses, which other groups may have too. So a group is identified by the random IDs
 //! of its logs, which admitted nodes pass on to each other. Two nodes that know a common log are in one group. Other nodes
 //! may meet only if they disagree about no log. A node that knows the logs of most members is *established*, and then meets
-//! only members and the node that it invites.
+//! only members and the node that it invites. A node can be added to a group only if it has neither the state nor the members
+//! of another one.
 //!
 //! # Why this is safe
 //!
@@ -229,6 +230,10 @@ impl Handshake {
     fn report(&self, peer: NodeId, log: Incarnation, why: &Mismatch, address: Option<&str>) {
         // The news that a peer's log has got an ID can overtake its own hello. If it really has none, it says so itself.
         if !log.has_id() && matches!(why, Mismatch::LostLog { member, .. } if *member == peer) {
+            return;
+        }
+        // A node that has dialled itself reports that at the dialling end.
+        if log.has_id() && (peer, log) == (self.me(), self.identity().log) {
             return;
         }
         let place = address.map_or(String::new(), |address| {

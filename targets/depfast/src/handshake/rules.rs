@@ -133,12 +133,13 @@ impl Meeting<'_> {
     fn wrong_log(&self) -> Option<Mismatch> {
         let (member, epoch) = (self.own.id, self.own_log().epoch);
         let known = self.other_log().filter(|known| known.epoch >= epoch)?;
-        Some(if !self.peer.identity.members.contains(&member) {
-            Mismatch::OtherGroup
-        } else if known.epoch > epoch && self.are_related() {
-            Mismatch::Replaced { member }
-        } else {
-            Mismatch::LostLog { member, known }
+        let is_member = self.peer.identity.members.contains(&member);
+        Some(match (is_member, self.are_related()) {
+            (false, false) => Mismatch::OtherGroup,
+            // It is being added under the ID of a former member.
+            (false, true) => Mismatch::Unconfirmed { member },
+            (true, true) if known.epoch > epoch => Mismatch::Replaced { member },
+            (true, _) => Mismatch::LostLog { member, known },
         })
     }
 
@@ -173,7 +174,11 @@ impl Meeting<'_> {
         let mut third = self
             .common_logs()
             .filter(|(id, ..)| ![own.id, peer.id].contains(id));
-        if third.any(|(_, own, theirs)| own.epoch == theirs.epoch)
+        let has_members = !own.identity.members.is_empty();
+        let is_joining = !has_members || !peer.identity.members.contains(&own.id);
+        let is_taken = own.identity.has_history || (has_members && !own.identity.lists(peer.id));
+        if (is_joining && peer.identity.lists(own.id) && is_taken)
+            || third.any(|(_, own, theirs)| own.epoch == theirs.epoch)
             || (peer.is_established() && !peer.identity.lists(own.id))
         {
             return Some(Mismatch::OtherGroup);

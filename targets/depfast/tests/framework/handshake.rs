@@ -124,3 +124,26 @@ fn each_mismatch_is_refused_and_logged_once_at_both_ends() {
         assert!(is_right, "case {number}: {said:?}");
     }
 }
+
+#[test]
+fn only_a_node_without_another_group_can_be_added() {
+    for (members, has_history, is_added) in [
+        (&[][..], false, true),
+        (&[1, 2, 3], false, true),
+        (&[], true, false),
+        (&[1, 2, 3], true, false),
+        (&[2], false, false),
+        (&[2, 5, 6], false, false),
+    ] {
+        let (mut leader, mut new) = (member(10, &[(3, 30)]), member(20, &[]));
+        leader.members.remove(&TWO);
+        leader.invited = Some((TWO, 0));
+        new.members = members.iter().copied().map(NodeId).collect();
+        new.has_history = has_history;
+        assert_eq!(
+            refusal(leader, TWO, new).is_none(),
+            is_added,
+            "{members:?}, {has_history}"
+        );
+    }
+}

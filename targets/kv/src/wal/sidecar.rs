@@ -28,19 +28,15 @@ impl<T: Wire + Clone + Default + PartialEq + 'static> Sidecar<T> {
     ///
     /// Fails on a disk error.
     pub async fn open(env: &Env, name: &'static str) -> io::Result<Self> {
-        Self::open_or_create(env, name, async { Ok(T::default()) }).await
+        Self::open_or_create(env, name, T::default()).await
     }
 
-    /// Reads the value. If there is none, it awaits `first`, and returns when that value is durable.
+    /// Reads the value. If there is none, it writes `first`, and returns when that is durable.
     ///
     /// # Errors
     ///
-    /// Fails on a disk error, or if `first` fails.
-    pub async fn open_or_create(
-        env: &Env,
-        name: &'static str,
-        first: impl Future<Output = io::Result<T>>,
-    ) -> io::Result<Self> {
+    /// Fails on a disk error.
+    pub async fn open_or_create(env: &Env, name: &'static str, first: T) -> io::Result<Self> {
         let bytes = match env.disk().open_existing(name).wait("read sidecar").await {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Bytes::new(),
             file => file?.read(0, 2 * SLOT_BYTES).wait("read sidecar").await?,
@@ -49,7 +45,7 @@ impl<T: Wire + Clone + Default + PartialEq + 'static> Sidecar<T> {
         let (mut version, mut stored) = match slots.max_by_key(|slot| slot.0) {
             Some(slot) => slot,
             None => {
-                let slot = (0, first.await?);
+                let slot = (0, first);
                 if slot.1 != T::default() {
                     write(env, name, &mut None, &slot).await?;
                 }

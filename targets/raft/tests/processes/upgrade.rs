@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use testkit::process::{Release, TestLoad, increment, pause};
+use testkit::process::{DEFAULTS, Group, Release, TestLoad, increment, pause};
 
 use crate::group::JOINS;
 
@@ -48,14 +48,7 @@ fn a_new_leader_writes_only_what_every_member_can_read() {
 fn a_lost_log_is_noticed_in_a_mixed_group() {
     let Some(old) = release("0.3.0") else { return };
     let mut group = old.group();
-    // The rosters spread in the background.
-    let is_listed = |id| {
-        let roster = std::fs::read(group.data(id).join("raft.roster")).unwrap_or_default();
-        roster.chunks(4096).any(|slot| slot.get(8) == Some(&3))
-    };
-    while !(0..3).all(is_listed) {
-        pause();
-    }
+    wait_for_rosters(&group);
     group.lose_disk(2);
     group.members.push(group.members[2].clone());
     group.start_with(3, JOINS);
@@ -73,4 +66,30 @@ fn a_lost_log_is_noticed_in_a_mixed_group() {
     increment(&group, 2);
     group.start_replica(2);
     group.expect_said(2, "member 2 does not have the log");
+}
+
+/// Member 2 first runs while the others are downgraded, so it knows their logs without their IDs.
+#[test]
+fn a_group_that_was_downgraded_can_be_upgraded_again() {
+    let Some(old) = release("0.3.0") else { return };
+    let mut group = Group::stopped(tempfile::tempdir().unwrap(), 3, &DEFAULTS);
+    (0..2).for_each(|id| group.start_replica(id));
+    increment(&group, 1);
+    (0..2).for_each(|id| group.kill(id));
+    (0..3).for_each(|id| old.start(&mut group, id));
+    wait_for_rosters(&group);
+    (0..3).for_each(|id| group.kill(id));
+    (1..3).for_each(|id| group.start_replica(id));
+    increment(&group, 2);
+}
+
+/// Version 0.3.0 spreads and writes its rosters in the background.
+fn wait_for_rosters(group: &Group) {
+    let is_complete = |id| {
+        let roster = std::fs::read(group.data(id).join("raft.roster")).unwrap_or_default();
+        roster.chunks(4096).any(|slot| slot.get(8) == Some(&3))
+    };
+    while !(0..3).all(is_complete) {
+        pause();
+    }
 }

@@ -140,3 +140,25 @@ fn a_founder_that_was_wiped_and_cut_off_stops_when_a_peer_reaches_it() -> Result
     scene.read()?;
     scene.check_history()
 }
+
+#[test]
+fn reusing_an_id_correctly_causes_no_warning() -> Result<(), String> {
+    // With such short messages, the learner dials the members of the past while it catches up.
+    let setup = Setup {
+        spares: 1,
+        message_bytes: 1,
+        ..Setup::of(3)
+    };
+    let (mut scene, id) = (Scene::new(1, &setup), ReplicaId(4));
+    scene.write(1)?;
+    scene.change(id)?;
+    scene.change(id)?;
+    (2..40).try_for_each(|value| scene.write(value))?;
+    scene.sim.swap_files(id, shelf(id));
+    scene.cluster.start_replica(id);
+    scene.invariants.forget(id);
+    scene.change(id)?;
+    scene.run(4 * SECOND)?;
+    assert_eq!(scene.sim.warnings(), []);
+    Ok(())
+}
