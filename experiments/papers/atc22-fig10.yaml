@@ -97,7 +97,7 @@ figures:
         - There a fault is compared with other runs, here with the same servers while they do not have it.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
         - A pilot here with slow followers waits for its turn while the other pilot's proposal can be on its way, and does not wait for one whose proposals are stale.
-        - While its followers lag, a pilot here waits up to 1 ms for a batch to reach its usual size.
+        - While its followers lag, a pilot here waits up to 3 ms for a batch to reach its usual size.
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
         - At the quick scale the reference is measured before it switches its fast takeover on, unless a pilot is slow.
         - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota.

@@ -9,6 +9,10 @@
 /// The weight of a new batch in the moving average. It forgets a load that has ended within some dozens of batches.
 const SMOOTHING: f64 = 1.0 / 16.0;
 
+/// From this many commands in a batch on, a pilot has so many clients that it always has something to propose, and
+/// the CPU time of small batches costs them more than waiting does.
+const BUSY: f64 = 8.0;
+
 /// The moving average of the commands in a pilot's batches.
 #[derive(Debug, Default)]
 pub(crate) struct BatchTarget(f64);
@@ -16,6 +20,10 @@ pub(crate) struct BatchTarget(f64);
 impl BatchTarget {
     pub(crate) fn is_reached(&self, commands: u64) -> bool {
         commands as f64 >= self.0.floor()
+    }
+
+    pub(crate) const fn is_busy(&self) -> bool {
+        self.0 >= BUSY
     }
 
     /// Records a batch. One that was held back can only lower the target, which would otherwise keep raising itself.

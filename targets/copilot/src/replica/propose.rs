@@ -15,6 +15,9 @@
 //! Nor is a proposal expected of a pilot that has fallen behind the followers, so a full batch then waits only for the votes on
 //! the previous one.
 //!
+//! Those estimates are too short for a busy pilot, which may be out of CPU time. But such a pilot always has commands, so its
+//! proposal is on its way however long it takes. Busy pilots also wait longer for their batches to fill.
+//!
 //! These rules decide only when a proposal is made, which safety does not depend on. Every wait has a time limit.
 
 use std::rc::Rc;
@@ -26,7 +29,7 @@ use super::Copilot;
 use super::batch_target::BatchTarget;
 use super::pilot::WalPosition;
 use super::state::{CopilotState, Pilot};
-use crate::batch::BatchBuilder;
+use crate::batch::{Batch, BatchBuilder};
 use crate::core::{Index, PilotRole, Proposal, View};
 
 /// After this many proposals in a row the other pilot counts as silent, and only the time since the last proposal is waited for.
@@ -35,14 +38,28 @@ const SILENT: u64 = 3;
 const MAX_TURN_WAIT: u32 = 20;
 /// The followers lag if they have not voted on this many proposals. Prompt ones are at most one or two behind.
 const MIN_FOLLOWER_LAG: u64 = 3;
+/// For how many batching times a busy pilot with lagging followers waits for its batch to fill.
+const MAX_FILL_WAIT: u32 = 3;
 
 impl Pilot {
     /// Until when the queued commands wait at least, unless a message or a command arrives before then.
     fn proposal_due(&self, now: Instant, batching: Duration, has_forwarded: bool) -> Instant {
         match self.ball {
-            Some(since) if self.fills_batches() && !self.has_full_batch() => since + batching,
+            Some(since) if self.fills_batches() && !self.has_full_batch() => {
+                if self.batch_target.is_busy() && self.other_batches.is_busy() {
+                    since.max(self.queued_since) + batching * MAX_FILL_WAIT
+                } else {
+                    since + batching
+                }
+            }
             Some(since) => since,
-            None if self.is_alone() && self.voted_at.is_some() && self.has_full_batch() => now,
+            None if self.is_alone()
+                && self.voted_at.is_some()
+                && self.has_full_batch()
+                && !self.batch_target.is_busy() =>
+            {
+                now
+            }
             None if self.unanswered >= SILENT => self.may_propose_at,
             None => {
                 let earliest = self.may_propose_at.max(self.queued_since + batching);
@@ -51,6 +68,9 @@ impl Pilot {
                     return earliest;
                 }
                 let latest = earliest + batching * MAX_TURN_WAIT;
+                if self.other_batches.is_busy() && self.followed < self.last_proposed {
+                    return latest;
+                }
                 self.ball_expected_by(batching, has_forwarded)
                     .map_or(latest, |expected| expected.clamp(earliest, latest))
             }
@@ -92,6 +112,7 @@ impl Copilot {
         state.pilots[role] = Some(Pilot {
             queue: BatchBuilder::default(),
             batch_target: BatchTarget::default(),
+            other_batches: BatchTarget::default(),
             ball: (role == PilotRole::Pilot).then(|| self.env.now()),
             unanswered: 0,
             followed: view.start.previous(),
@@ -246,10 +267,18 @@ impl Copilot {
     /// Gives the ball to a pilot, because the other one has proposed with this dependency.
     ///
     /// If two proposals have crossed, the copilot does not get it. With a ball each they would go on conflicting.
-    pub(crate) fn take_ball(&self, state: &mut CopilotState, role: PilotRole, dep: Index) {
+    pub(crate) fn take_ball(
+        &self,
+        state: &mut CopilotState,
+        role: PilotRole,
+        dep: Index,
+        batch: &Batch,
+    ) {
         let Some(pilot) = &mut state.pilots[role] else {
             return;
         };
+        let commands = batch.groups().map(|group| u64::from(group.count)).sum();
+        pilot.other_batches.record(commands, false);
         // A distant pilot sends a steady stream of proposals without taking turns. It is measured against the followers,
         // because on a network that is slow for all, each pilot would otherwise count the other as silent for ever.
         let is_stale = dep.0 + SILENT <= pilot.followed.0;

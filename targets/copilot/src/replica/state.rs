@@ -52,6 +52,8 @@ pub(crate) struct Pilot {
     /// Commands that wait to be proposed.
     pub(crate) queue: BatchBuilder,
     pub(crate) batch_target: BatchTarget,
+    /// The usual size of the other pilot's batches.
+    pub(crate) other_batches: BatchTarget,
     /// Since when it has the ball, which it gets when the other pilot proposes and loses when it proposes itself.
     pub(crate) ball: Option<Instant>,
     /// The number of proposals since the last one of the other pilot that was not stale.
