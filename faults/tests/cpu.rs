@@ -15,7 +15,7 @@ use common::{
 };
 use depbench_faults::{Effect, Fault, FaultError, HelperProgram, Reading};
 use node::cgroup::{Child, Scope};
-use testkit::process::MachineLock;
+use testenv::MachineLock;
 
 const TENTH: &str = "{cpu.quota: {share: 10%}}";
 

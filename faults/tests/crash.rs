@@ -18,7 +18,7 @@ use node::facts::Facts;
 use node::journal::heal;
 use node::tool::Tool;
 use serde_json::{Value, json};
-use testkit::process::MachineLock;
+use testenv::MachineLock;
 
 /// An injecting process, and the line in which it reported the injection.
 struct Agent {

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use common::{Rig, assert_not_injected, has_disks, in_a_mount_namespace, shell, wait_for};
 use node::cgroup::{Child, Hierarchies};
-use testkit::process::MachineLock;
+use testenv::MachineLock;
 
 /// Moves the processes in the server's cgroups to the base of each hierarchy, and removes those cgroups.
 fn remove_underneath(rig: &Rig) {

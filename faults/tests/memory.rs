@@ -11,7 +11,7 @@ use common::{
 use depbench_faults::{Effect, Fault};
 use nix::sys::statfs::{TMPFS_MAGIC, statfs};
 use node::cgroup::{CgroupMode, CgroupStat, Child, Hierarchies, Scope};
-use testkit::process::MachineLock;
+use testenv::MachineLock;
 
 /// Whether a test that is about one version of cgroups can run.
 fn has_version(test: &str, version: CgroupMode) -> bool {

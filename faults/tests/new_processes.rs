@@ -16,7 +16,7 @@ use nix::sys::signal::Signal;
 use node::cgroup::Child;
 use node::identity::ProcessId;
 use node::procfs::{ProcessSample, ProcessTree};
-use testkit::process::MachineLock;
+use testenv::MachineLock;
 
 /// Starts a server again in the group of the node, if that has one.
 #[derive(Clone)]

@@ -19,7 +19,7 @@ use depbench_workloads::{
 use history::{Linearizability, StepLimit, check};
 use results::{ErrorKind, OpKind};
 use support::{Running, Server, job, run, run_while, sleep};
-use testkit::process::reserve_address;
+use testenv::reserve_address;
 use vocab::ids::Phase;
 use vocab::time::Monotonic;
 use vocab::units::{Bytes, Share, Span};

@@ -15,7 +15,7 @@ use depbench_workloads::{
 use history::{Linearizability, StepLimit, check};
 use results::{ErrorKind, OpKind};
 use support::{Reported, Running, Server, job, run, run_while, sleep, small};
-use testkit::process::reserve_address;
+use testenv::reserve_address;
 use vocab::ids::Phase;
 use vocab::units::{Share, Span};
 

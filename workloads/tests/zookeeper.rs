@@ -17,7 +17,7 @@ use depbench_workloads::{
 use history::{Linearizability, StepLimit, check};
 use results::{ErrorKind, OpKind, Ops};
 use support::{Running, Server, job, run, run_while, sleep};
-use testkit::process::reserve_address;
+use testenv::reserve_address;
 use vocab::units::{Bytes, Share, Span};
 
 /// The class path, with Debian's ZooKeeper and a logging backend.

@@ -6,7 +6,8 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use targets::{DepfastCopilot, DepfastRaft, TargetSpec};
-use testkit::process::{Client, reserve_address};
+use testenv::reserve_address;
+use testkit::process::Client;
 use vocab::ids::Role;
 
 use crate::support::lab::Lab;

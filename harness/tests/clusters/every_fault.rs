@@ -3,7 +3,7 @@
 use depbench::experiment::from_text;
 use faults::{Availability, FaultType, Topology, available};
 use node::facts::Facts;
-use testkit::process::MachineLock;
+use testenv::MachineLock;
 
 use crate::support::lab::{LIGHT, Lab};
 use crate::support::leftovers::{pids, texts};

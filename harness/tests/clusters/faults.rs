@@ -11,7 +11,7 @@ use faults::{Availability, LatencyNeeds, Reading, Site, available, effect, resid
 use futures_util::future::join_all;
 use nix::sys::signal::Signal;
 use results::ProbeMoment;
-use testkit::process::MachineLock;
+use testenv::MachineLock;
 use vocab::units::Span;
 
 use crate::support::state::TestState;

@@ -394,7 +394,7 @@ fn alerts_have_the_same_fields() {
 fn raft_reads_released_data() {
     let lab = Lab::new("raft");
     unpack("raft", &lab);
-    let [peer, client] = [(); 2].map(|()| testkit::process::reserve_address());
+    let [peer, client] = [(); 2].map(|()| testenv::reserve_address());
     let member = format!("--member=1={peer},{client}");
     // The stored data contains the old peer address, so the listening address must be overridden.
     let listen = format!("--peer-listen={peer}");

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use node::journal::{Journal, NodeRef, Undo};
-use testkit::process::MachineLock;
+use testenv::MachineLock;
 
 use crate::support::lab::Lab;
 use crate::support::leftovers::{self, Leftovers, pids, texts};

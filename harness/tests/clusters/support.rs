@@ -24,7 +24,7 @@ use depbench::cluster::spec::{DiskSpec, LocalSpec, ModeSpec};
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
 use node::facts::{Facts, IsolationSupport};
-use testkit::process::MachineLock;
+use testenv::MachineLock;
 use vocab::ids::NodeName;
 use vocab::units::Bytes;
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use testkit::process::MachineLock;
+use testenv::MachineLock;
 
 use crate::support::lab::{Lab, MAX_ATTEMPTS, report_repeat};
 use crate::support::program::Program;

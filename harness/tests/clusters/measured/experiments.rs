@@ -9,7 +9,7 @@ use results::{
     EventKind, HistoryVerdict, ProbeMoment, ProbeReading, SampleScope, TrialDir, TrialEvent,
     Validity,
 };
-use testkit::process::MachineLock;
+use testenv::MachineLock;
 use vocab::ids::Phase;
 
 use crate::runs::{assert_figures, rows};

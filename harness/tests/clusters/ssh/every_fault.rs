@@ -1,7 +1,7 @@
 //! Every fault that this kernel can do, on machines over SSH.
 
 use faults::Topology;
-use testkit::process::MachineLock;
+use testenv::MachineLock;
 
 use super::hosts::Hosts;
 use crate::every_fault::{experiment, inject_all, possible};

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use testkit::process::MachineLock;
+use testenv::MachineLock;
 
 use super::hosts::Hosts;
 use crate::support::lab::LIGHT;

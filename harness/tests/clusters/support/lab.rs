@@ -7,7 +7,7 @@ use std::process::Command;
 
 use results::{RunDir, Validity};
 use tempfile::TempDir;
-use testkit::process::MachineLock;
+use testenv::MachineLock;
 
 use super::leftovers::{self, Leftovers};
 use super::program::{Ended, Program};

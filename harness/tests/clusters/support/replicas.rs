@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use targets::TargetSpec;
-use testkit::process::reserve_address;
+use testenv::reserve_address;
 use tokio::time::timeout;
 use vocab::ids::Role;
 

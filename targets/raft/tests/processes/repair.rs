@@ -9,7 +9,8 @@ use std::{fs, thread};
 
 use depfast::real;
 use depfast_raft::{Config, MemberEndpoints, ReplicaId, ServeError, run};
-use testkit::process::{Group, pause, reserve_address};
+use testenv::reserve_address;
+use testkit::process::{Group, pause};
 
 use crate::{QUICK, expect_all, write};
 

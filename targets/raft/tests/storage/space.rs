@@ -306,7 +306,7 @@ fn a_replica_whose_log_fills_the_disk_makes_space() {
         println!("skipped: mounting a small file system needs more rights ({error})");
         return;
     }
-    let free = || testkit::process::reserve_address().to_string();
+    let free = || testenv::reserve_address().to_string();
     let (peer, client) = (free(), free());
     let address = client.clone();
     let members = BTreeMap::from([(NODE, MemberEndpoints { peer, client })]);

@@ -79,7 +79,7 @@ impl Group {
 
     /// Reserves the addresses of a group, and starts no replica.
     pub fn stopped(directory: TempDir, size: usize, options: &impl Display) -> Self {
-        let address = || super::reserve_address().to_string();
+        let address = || testenv::reserve_address().to_string();
         let members = (0..size)
             .map(|_| MemberEndpoints {
                 peer: address(),

@@ -4,14 +4,10 @@ mod catch_up;
 mod client;
 mod group;
 mod load;
-mod lock;
-mod ports;
 mod release;
 
 pub use catch_up::measure_catch_up;
 pub use client::Client;
 pub use group::{DEFAULTS, Group, become_replica_if_asked, pause};
 pub use load::{TestLoad, under_load};
-pub use lock::MachineLock;
-pub use ports::reserve_address;
 pub use release::{Release, increment};

@@ -7,6 +7,7 @@
 use std::io::ErrorKind;
 use std::os::linux::net::SocketAddrExt as _;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
+use std::time::Duration;
 
 /// Exclusive use of a named resource, until this value is dropped.
 #[must_use]
@@ -21,7 +22,7 @@ impl MachineLock {
             if let Some(lock) = Self::try_acquire(resource) {
                 return lock;
             }
-            super::pause();
+            std::thread::sleep(Duration::from_millis(25));
         }
     }
 
