@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::TrialId;
 
 use crate::Assertion;
+use crate::record::string_enum;
 use crate::sheet::Sheet;
 use crate::stats::{BoundVerdict, Cause};
-use crate::string_enum::string_enum;
 
 pub use overview::Overview;
 pub use words::FindingGroup;

@@ -8,9 +8,9 @@ use vocab::ids::Phase;
 
 pub use failures::{FailureComparison, FailureCount};
 
+use crate::record::string_enum;
 use crate::record::{OpKind, Ops};
 use crate::stats::{Bound, BoundVerdict, PhaseSummary, Ratio, TrialAnalysis};
-use crate::string_enum::string_enum;
 
 string_enum! {
     /// What the candidate is against the reference. Of several metrics, the one that is last here speaks for all.

@@ -21,7 +21,7 @@ pub use inference::{Inference, Quorum};
 pub use suspicion::{Support, Suspicion};
 pub use words::{DurabilityCheck, Statement};
 
-use crate::string_enum::string_enum;
+use crate::record::string_enum;
 use crate::{OpKind, WaitEdge, WaitGraph, WaitNode};
 
 /// A set of members.

@@ -29,21 +29,17 @@ mod columns;
 mod comparison;
 mod csv_export;
 mod disk;
-mod environment;
 mod error;
 mod expect;
 pub mod explain;
 pub mod figure;
 mod metric;
-pub mod record;
 pub mod regression;
 mod search;
 pub mod sheet;
 pub mod stats;
 mod stopping;
-mod string_enum;
 pub mod table;
-mod wall_text;
 pub mod windows;
 
 pub use analysis::Analysis;
@@ -52,7 +48,6 @@ pub use candidate::{CandidateComparison, CandidateMetric};
 pub use comparison::{ComparisonOutcome, FailureComparison, FailureCount};
 pub use csv_export::write_tables;
 pub use disk::{RunDir, TrialDir, TrialWriter, replace_file};
-pub use environment::{Environment, Machine, NodeClock, NodeEnvironment, ProgramVersion};
 pub use error::ResultsError;
 pub use expect::{Absence, AbsenceResult, ExpectEntry, Expectation, ExpectationResult, Limit};
 pub use metric::Metric;
@@ -63,5 +58,7 @@ pub use record::{
     TrialRecord, TrialSetup, TrialState, Validity, WaitCount, WaitEdge, WaitGraph, WaitNode,
     WindowRecord, WindowSeries,
 };
+pub use record::{Environment, Machine, NodeClock, NodeEnvironment, ProgramVersion};
+pub use records as record;
 pub use search::{Search, SearchAnswer, SearchPoint};
 pub use stopping::{Blocks, Goal, StoppingRule};

@@ -38,7 +38,6 @@ mod fault_activity;
 pub(crate) mod interference;
 mod locality;
 mod lost_time;
-mod median_range;
 mod operation;
 mod paired;
 mod phase;
@@ -62,15 +61,14 @@ pub use diagnosis::{
 pub use effects::{Effects, Outage, Recovery};
 pub use estimate::Estimate;
 pub(crate) use estimate::TrialValues;
-pub use fault_activity::tolerated_overhang;
 pub use interference::{Interference, InterferenceSource};
 pub use locality::{HealthyNodes, Locality, Resource};
-pub use median_range::MedianRange;
-pub(crate) use paired::p99_ms;
+
 pub use paired::{
     Gap, HELD_PAIRS, LastingEffect, Outlasting, PairedRatios, Reading, WindowChoice, WindowLog,
     WindowPair,
 };
+pub(crate) use paired::{p99_ms, summarise_window};
 pub use phase::{PhaseSummary, Quantiles};
 pub use ratio::{Average, Looks, Pair, Ratio};
 pub use resource_loss::{LimitedResource, ResourceLoss};
@@ -80,4 +78,5 @@ pub use trial::TrialAnalysis;
 pub use trial_data::{TimeSlot, TrialData};
 pub use turns::Turn;
 
-pub use crate::record::{Ops, WindowSummary};
+pub use records::{Ops, WindowSummary, tolerated_overhang};
+pub use vocab::numbers::MedianRange;

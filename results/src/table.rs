@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use vocab::ids::Phase;
+pub use vocab::numbers::significant;
 
 use crate::analysis::Analysis;
 use crate::answer::worst_first;
@@ -243,15 +244,5 @@ pub(crate) fn about(time: Duration) -> String {
         seconds if seconds < 120.0 => format!("{seconds:.0} s"),
         seconds if seconds < 7200.0 => format!("{:.0} min", seconds / 60.0),
         seconds => format!("{:.0} h", seconds / 3600.0),
-    }
-}
-
-/// Formats a value with about three significant digits, which is the precision of latencies.
-pub fn significant(value: f64) -> String {
-    match value.abs() {
-        size if size >= 100.0 => format!("{value:.0}"),
-        size if size >= 10.0 => format!("{value:.1}"),
-        size if size >= 1.0 => format!("{value:.2}"),
-        _ => format!("{value:.3}"),
     }
 }

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::sync::mpsc::channel;
 use std::time::Duration;
 
-use results::{Latency, OpKind};
+use records::{Latency, OpKind};
 use vocab::ids::Phase;
 use vocab::units::{Rate, Span};
 

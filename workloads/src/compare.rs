@@ -15,8 +15,8 @@ use nix::sched::{CpuSet, sched_setaffinity};
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::TimeValLike as _;
 use nix::unistd::Pid;
-use results::stats::MedianRange;
 use vocab::ids::Phase;
+use vocab::numbers::MedianRange;
 use vocab::units::Span;
 
 use crate::clock;

@@ -7,7 +7,7 @@ use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use history::Operation;
-use results::{ErrorKind, Interval};
+use records::{ErrorKind, Interval};
 use serde::{Deserialize, Serialize};
 use vocab::time::{Monotonic, TrialTime, Wall};
 

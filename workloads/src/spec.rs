@@ -185,7 +185,7 @@ impl Workload {
         self.with_ycsb_expanded()
             .kinds()
             .iter()
-            .any(|kind| *kind != results::OpKind::Write)
+            .any(|kind| *kind != records::OpKind::Write)
     }
 
     /// Returns the fields whose values only depbench's built-in clients support.

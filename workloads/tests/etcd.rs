@@ -17,7 +17,7 @@ use depbench_workloads::{
     ReadBack, Tls, User, Workload, read_back,
 };
 use history::{Linearizability, StepLimit, check};
-use results::{ErrorKind, OpKind};
+use records::{ErrorKind, OpKind};
 use support::{Running, Server, job, run, run_while, sleep};
 use testenv::reserve_address;
 use vocab::ids::Phase;

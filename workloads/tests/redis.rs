@@ -13,7 +13,7 @@ use depbench_workloads::{
     Workload, read_back, run_worker,
 };
 use history::{Linearizability, StepLimit, check};
-use results::{ErrorKind, OpKind};
+use records::{ErrorKind, OpKind};
 use support::{Reported, Running, Server, job, run, run_while, sleep, small};
 use testenv::reserve_address;
 use vocab::ids::Phase;

@@ -15,7 +15,7 @@ use depbench_workloads::{
     NoticeKind, Workload,
 };
 use history::{Linearizability, StepLimit, check};
-use results::{ErrorKind, OpKind, Ops};
+use records::{ErrorKind, OpKind, Ops};
 use support::{Running, Server, job, run, run_while, sleep};
 use testenv::reserve_address;
 use vocab::units::{Bytes, Share, Span};

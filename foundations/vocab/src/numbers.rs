@@ -1,3 +1,5 @@
+//! Summarises and rounds measured numbers.
+
 /// The median and range of the values of several trials. An infinite latency means that requests were not served.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct MedianRange {
@@ -26,7 +28,7 @@ impl MedianRange {
 }
 
 /// Returns a quantile of sorted values, with linear interpolation.
-pub(super) fn quantile(sorted: &[f64], at: f64) -> Option<f64> {
+pub fn quantile(sorted: &[f64], at: f64) -> Option<f64> {
     let last = sorted.len().checked_sub(1)?;
     let position = at.clamp(0.0, 1.0) * last as f64;
     let (low, high) = (position.floor() as usize, position.ceil() as usize);
@@ -39,6 +41,16 @@ pub(super) fn quantile(sorted: &[f64], at: f64) -> Option<f64> {
         low + (high - low) * part
     };
     Some(between)
+}
+
+/// Formats a value with about three significant digits, which is the precision of latencies.
+pub fn significant(value: f64) -> String {
+    match value.abs() {
+        size if size >= 100.0 => format!("{value:.0}"),
+        size if size >= 10.0 => format!("{value:.1}"),
+        size if size >= 1.0 => format!("{value:.2}"),
+        _ => format!("{value:.3}"),
+    }
 }
 
 #[cfg(test)]

@@ -102,7 +102,7 @@ pub struct NodeClock {
 
 impl Environment {
     /// How many CPUs a node can use: its budget, else those that it is pinned to, else those of its machine.
-    pub(crate) fn cpus_of(&self, node: &NodeName) -> Option<f64> {
+    pub fn cpus_of(&self, node: &NodeName) -> Option<f64> {
         let node = self.nodes.iter().find(|entry| entry.node == *node)?;
         if let Some(budget) = &node.budget {
             return budget.split_once("cpu")?.0.parse().ok();

@@ -3,7 +3,7 @@ use vocab::time::{TrialTime, Wall};
 
 use serde::{Deserialize, Serialize};
 
-use crate::string_enum::string_enum;
+use crate::string_enum;
 
 string_enum! {
     /// What happened.

@@ -1,6 +1,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use vocab::ids::Phase;
@@ -8,7 +9,7 @@ use vocab::time::TrialTime;
 use vocab::units::Span;
 
 use super::Latency;
-use crate::string_enum::string_enum;
+use crate::string_enum;
 
 string_enum! {
     /// A kind of operation, as the clients see it.
@@ -35,24 +36,6 @@ pub enum Ops {
 }
 
 const ALL_KINDS: &str = "all";
-
-/// A kind of operation with fewer successes in the baseline is too rare to have a throughput and percentiles of its own.
-const MIN_JUDGED_REQUESTS: u64 = 10;
-
-impl Ops {
-    /// Returns the operations to judge: the total, followed by each kind in a mixed load that is frequent enough.
-    /// `kinds` has the number of successes of each kind in the baseline.
-    pub(crate) fn judged(kinds: impl Iterator<Item = (Ops, u64)>) -> Vec<Ops> {
-        let kinds = Vec::from_iter(kinds.filter(|(kind, _)| *kind != Ops::All));
-        let each = kinds
-            .iter()
-            .filter(|(_, served)| kinds.len() > 1 && *served >= MIN_JUDGED_REQUESTS);
-        [Ops::All]
-            .into_iter()
-            .chain(each.map(|(kind, _)| *kind))
-            .collect()
-    }
-}
 
 impl From<OpKind> for Ops {
     fn from(kind: OpKind) -> Ops {
@@ -118,7 +101,7 @@ string_enum! {
 
 impl ErrorKind {
     /// Returns all kinds except `Unknown`.
-    pub(crate) fn known() -> impl Iterator<Item = ErrorKind> {
+    pub fn known() -> impl Iterator<Item = ErrorKind> {
         let all = ErrorKind::ALL.into_iter();
         all.filter(|kind| *kind != ErrorKind::Unknown)
     }
@@ -247,7 +230,15 @@ impl<L> Interval<L> {
     }
 
     /// Returns `number` only if failures are reported in full detail, as depbench's own clients do.
-    pub(crate) fn if_detailed(&self, number: u64) -> Option<u64> {
+    pub fn if_detailed(&self, number: u64) -> Option<u64> {
         (self.failures == FailureDetail::Reasons).then_some(number)
     }
+}
+
+/// How much of an interval of this length may lie outside of the phase or the fault that it is counted for.
+///
+/// It is a quarter of an interval of up to a second. A quarter of the ten seconds between the lines of some load programs
+/// would make an outage look like a slowdown, so long intervals get only a twentieth.
+pub fn tolerated_overhang(length: Duration) -> Duration {
+    (length.min(Duration::from_secs(1)) / 4).max(length / 20)
 }

@@ -1,6 +1,7 @@
-//! The data that is recorded during a trial.
+//! The data that is recorded during a run. The load and the agents produce it, and `results` stores and judges it.
 
 mod canary;
+mod environment;
 mod event;
 mod interval;
 mod observation;
@@ -8,20 +9,28 @@ mod own_metric;
 mod probe;
 mod sample;
 mod slice;
+mod stopping;
+mod string_enum;
 mod trial;
 mod validity;
 mod waits;
+pub mod wall_text;
 mod window;
 
 pub use canary::CanaryReading;
+pub use environment::{Environment, Machine, NodeClock, NodeEnvironment, ProgramVersion};
 pub use event::{EventKind, TrialEvent};
-pub use interval::{ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures, OpKind, Ops};
+pub use interval::{
+    ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures, OpKind, Ops,
+    tolerated_overhang,
+};
 pub use latency::{Latency, LatencyError, SparseLatency};
 pub use observation::{Activity, MemberObservation, ThreadSamples, Traffic};
 pub use own_metric::OwnMetric;
 pub use probe::{ProbeMoment, ProbeReading};
-pub use sample::{NodeSample, SampleScope};
+pub use sample::{Counter, NodeSample, SampleScope};
 pub use slice::RequestSlice;
+pub use stopping::{Goal, StoppingRule};
 pub use trial::{
     AllowedExit, Crash, HistoryVerdict, LoadStart, Parameters, PhaseSpan, TrialRecord, TrialSetup,
     TrialState,

@@ -2,7 +2,7 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::{FaultName, NodeName};
 use vocab::time::TrialTime;
 
-use crate::string_enum::string_enum;
+use crate::string_enum;
 
 string_enum! {
     /// When a probe was read, relative to its fault.

@@ -2,7 +2,7 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::NodeName;
 use vocab::time::TrialTime;
 
-use crate::string_enum::string_enum;
+use crate::string_enum;
 
 string_enum! {
     /// What a sample adds up.
@@ -35,7 +35,8 @@ macro_rules! node_sample {
         }
 
         impl NodeSample {
-            pub(crate) const COUNTERS: &[Counter] =
+            /// All counters, in the order of their columns.
+            pub const COUNTERS: &[Counter] =
                 &[$((stringify!($counter), |sample| sample.$counter, |sample| &mut sample.$counter)),+];
 
             /// Creates a sample with all counters unset.
@@ -52,7 +53,7 @@ macro_rules! node_sample {
 }
 
 /// A counter's column name, getter and mutable accessor.
-pub(crate) type Counter = (
+pub type Counter = (
     &'static str,
     fn(&NodeSample) -> Option<u64>,
     fn(&mut NodeSample) -> &mut Option<u64>,

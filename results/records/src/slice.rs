@@ -49,12 +49,13 @@ impl RequestSlice {
         self.start.plus(self.length)
     }
 
-    pub(crate) fn middle(&self) -> TrialTime {
+    /// Returns the moment halfway through the slice.
+    pub fn middle(&self) -> TrialTime {
         self.start.plus(Span::from(self.length.duration() / 2))
     }
 
     /// Merges the following slice into this one.
-    pub(crate) fn extend(&mut self, next: &RequestSlice) {
+    pub fn extend(&mut self, next: &RequestSlice) {
         self.length = (self.length.duration() + next.length.duration()).into();
         self.ok += next.ok;
         self.timed_out += next.timed_out;

@@ -1,4 +1,5 @@
 /// Declares an enum whose variants have one name in both files and messages, with `Display`, `FromStr`, serde and `ALL`.
+#[macro_export]
 macro_rules! string_enum {
     (
         $(#[$doc:meta])*
@@ -44,4 +45,3 @@ macro_rules! string_enum {
         }
     };
 }
-pub(crate) use string_enum;

@@ -1,5 +1,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use vocab::ids::{FaultName, NodeName, Phase, TrialId};
@@ -170,6 +171,32 @@ pub struct TrialRecord {
 }
 
 impl TrialRecord {
+    /// Returns the time that counts towards `measure.total`, which is zero if the trial was interrupted or skipped as impossible.
+    pub fn time_spent(&self) -> Duration {
+        match self.invalid_cause() {
+            Some(InvalidCause::Incomplete | InvalidCause::Impossible) => Duration::ZERO,
+            _ => self.took(),
+        }
+    }
+
+    /// Returns the trial's start and end in nanoseconds of the wall clock.
+    pub fn span(&self) -> (i64, i64) {
+        let ended = match self.state {
+            TrialState::Complete { ended, .. } => ended,
+            TrialState::Incomplete => self.began,
+        };
+        (self.began.unix_nanos(), ended.unix_nanos())
+    }
+
+    /// Returns the trial's duration, including starting and stopping its servers. It is at least the length of the
+    /// phases, so that a wall clock that is set back cannot keep a measurement going.
+    pub fn took(&self) -> Duration {
+        let (began, ended) = self.span();
+        let took = Duration::from_nanos(ended.saturating_sub(began).max(0) as u64);
+        let phases = self.setup.phases.iter().map(|span| span.length.duration());
+        took.max(phases.fold(Duration::ZERO, Duration::saturating_add))
+    }
+
     /// Returns the trial's validity. An incomplete trial is invalid.
     pub fn validity(&self) -> Validity {
         match &self.state {

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::string_enum::string_enum;
+use crate::string_enum;
 
 string_enum! {
     /// Why a trial is invalid. If several things went wrong, it is the one that the reason names first.

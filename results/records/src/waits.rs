@@ -54,7 +54,7 @@ pub struct WaitCount {
 
 impl WaitGraph {
     /// The mean time of each label over all nodes, in milliseconds.
-    pub(crate) fn means_ms(&self) -> BTreeMap<String, f64> {
+    pub fn means_ms(&self) -> BTreeMap<String, f64> {
         let mut sums = BTreeMap::<_, (f64, f64)>::new();
         for wait in self
             .nodes

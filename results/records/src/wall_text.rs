@@ -4,13 +4,15 @@ use jiff::Timestamp;
 use serde::{Deserialize, Deserializer, Serializer};
 use vocab::time::Wall;
 
-pub(crate) fn format(wall: Wall) -> String {
+/// Writes a time as text.
+pub fn format(wall: Wall) -> String {
     Timestamp::from_nanosecond(i128::from(wall.unix_nanos()))
         .unwrap_or(Timestamp::UNIX_EPOCH)
         .to_string()
 }
 
-pub(crate) fn parse(text: &str) -> Result<Wall, String> {
+/// Reads a time, or says what is wrong with the text.
+pub fn parse(text: &str) -> Result<Wall, String> {
     let moment: Timestamp = text
         .parse()
         .map_err(|_| format!("`{text}` is not a time such as 2026-11-18T11:06:40.123Z"))?;

@@ -3,7 +3,7 @@
 use vocab::time::TrialTime;
 use vocab::units::Span;
 
-use crate::string_enum::string_enum;
+use crate::string_enum;
 
 string_enum! {
     /// Windows of one length. A trial goes on to a later series when the fault outlasts the windows of an earlier one.

@@ -12,11 +12,11 @@ pub(super) use windows::{read_slice, read_window, slice_columns, window_columns}
 
 use super::row_file::{RowFields, number_hint};
 use crate::columns::{Columns, milliseconds, number, or_empty};
+use crate::record::wall_text;
 use crate::record::{
     CanaryReading, ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures, NodeSample,
     OwnMetric, ProbeReading, TrialEvent,
 };
-use crate::wall_text;
 
 /// An interval this long suggests that a spreadsheet has misread `1.000` seconds as a thousand.
 const MAX_INTERVAL: Duration = Duration::from_secs(1000);

@@ -8,8 +8,8 @@ use super::atomic_file::{read_json, write_atomically, write_json};
 use super::text_file::read_text;
 use super::trial_dir::TrialDir;
 use super::trial_writer::TrialWriter;
-use crate::environment::Environment;
 use crate::error::ResultsError;
+use crate::record::Environment;
 use crate::record::{TrialRecord, TrialSetup};
 
 const EXPERIMENT: &str = "experiment.yaml";

@@ -21,8 +21,8 @@ pub use self::verdict::{ClaimComparison, ClaimResult, ClaimTally, ClaimVerdict};
 use super::{Metric, labels};
 use crate::expect::Expectation;
 use crate::record::Parameters;
+use crate::record::string_enum;
 use crate::stats::Bound;
-use crate::string_enum::string_enum;
 
 /// A statement of a publication. Unless a field says otherwise, it bounds what the faults do to each cell that it selects.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -10,8 +10,8 @@ use super::{
     PanelKind, PanelSpec, proofs, published, waits,
 };
 use crate::disk::RunDir;
-use crate::environment::Environment;
 use crate::error::ResultsError;
+use crate::record::Environment;
 use crate::record::{Parameters, WaitGraph};
 use crate::sheet::Sheet;
 use crate::stats::{CellAnalysis, Starvation};

@@ -9,7 +9,7 @@ use vocab::units::Factor;
 use super::labels::{self, label_text};
 use super::{ClaimSpec, Metric, published};
 use crate::record::Parameters;
-use crate::string_enum::string_enum;
+use crate::record::string_enum;
 
 const MAX_PANELS: usize = 16;
 const MAX_CLAIMS: usize = 100;

@@ -8,9 +8,9 @@ use crate::assertion::Assertion;
 use crate::comparison::{ComparisonOutcome, FailureComparison};
 use crate::metric::Metric;
 use crate::record::Ops;
+use crate::record::string_enum;
 use crate::sheet::Sheet;
 use crate::stats::{Bound, BoundVerdict, Crashes, Looks};
-use crate::string_enum::string_enum;
 
 /// The comparison of a run B with a reference run A.
 #[derive(Debug, Clone, PartialEq)]

@@ -8,9 +8,9 @@ use super::MetricSamples;
 use crate::analysis::Analysis;
 use crate::comparison::{FailureCount, compared_phase};
 use crate::disk::{read_json, write_json};
-use crate::environment::Environment;
 use crate::error::ResultsError;
 use crate::metric::Metric;
+use crate::record::Environment;
 use crate::record::{OpKind, Ops};
 use crate::stats::{CellAnalysis, Crashes, Looks, looks};
 

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::RunMetrics;
-use crate::environment::Environment;
+use crate::record::Environment;
 
 impl RunMetrics {
     /// Lists the differences that make two runs incomparable: those in the machines, load, cluster, faults or phases.

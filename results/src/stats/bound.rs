@@ -30,7 +30,7 @@
 
 use super::ratio::Ratio;
 use crate::metric::Metric;
-use crate::string_enum::string_enum;
+use crate::record::string_enum;
 
 /// A one-sided limit on a ratio.
 #[derive(Debug, Clone, Copy, PartialEq)]

@@ -7,9 +7,9 @@ use vocab::units::Span;
 
 use super::cell::CellAnalysis;
 use super::interference::InterferenceSource;
-use super::median_range::MedianRange;
 use super::phase::PhaseSummary;
 use crate::record::Ops;
+use vocab::numbers::MedianRange;
 
 /// The share of a phase that must be left out before it is mentioned.
 const MIN_REPORTED_PART: f64 = 0.1;

@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 
 use vocab::ids::{CellId, Phase};
 
-use super::median_range::MedianRange;
+use super::operation::judged_operations;
 use super::paired::PairedRatios;
 use super::phase::{PhaseSummary, Quantiles};
 use super::ratio::{Looks, Ratio, TrialPair};
@@ -11,6 +11,7 @@ use super::trial::TrialAnalysis;
 use crate::expect::{AbsenceResult, ExpectationResult};
 use crate::metric::Metric;
 use crate::record::{HistoryVerdict, Ops, Parameters, TrialSetup};
+use vocab::numbers::MedianRange;
 
 /// All trials of a cell.
 #[derive(Debug, Clone, PartialEq)]
@@ -145,7 +146,7 @@ impl CellAnalysis {
             .phases
             .iter()
             .filter(|summary| summary.phase == Phase::Baseline);
-        Ops::judged(baseline.map(|summary| (summary.ops, summary.n / trials)))
+        judged_operations(baseline.map(|summary| (summary.ops, summary.n / trials)))
     }
 
     /// Returns the paired windows if `phase` is judged by them.

@@ -32,8 +32,8 @@ pub use late_service::{DeadComparison, LateService};
 use self::scene::Scene;
 use super::{Interference, PhaseSummary, TrialData};
 use crate::record::EventKind;
+use crate::record::string_enum;
 use crate::sheet::Sheet;
-use crate::string_enum::string_enum;
 
 string_enum! {
     /// Why a fault on some members reached the clients.

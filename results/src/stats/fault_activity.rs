@@ -8,15 +8,7 @@ use vocab::ids::{NodeName, Phase};
 use vocab::time::TrialTime;
 use vocab::units::Span;
 
-use crate::record::{EventKind, IntervalRow, TrialEvent, TrialRecord};
-
-/// How much of an interval of this length may lie outside of the phase or the fault that it is counted for.
-///
-/// It is a quarter of an interval of up to a second. A quarter of the ten seconds between the lines of some load programs
-/// would make an outage look like a slowdown, so long intervals get only a twentieth.
-pub fn tolerated_overhang(length: Duration) -> Duration {
-    (length.min(Duration::from_secs(1)) / 4).max(length / 20)
-}
+use crate::record::{EventKind, IntervalRow, TrialEvent, TrialRecord, tolerated_overhang};
 
 /// Faults are requested within milliseconds of a phase boundary, on either side of it, and last at least half a second.
 const PHASE_MARGIN: Span = Span::millis(250);

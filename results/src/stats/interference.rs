@@ -9,9 +9,9 @@ use vocab::time::TrialTime;
 
 use self::machine::{CounterSeries, disturbances};
 use super::trial_data::{TimeSlot, TrialData};
-use crate::environment::Environment;
 use crate::metric::Metric;
-use crate::string_enum::string_enum;
+use crate::record::Environment;
+use crate::record::string_enum;
 
 /// Interference counts if it lasted for this share of a phase. A lower share would withhold verdicts for brief background
 /// jobs.

@@ -9,10 +9,10 @@ use vocab::ids::Phase;
 use vocab::time::TrialTime;
 
 use super::cell::CellAnalysis;
-use super::median_range::MedianRange;
 use super::trial_data::TrialData;
+use crate::record::string_enum;
 use crate::record::{CanaryReading, EventKind, TrialEvent};
-use crate::string_enum::string_enum;
+use vocab::numbers::MedianRange;
 
 /// Readings within this many nanoseconds after a fault was injected or cleared are ignored.
 const WASHOUT_NANOS: i64 = 50_000_000;

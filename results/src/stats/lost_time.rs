@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use vocab::time::TrialTime;
 
-use super::fault_activity::tolerated_overhang;
+use crate::record::tolerated_overhang;
 use crate::record::{ErrorKind, EventKind, IntervalRow, TrialEvent, WindowRecord};
 
 /// The intervals that were left out, in the order of time.

@@ -89,3 +89,19 @@ pub(super) fn served(rows: &[&IntervalRow]) -> f64 {
 pub(super) fn seconds(rows: &[&IntervalRow]) -> f64 {
     rows.iter().map(|row| row.length.as_secs_f64()).sum()
 }
+
+/// A kind of operation with fewer successes in the baseline is too rare to have a throughput and percentiles of its own.
+const MIN_JUDGED_REQUESTS: u64 = 10;
+
+/// Returns the operations to judge: the total, followed by each kind in a mixed load that is frequent enough.
+/// `kinds` has the number of successes of each kind in the baseline.
+pub(crate) fn judged_operations(kinds: impl Iterator<Item = (Ops, u64)>) -> Vec<Ops> {
+    let kinds = Vec::from_iter(kinds.filter(|(kind, _)| *kind != Ops::All));
+    let each = kinds
+        .iter()
+        .filter(|(_, served)| kinds.len() > 1 && *served >= MIN_JUDGED_REQUESTS);
+    [Ops::All]
+        .into_iter()
+        .chain(each.map(|(kind, _)| *kind))
+        .collect()
+}

@@ -24,7 +24,7 @@ pub use log::{HELD_PAIRS, WindowLog};
 pub use outlasting::{Gap, Outlasting};
 pub use reading::{Reading, WindowChoice};
 pub(super) use rebuild::LogBuilder;
-pub(crate) use sample::p99_ms;
+pub(crate) use sample::{p99_ms, summarise_window};
 
 use super::ratio::Ratio;
 use super::trial::TrialAnalysis;

@@ -4,10 +4,10 @@ use vocab::ids::Phase;
 use vocab::units::Span;
 
 use super::downtime::{Downtime, length};
-use super::median_range::MedianRange;
 use super::tail::SteadyTail;
 use super::trial_data::{TimeSlot, TrialData};
 use crate::record::{ErrorKind, IntervalRow, Latency, Ops};
+use vocab::numbers::MedianRange;
 
 /// Latency quantiles in milliseconds. `T` is a number for one trial, and a [`MedianRange`] for several.
 #[derive(Debug, Clone, Copy, PartialEq)]

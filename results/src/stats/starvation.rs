@@ -9,7 +9,7 @@ use std::fmt;
 use vocab::ids::Phase;
 
 use super::{CellAnalysis, TrialData};
-use crate::environment::Environment;
+use crate::record::Environment;
 use crate::record::{NodeSample, SampleScope};
 
 /// A machine is starved if it loses this share of its CPU time, which is as much as typical bounds allow a fault to cost.

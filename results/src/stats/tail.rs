@@ -1,10 +1,10 @@
 //! Tail latencies that weight each second equally. The p99 of a whole phase weights requests equally, so one bad second
 //! decides it in an open loop, and hardly counts in a closed loop, which sends few requests then.
 
-use super::median_range::{MedianRange, quantile};
 use super::phase::Quantiles;
 use super::trial_data::TimeSlot;
 use crate::record::Latency;
+use vocab::numbers::{MedianRange, quantile};
 
 /// Tail latencies of all requests in milliseconds. `T` is a number for one trial, and a [`MedianRange`] for several.
 #[derive(Debug, Clone, Copy, PartialEq)]

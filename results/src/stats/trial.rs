@@ -11,7 +11,7 @@ use super::paired::{Reading, WindowChoice, WindowPair};
 use super::phase::{PhaseSummary, summarise};
 use super::resource_loss::ResourceLoss;
 use super::trial_data::TrialData;
-use crate::environment::Environment;
+use crate::record::Environment;
 use crate::record::{Ops, TrialRecord, Validity, WaitGraph};
 
 /// The statistics of one trial.

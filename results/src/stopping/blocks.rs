@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 use super::StoppingRule;
-use crate::record::{InvalidCause, TrialRecord, TrialState};
 use crate::stats::{CellAnalysis, Looks, TrialAnalysis};
 
 /// After this many consecutive blocks with an invalid trial, more blocks are unlikely to help.
@@ -106,33 +105,5 @@ pub(crate) fn took(block: &[&TrialAnalysis]) -> Duration {
         each.max().unwrap_or_default()
     } else {
         each.sum()
-    }
-}
-
-impl TrialRecord {
-    /// Returns the time that counts towards `measure.total`, which is zero if the trial was interrupted or skipped as impossible.
-    pub fn time_spent(&self) -> Duration {
-        match self.invalid_cause() {
-            Some(InvalidCause::Incomplete | InvalidCause::Impossible) => Duration::ZERO,
-            _ => self.took(),
-        }
-    }
-
-    /// Returns the trial's start and end in nanoseconds of the wall clock.
-    fn span(&self) -> (i64, i64) {
-        let ended = match self.state {
-            TrialState::Complete { ended, .. } => ended,
-            TrialState::Incomplete => self.began,
-        };
-        (self.began.unix_nanos(), ended.unix_nanos())
-    }
-
-    /// Returns the trial's duration, including starting and stopping its servers. It is at least the length of the
-    /// phases, so that a wall clock that is set back cannot keep a measurement going.
-    pub(crate) fn took(&self) -> Duration {
-        let (began, ended) = self.span();
-        let took = Duration::from_nanos(ended.saturating_sub(began).max(0) as u64);
-        let phases = self.setup.phases.iter().map(|span| span.length.duration());
-        took.max(phases.fold(Duration::ZERO, Duration::saturating_add))
     }
 }

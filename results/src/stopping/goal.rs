@@ -9,25 +9,23 @@ use crate::expect::Expectation;
 use crate::metric::Metric;
 use crate::stats::{Bound, BoundVerdict, CellAnalysis, Ratio, WindowPair};
 
-impl Goal {
-    /// Whether the goal is reached, given each bound with its ratio, and the throughput ratio. Call this only when a look is due.
-    fn is_reached(self, bounded: &[(Bound, Option<Ratio>)], throughput: Option<Ratio>) -> bool {
-        let mut verdicts = bounded.iter().map(|(bound, ratio)| bound.judge(*ratio));
-        match self {
-            Goal::Decided => BoundVerdict::of_all(verdicts) != BoundVerdict::Undecided,
-            Goal::Claims => verdicts.all(|verdict| verdict != BoundVerdict::Undecided),
-            Goal::Precision(_) => self.is_precise_enough(throughput),
-        }
+/// Whether the goal is reached, given each bound with its ratio, and the throughput ratio. Call this only when a look is due.
+fn is_reached(goal: Goal, bounded: &[(Bound, Option<Ratio>)], throughput: Option<Ratio>) -> bool {
+    let mut verdicts = bounded.iter().map(|(bound, ratio)| bound.judge(*ratio));
+    match goal {
+        Goal::Decided => BoundVerdict::of_all(verdicts) != BoundVerdict::Undecided,
+        Goal::Claims => verdicts.all(|verdict| verdict != BoundVerdict::Undecided),
+        Goal::Precision(_) => is_precise_enough(goal, throughput),
     }
+}
 
-    /// Whether the ratio of the throughput has the precision that the goal asks for, if it asks for one.
-    pub(crate) fn is_precise_enough(self, throughput: Option<Ratio>) -> bool {
-        let Goal::Precision(wanted) = self else {
-            return true;
-        };
-        let precision = throughput.and_then(|ratio| ratio.precision());
-        precision.is_some_and(|precision| precision <= wanted.fraction())
-    }
+/// Whether the ratio of the throughput has the precision that the goal asks for, if it asks for one.
+pub(crate) fn is_precise_enough(goal: Goal, throughput: Option<Ratio>) -> bool {
+    let Goal::Precision(wanted) = goal else {
+        return true;
+    };
+    let precision = throughput.and_then(|ratio| ratio.precision());
+    precision.is_some_and(|precision| precision <= wanted.fraction())
 }
 
 impl CellAnalysis {
@@ -44,7 +42,8 @@ impl CellAnalysis {
 
     /// Whether the cell's results reach `goal` for these expectations.
     pub fn decides(&self, goal: Goal, expected: &[Expectation]) -> bool {
-        goal.is_reached(
+        is_reached(
+            goal,
             &self.bounded(expected),
             self.ratio(&Metric::Throughput, Phase::Fault),
         )
@@ -132,7 +131,8 @@ mod tests {
     #[test]
     fn one_broken_expectation_decides_and_one_that_holds_does_not() {
         let is_decided = |throughput, p99| {
-            Goal::Decided.is_reached(
+            is_reached(
+                Goal::Decided,
                 &[(Bound::AtLeast(0.9), throughput), (Bound::AtMost(2.0), p99)],
                 None,
             )
@@ -146,9 +146,9 @@ mod tests {
     #[test]
     fn a_precision_goal_applies_to_the_throughput() {
         let goal = Goal::Precision("5%".parse().unwrap());
-        assert!(goal.is_reached(&[], ratio(1.0, 0.03)));
-        assert!(!goal.is_reached(&[], ratio(1.0, 0.1)));
-        assert!(!goal.is_reached(&[], None));
+        assert!(is_reached(goal, &[], ratio(1.0, 0.03)));
+        assert!(!is_reached(goal, &[], ratio(1.0, 0.1)));
+        assert!(!is_reached(goal, &[], None));
     }
 
     #[test]

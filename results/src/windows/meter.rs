@@ -12,9 +12,8 @@ use vocab::time::TrialTime;
 use vocab::units::Span;
 
 use super::PlannedWindow;
-use crate::record::{
-    ErrorKind, Interval, RequestSlice, SparseLatency, WindowRecord, WindowSummary,
-};
+use crate::record::{ErrorKind, Interval, RequestSlice, SparseLatency, WindowRecord};
+use crate::stats::summarise_window;
 use crate::stats::{WindowLog, p99_ms, tolerated_overhang};
 
 /// Intervals are joined into slices of up to this length.
@@ -240,7 +239,7 @@ impl WindowMeter {
                 faulty: window.faulty,
                 start,
                 length: window.length.into(),
-                measured: WindowSummary::of(slices).filter(|seen| seen.covered.duration() >= least),
+                measured: summarise_window(slices).filter(|seen| seen.covered.duration() >= least),
                 washout_p99: p99_ms(&[&washout]),
             });
         }

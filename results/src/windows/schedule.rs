@@ -10,7 +10,8 @@ use super::plan::{MAX_DECISION_TIME, Step, WindowPlan};
 use crate::expect::Expectation;
 use crate::metric::Metric;
 use crate::record::{Ops, WindowSeries};
-use crate::stats::{Bound, BoundVerdict, HELD_PAIRS, Outlasting, Ratio, Reading, WindowLog};
+use crate::stats::{Bound, BoundVerdict, HELD_PAIRS, Looks, Outlasting, Ratio, Reading, WindowLog};
+use crate::stopping::is_precise_enough;
 use crate::stopping::{Goal, StoppingRule};
 
 /// A hold of this length is enough for the probe of any fault.
@@ -108,7 +109,7 @@ impl Schedule<'_> {
         } else {
             0
         };
-        let mut looks = series.looks(self.rule.is_some()).counts();
+        let mut looks = Looks::of_series(series, self.rule.is_some()).counts();
         let wanted = looks
             .find(|count| *count > done && *count >= least)
             .unwrap_or(least);
@@ -172,7 +173,7 @@ impl Schedule<'_> {
         };
         // Intervals allow only for stopping at the planned counts. A series that was left between two of them stays as it is.
         let is_current = log.windows.last().is_some_and(|last| last.series == series);
-        let looks = series.looks(self.rule.is_some());
+        let looks = Looks::of_series(series, self.rule.is_some());
         if self.rule.is_some() && is_current && !looks.is_due(log.pairs(series).len()) {
             return open;
         }
@@ -181,7 +182,7 @@ impl Schedule<'_> {
             return match self.goal() {
                 Some(goal)
                     if reading.metric == Metric::Throughput
-                        && !goal.is_precise_enough(reading.ratio) =>
+                        && !is_precise_enough(goal, reading.ratio) =>
                 {
                     open
                 }

@@ -11,7 +11,7 @@ use nix::sys::socket::{Backlog, listen};
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
 use rand_distr::Exp1;
-use results::Latency;
+use records::Latency;
 use vocab::time::Monotonic;
 
 use crate::clock;

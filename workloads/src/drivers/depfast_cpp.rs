@@ -13,7 +13,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 use std::time::Duration;
 
-use results::ErrorKind;
+use records::ErrorKind;
 use vocab::time::Monotonic;
 
 pub use self::build::{CppBuild, CppProtocol, CppSite, control_port};

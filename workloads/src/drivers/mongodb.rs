@@ -10,7 +10,7 @@ mod replica_set;
 use std::io;
 use std::time::Duration;
 
-use results::ErrorKind;
+use records::ErrorKind;
 
 use self::bson::Bson::{Array, Bool, Doc, Int, Text};
 use self::bson::{Document, DocumentBuilder};

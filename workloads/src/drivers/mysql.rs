@@ -9,7 +9,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use results::ErrorKind;
+use records::ErrorKind;
 
 pub(super) use self::driver::MysqlDriver;
 use crate::error::LoadError;

@@ -12,7 +12,7 @@ use std::io::{self, Write as _};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use results::ErrorKind;
+use records::ErrorKind;
 use serde::Deserialize;
 
 pub(super) use self::driver::NatsDriver;

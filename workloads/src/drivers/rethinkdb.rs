@@ -8,7 +8,7 @@ mod table;
 
 use std::io;
 
-use results::ErrorKind;
+use records::ErrorKind;
 use serde::Deserialize;
 use serde_json::Value;
 

@@ -2,7 +2,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use results::ErrorKind;
+use records::ErrorKind;
 use vocab::time::Monotonic;
 
 use super::connection::ClientConnection;

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use results::ErrorKind;
+use records::ErrorKind;
 use vocab::time::Monotonic;
 
 use super::client_group::{ClientGroup, Context, close_phase, finish};

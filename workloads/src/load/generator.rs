@@ -1,7 +1,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use results::OpKind;
+use records::OpKind;
 use vocab::ids::Phase;
 use vocab::time::Monotonic;
 use vocab::units::Span;
@@ -206,7 +206,7 @@ impl Generator {
 
 #[cfg(test)]
 mod tests {
-    use results::ErrorKind;
+    use records::ErrorKind;
 
     use super::*;
     use crate::load::{InFlight, OperationOutcome};

@@ -2,7 +2,7 @@ use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
-use results::{ErrorKind, Interval, OpKind, Ops};
+use records::{ErrorKind, Interval, OpKind, Ops};
 use vocab::ids::Phase;
 use vocab::time::{Monotonic, TrialTime};
 use vocab::units::Span;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use history::{Input, Operation, Output};
 use nix::sys::signal::{SigSet, Signal};
-use results::{ErrorKind, OpKind};
+use records::{ErrorKind, OpKind};
 use vocab::time::{Monotonic, TrialTime, Wall};
 
 use super::intervals::{Intervals, WaitingClient};

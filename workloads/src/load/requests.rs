@@ -1,7 +1,7 @@
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
 use rand_distr::Zipf;
-use results::OpKind;
+use records::OpKind;
 use vocab::time::Monotonic;
 
 use super::key_chooser::KeyChooser;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use results::OpKind;
+use records::OpKind;
 use vocab::time::Monotonic;
 
 use super::requests::LoadRequest;

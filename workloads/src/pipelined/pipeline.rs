@@ -153,7 +153,7 @@ impl<P: WireProtocol> Pipeline<P> {
 
 #[cfg(test)]
 mod tests {
-    use results::ErrorKind;
+    use records::ErrorKind;
 
     use super::*;
     use crate::drivers::redis::Resp;

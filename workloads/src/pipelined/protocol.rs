@@ -3,7 +3,7 @@ use std::fmt::Debug;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use results::ErrorKind;
+use records::ErrorKind;
 use vocab::time::Monotonic;
 
 use crate::load::{Access, Found};

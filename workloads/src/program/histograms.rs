@@ -4,7 +4,7 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use results::{Latency, Ops};
+use records::{Latency, Ops};
 
 use super::names::{is_counted_already, is_failure};
 use super::ycsb_names::{Measurement, YcsbOutcome};
@@ -164,7 +164,7 @@ fn read_lines(path: &Path, read: &mut u64) -> io::Result<String> {
 mod tests {
     use std::io::Write;
 
-    use results::OpKind;
+    use records::OpKind;
 
     use super::*;
 

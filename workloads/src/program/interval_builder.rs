@@ -1,8 +1,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use results::stats::tolerated_overhang;
-use results::{ErrorKind, FailureDetail, Interval, Latency, LatencyFigures, Ops};
+use records::tolerated_overhang;
+use records::{ErrorKind, FailureDetail, Interval, Latency, LatencyFigures, Ops};
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
 
@@ -253,7 +253,7 @@ impl Sum {
 
 #[cfg(test)]
 mod tests {
-    use results::OpKind;
+    use records::OpKind;
     use vocab::units::Span;
 
     use super::*;

@@ -1,6 +1,6 @@
 //! Classifies the operation names that load programs use.
 
-use results::{OpKind, Ops};
+use records::{OpKind, Ops};
 
 /// The names of read operations.
 const READS: [&str; 12] = [

@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use results::{LatencyFigures, Ops};
+use records::{LatencyFigures, Ops};
 
 use super::names::kind;
 

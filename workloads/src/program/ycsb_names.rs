@@ -1,6 +1,6 @@
 //! The measurement names in YCSB's status lines and latency logs.
 
-use results::Ops;
+use records::Ops;
 
 use super::names::{is_counted_already, is_failure, kind};
 

@@ -2,7 +2,7 @@
 
 use std::num::NonZeroU32;
 
-use results::OpKind;
+use records::OpKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems};

@@ -1,7 +1,7 @@
 use std::fmt;
 use std::net::SocketAddr;
 
-use results::ErrorKind;
+use records::ErrorKind;
 
 use crate::load::{Access, Found};
 

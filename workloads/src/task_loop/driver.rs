@@ -3,7 +3,7 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use results::ErrorKind;
+use records::ErrorKind;
 use tokio::sync::{Mutex, Notify};
 use tokio::task::{JoinSet, LocalSet};
 use vocab::time::Monotonic;

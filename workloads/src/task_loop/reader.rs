@@ -1,7 +1,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use results::ErrorKind;
+use records::ErrorKind;
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::timeout;
 

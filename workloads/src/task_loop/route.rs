@@ -1,6 +1,6 @@
 use std::net::SocketAddr;
 
-use results::ErrorKind;
+use records::ErrorKind;
 
 use super::Failure;
 use crate::event_loop::members::MemberAddresses;

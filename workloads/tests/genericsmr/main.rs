@@ -15,7 +15,7 @@ use depbench_workloads::{
     run_worker,
 };
 use history::{Linearizability, Operation, StepLimit, check};
-use results::ErrorKind;
+use records::ErrorKind;
 use vocab::ids::Phase;
 use vocab::units::{Share, Span};
 

@@ -21,7 +21,7 @@ use depbench_workloads::{
 use history::Operation;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use results::{ErrorKind, Interval, OpKind};
+use records::{ErrorKind, Interval, OpKind};
 use vocab::ids::Phase;
 use vocab::units::{Share, Span};
 
@@ -216,7 +216,7 @@ impl Reported {
     pub(crate) fn segments(&self, op: OpKind) -> Vec<(Phase, i64, u128)> {
         self.intervals()
             .iter()
-            .filter(|interval| interval.op == results::Ops::Only(op))
+            .filter(|interval| interval.op == records::Ops::Only(op))
             .map(|interval| {
                 let start = interval.start.nanos() / 1_000_000;
                 (

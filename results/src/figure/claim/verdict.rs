@@ -5,9 +5,9 @@ use std::fmt;
 use vocab::ids::CellId;
 
 use super::ClaimSpec;
+use crate::record::string_enum;
 use crate::sheet::Sheet;
 use crate::stats::{BoundVerdict, Ratio};
-use crate::string_enum::string_enum;
 
 string_enum! {
     /// The answer to a claim or to one of its comparisons, the worst last.

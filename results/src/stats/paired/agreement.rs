@@ -249,7 +249,12 @@ impl LastingEffect {
             Some(without)
         });
         let replicated = repeated.and_then(|levels| {
-            replicated(&holds, levels.into(), metric, held.looks(log.sequential))
+            replicated(
+                &holds,
+                levels.into(),
+                metric,
+                Looks::of_series(held, log.sequential),
+            )
         });
         let [stays, only_once] = [stays, only_once].map(|gap| Some(gap?.as_part_of(estimate)));
         let disagreements = [

@@ -9,6 +9,7 @@ use super::{Outlasting, WindowPair};
 use crate::metric::Metric;
 use crate::record::{Ops, RequestSlice, WindowRecord, WindowSeries};
 use crate::stats::Looks;
+use crate::stats::operation::judged_operations;
 
 /// The number of pairs of a hold and a rest that can replace the result of the short windows. Holds are slow, but the
 /// interval of two pairs is too wide to be useful.
@@ -37,11 +38,11 @@ pub struct WindowLog {
     pub sequential: bool,
 }
 
-impl WindowSeries {
-    /// Returns the schedule on which the pairs of this series are judged. Held windows take as long as trials, and use
+impl Looks {
+    /// Returns the schedule on which the pairs of a series are judged. Held windows take as long as trials, and use
     /// their schedule.
-    pub fn looks(self, sequential: bool) -> Looks {
-        match self {
+    pub fn of_series(series: WindowSeries, sequential: bool) -> Looks {
+        match series {
             WindowSeries::Given | WindowSeries::Longer => Looks::of_windows(sequential),
             WindowSeries::Held => Looks::of_trials(sequential),
         }
@@ -109,7 +110,7 @@ impl WindowLog {
                 .sum()
         };
         let kinds = BTreeSet::from_iter(baseline.iter().map(|slice| slice.op));
-        Ops::judged(kinds.iter().map(|op| (*op, served(op))))
+        judged_operations(kinds.iter().map(|op| (*op, served(op))))
     }
 
     /// The slices whose middle lies between two moments.
@@ -155,7 +156,7 @@ impl WindowLog {
             let group = pairs
                 .iter()
                 .filter(|pair| pair.began_with_switch == Some(switched));
-            let ratio = of_summaries(group, metric, series.looks(self.sequential))?;
+            let ratio = of_summaries(group, metric, Looks::of_series(series, self.sequential))?;
             let (low, high) = ratio.interval.filter(|_| ratio.count >= MIN_TESTED_PAIRS)?;
             Some([low, ratio.estimate, high])
         };

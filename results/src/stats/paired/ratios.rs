@@ -20,7 +20,10 @@ impl WindowLog {
         metric: &Metric,
         ops: Ops,
     ) -> Option<Ratio> {
-        let (pairs, looks) = (self.pairs(series), series.looks(self.sequential));
+        let (pairs, looks) = (
+            self.pairs(series),
+            Looks::of_series(series, self.sequential),
+        );
         let samples = pairs
             .iter()
             .map(|pair| pair.spans.map(|span| Sample::of(self.between(span), ops)));

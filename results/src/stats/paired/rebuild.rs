@@ -11,11 +11,11 @@ use vocab::time::TrialTime;
 use vocab::units::Span;
 
 use super::WindowLog;
+use super::summarise_window;
 use crate::disk::TrialDir;
 use crate::error::ResultsError;
 use crate::record::{
     EventKind, IntervalRow, Latency, Ops, RequestSlice, TrialEvent, WindowRecord, WindowSeries,
-    WindowSummary,
 };
 use crate::stats::fault_activity::FaultActivity;
 
@@ -117,7 +117,7 @@ impl LogBuilder {
                 !self.has_slices && window.faulty && window.series == WindowSeries::Held;
             if !self.has_summaries || is_partial {
                 self.log.windows[index].measured =
-                    WindowSummary::of(self.log.between((window.start, window.end())));
+                    summarise_window(self.log.between((window.start, window.end())));
             }
         }
         self.log

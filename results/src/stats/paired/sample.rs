@@ -75,27 +75,25 @@ fn by_start(slices: &[RequestSlice]) -> impl Iterator<Item = &[RequestSlice]> {
     slices.chunk_by(|slice, next| slice.start == next.start)
 }
 
-impl WindowSummary {
-    /// Summarises the slices of a window; `None` if it has none.
-    pub(crate) fn of(slices: &[RequestSlice]) -> Option<WindowSummary> {
-        let covered: Duration = by_start(slices)
-            .map(|moment| moment[0].length.duration())
-            .sum();
-        let sample = Sample::of(slices, Ops::All);
-        let value = |metric| Some(Pool::new(vec![&sample], &metric)?.value);
-        let (count, total) = sample.timed;
-        (!covered.is_zero()).then(|| WindowSummary {
-            n: sample.ok,
-            errors: slices.iter().map(|slice| slice.errors).sum(),
-            dropped: slices.iter().map(|slice| slice.dropped).sum(),
-            covered: covered.into(),
-            rps: sample.ok as f64 / covered.as_secs_f64(),
-            mean: (count > 0).then(|| total / count as f64),
-            p99: p99_ms(&sample.latencies),
-            p50_of_all: value(Metric::P50),
-            p99_of_all: value(Metric::P99),
-        })
-    }
+/// Summarises the slices of a window; `None` if it has none.
+pub(crate) fn summarise_window(slices: &[RequestSlice]) -> Option<WindowSummary> {
+    let covered: Duration = by_start(slices)
+        .map(|moment| moment[0].length.duration())
+        .sum();
+    let sample = Sample::of(slices, Ops::All);
+    let value = |metric| Some(Pool::new(vec![&sample], &metric)?.value);
+    let (count, total) = sample.timed;
+    (!covered.is_zero()).then(|| WindowSummary {
+        n: sample.ok,
+        errors: slices.iter().map(|slice| slice.errors).sum(),
+        dropped: slices.iter().map(|slice| slice.dropped).sum(),
+        covered: covered.into(),
+        rps: sample.ok as f64 / covered.as_secs_f64(),
+        mean: (count > 0).then(|| total / count as f64),
+        p99: p99_ms(&sample.latencies),
+        p50_of_all: value(Metric::P50),
+        p99_of_all: value(Metric::P99),
+    })
 }
 
 /// The 99th percentile of successful requests; `None` if there are none.

@@ -11,7 +11,7 @@ use super::student::{critical_value, moments};
 use super::{Average, Looks, Pair, Ratio};
 use crate::metric::Metric;
 use crate::stats::interference::{heavier_by, max_noise_harm};
-use crate::stats::median_range::quantile;
+use vocab::numbers::quantile;
 
 /// The factor by which a single undisturbed trial may be off. A shared machine can halve its speed for many seconds.
 const SINGLE_TRIAL_ERROR_FACTOR: f64 = 2.0;

@@ -1,8 +1,8 @@
 use std::fmt;
 use std::time::Duration;
 
-use results::Latency;
-use results::table::significant;
+use records::Latency;
+use vocab::numbers::significant;
 
 /// The overhead of a worker's adapters.
 #[derive(Debug, Default)]

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use results::ErrorKind;
+use records::ErrorKind;
 
 use crate::load::{Access, Found, read_value};
 use crate::task_loop::{Call, Failure};

@@ -10,7 +10,7 @@ use nix::sys::prctl;
 use nix::sys::signal::{Signal, killpg};
 use nix::time::ClockId;
 use nix::unistd::Pid;
-use results::ErrorKind;
+use records::ErrorKind;
 use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 use tokio::time::timeout;

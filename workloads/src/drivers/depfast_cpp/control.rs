@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
-use results::OpKind;
+use records::OpKind;
 
 use super::START_TIMEOUT;
 use crate::exchange::{Blocking, Exchange, invalid, length_at, set_length};

@@ -1,7 +1,7 @@
 use std::net::SocketAddr;
 use std::rc::Rc;
 
-use results::ErrorKind;
+use records::ErrorKind;
 
 use super::client::{kind, reason};
 use super::connection::{MemberChannel, SharedConnection};

@@ -2,7 +2,7 @@ use std::error::Error;
 use std::sync::Arc;
 
 use prost::Message;
-use results::ErrorKind;
+use records::ErrorKind;
 use tonic::client::Grpc;
 use tonic::codegen::http::uri::PathAndQuery;
 use tonic::transport::Channel;

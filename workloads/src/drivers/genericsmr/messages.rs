@@ -135,7 +135,7 @@ mod tests {
     fn requests_are_laid_out_as_replicas_read_them() {
         let mut out = Vec::new();
         register(&mut out, 7);
-        let mut request = LoadRequest::of(results::OpKind::Write, 0x0102, 0xff);
+        let mut request = LoadRequest::of(records::OpKind::Write, 0x0102, 0xff);
         propose(&mut out, 7, 0x030405, &request);
         request.op = Access::Read;
         propose(&mut out, 7, 1, &request);

@@ -100,7 +100,7 @@ impl Replicas {
     /// Reads from the current replica, and switches to the next one after a failure.
     fn read(&mut self, key: u64, limit: Duration) -> Result<Option<u64>, String> {
         self.op += 1;
-        let request = LoadRequest::of(results::OpKind::Read, key, 0);
+        let request = LoadRequest::of(records::OpKind::Read, key, 0);
         let mut out = Vec::new();
         messages::propose(&mut out, self.client, self.op, &request);
         let all = self.replicas.len();

@@ -4,8 +4,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hyper::header::LOCATION;
 use hyper::{Response, Uri};
+use records::ErrorKind;
 use regex_lite::Regex;
-use results::ErrorKind;
 use serde_json::Value;
 
 use super::spec::{HttpAnswerRule, HttpMeaning, HttpSpec, HttpValue};

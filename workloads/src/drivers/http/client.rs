@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hyper::Response;
 use hyper::client::conn::http1::SendRequest;
-use results::ErrorKind;
+use records::ErrorKind;
 use tokio::time::timeout;
 
 use super::answers::Answers;

@@ -1,7 +1,7 @@
 use std::io;
 use std::net::SocketAddr;
 
-use results::ErrorKind;
+use records::ErrorKind;
 
 use super::cancel;
 use super::messages::{self, BackendKey};

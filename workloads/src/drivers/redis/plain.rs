@@ -1,7 +1,7 @@
 use std::io;
 
+use records::ErrorKind;
 use resp::{ErrorReply, Reply, encode, parse_reply, scan_reply};
-use results::ErrorKind;
 
 use super::reply_text;
 use crate::exchange::{invalid, unsolicited};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use results::ErrorKind;
+use records::ErrorKind;
 
 use super::wire::{JuteReader, MalformedJute, bytes, int, long, message};
 

@@ -113,7 +113,7 @@ impl ZookeeperSession {
 
 #[cfg(test)]
 mod tests {
-    use results::ErrorKind;
+    use records::ErrorKind;
 
     use super::*;
     use crate::drivers::zookeeper::wire::hex;

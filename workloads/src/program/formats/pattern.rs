@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use records::LatencyFigures;
 use regex_lite::{Captures, Regex};
-use results::LatencyFigures;
 use vocab::problem::nearest;
 
 use super::number::PrintedNumber;

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use results::LatencyFigures;
+use records::LatencyFigures;
 
 use super::StatusFormat;
 use super::number::{after, ungrouped};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use rand::RngExt;
 use rand::rngs::Xoshiro256PlusPlus;
-use results::ErrorKind;
+use records::ErrorKind;
 use vocab::time::Monotonic;
 
 use super::Route;

@@ -2,8 +2,8 @@ use std::collections::VecDeque;
 use std::io;
 use std::net::SocketAddr;
 
+use records::ErrorKind;
 use resp::{ErrorReply, Reply, encode, parse_reply, scan_reply};
-use results::ErrorKind;
 use vocab::time::Monotonic;
 
 use super::session_state::SessionState;
