@@ -5,11 +5,10 @@ pub mod server;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use clusters::secrets::{redact, redact_json};
 use results::regression::RunMetrics;
 use results::{ResultsError, RunDir};
-
-use crate::run::RunReport;
-use crate::secrets::{redact, redact_json};
+use trials::run::RunReport;
 
 /// The maximum depth of the search for runs. Benchmarks keep their runs in subfolders.
 const MAX_DEPTH: u32 = 4;

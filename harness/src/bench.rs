@@ -20,13 +20,11 @@ use std::path::{Path, PathBuf};
 
 use results::{Analysis, RunDir};
 use targets::TargetSpec;
+use trials::run::{self, ReservedName, RunError, RunReport, RunRequest, RunSource, Verbosity};
+use trials::sudo::Handover;
+use trials::trial::AfterTrial;
+use vocab::terminal::not_one_of;
 use vocab::time::Wall;
-
-use crate::experiment;
-use crate::run::{self, ReservedName, RunError, RunReport, RunRequest, RunSource, Verbosity};
-use crate::sudo::Handover;
-use crate::terminal::not_one_of;
-use crate::trial::AfterTrial;
 
 /// Parses a `--target`, which is a name, or a name with settings as in an experiment file.
 fn target(name: &str) -> Result<TargetSpec, String> {

@@ -2,8 +2,7 @@
 
 use clap::ValueEnum;
 use serde_json::{Value, json};
-
-use crate::terminal::not_one_of;
+use vocab::terminal::not_one_of;
 
 /// The setting in a figure's cluster that marks a paper which gives each server one core.
 const ONE_CORE: &str = "budget: {at_most: 1cpu}";
@@ -73,7 +72,7 @@ impl PaperFigure {
 
     /// Returns whether the figure measures the target with this name.
     pub fn has_target(&self, name: &str) -> bool {
-        crate::experiment::from_text(self.name, self.quick.to_owned()).is_ok_and(|experiment| {
+        experiment::from_text(self.name, self.quick.to_owned()).is_ok_and(|experiment| {
             experiment
                 .spec
                 .targets

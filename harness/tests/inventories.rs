@@ -5,8 +5,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use depbench::cluster::spec::{Become, ClusterSpec, HostKeys, SshNode, SshRole, SshSpec};
-use depbench::experiment::{Experiment, ExperimentError, LoadOptions, from_text, load, load_as};
+use clusters::spec::{Become, ClusterSpec, HostKeys, SshNode, SshRole, SshSpec};
+use experiment::{Experiment, ExperimentError, LoadOptions, from_text, load, load_as};
 use serde::Deserialize;
 use tempfile::TempDir;
 

@@ -4,7 +4,7 @@ use std::error::Error;
 use std::ffi::OsStr;
 use std::io::{self, IsTerminal as _, Write as _};
 
-use vocab::problem::nearest;
+use crate::problem::nearest;
 
 /// Prints to standard output, with control characters escaped: nearly every message may quote a file, a server or a
 /// program. A closed pipe, as in `depbench list | head`, is not an error.

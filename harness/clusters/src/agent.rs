@@ -38,16 +38,14 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use nix::libc;
+use vocab::terminal::print_error;
 
-pub(crate) use faults::CONTROL_UNKNOWN;
+pub use faults::CONTROL_UNKNOWN;
 pub use logs::{KEPT_BYTES_PER_LOG_END, read_log};
 pub use options::{AgentOptions, DEFAULT_LEASE, DeviceOverrides, Isolation, Privilege, Uplink};
-pub use setup::{data_dir, logs_dir};
-
 use setup::AgentSetup;
+pub use setup::{data_dir, logs_dir};
 use wire::{Greeting, Hello};
-
-use crate::terminal::print_error;
 
 /// The exit code of an agent that could not set itself up.
 const REFUSED: u8 = 4;

@@ -12,7 +12,7 @@
 
 mod adopted;
 mod clock;
-pub(crate) mod environment;
+pub mod environment;
 mod error;
 mod event;
 mod injection_sites;
@@ -42,18 +42,17 @@ pub use clock::ClockOffset;
 pub use error::{ClusterError, NodeError};
 pub use event::ClusterEvent;
 pub use injection_sites::InjectionSites;
+use local::Local;
 pub use local::{ClusterMode, budget_of_twin, fit_as_twins};
 pub use node::{InjectionTimes, Node, NodeKind, ProgramOutput};
+use node_set::NodeSet;
 pub use process::{Job, Process};
 pub use setup_step::SetupStep;
+use spec::ClusterSpec;
+use ssh::Ssh;
 pub use ssh::{HealedMachine, heal};
 pub use state::{Settings, StateDir, run_of};
 pub use user_files::{CONTROLLER_ROOT, CellCommands};
-
-use local::Local;
-use node_set::NodeSet;
-use spec::ClusterSpec;
-use ssh::Ssh;
 
 /// The number of events that are buffered for a slow subscriber.
 const EVENT_CAPACITY: usize = 8192;
@@ -220,7 +219,7 @@ impl Cluster {
     }
 
     /// Returns the nodes' machines other than the controller's, for `environment.json`.
-    pub fn machines(&self) -> Vec<results::Machine> {
+    pub fn machines(&self) -> Vec<records::Machine> {
         match &self.provider {
             Provider::Local(_) => Vec::new(),
             Provider::Ssh(ssh) => ssh.machines(),
@@ -228,7 +227,7 @@ impl Cluster {
     }
 
     /// Returns the nodes and their resources, for `environment.json`.
-    pub fn environment(&self) -> Vec<results::NodeEnvironment> {
+    pub fn environment(&self) -> Vec<records::NodeEnvironment> {
         self.node_set
             .all()
             .map(|node| match &self.provider {

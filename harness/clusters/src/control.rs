@@ -96,7 +96,7 @@ pub enum ControlResponse {
 
 impl ControlResponse {
     /// Serializes the message as one line of JSON.
-    pub(crate) fn line(&self) -> String {
+    pub fn line(&self) -> String {
         serde_json::to_string(self).expect("an answer can be written") + "\n"
     }
 }
@@ -120,6 +120,6 @@ impl ControlError {
 }
 
 /// The socket of a run's controller.
-pub(crate) fn address(run: &RunName) -> io::Result<SocketAddr> {
+pub fn address(run: &RunName) -> io::Result<SocketAddr> {
     SocketAddr::from_abstract_name(format!("{PREFIX}{run}"))
 }

@@ -6,7 +6,7 @@ pub mod running;
 use std::time::Duration;
 
 use faults::LEASE_MARGIN;
-use results::ProbeMoment;
+use records::ProbeMoment;
 use tokio::time::{Instant, sleep, sleep_until};
 use vocab::units::Span;
 
@@ -50,7 +50,7 @@ pub enum InjectError {
 ///
 /// # Errors
 /// It cannot be probed, injected or cleared, or the node is lost.
-pub(crate) async fn run_fault(
+pub async fn run_fault(
     site: &Node,
     order: FaultOrder,
     length: Option<Span>,

@@ -16,10 +16,10 @@ mod values;
 
 use std::ops::Range;
 
-pub(crate) use detect::blank_out;
-pub(crate) use extract::{Field, extract, json_fields, redact, redact_json};
-pub(crate) use masking::{mask, mask_bytes, register};
-pub(crate) use values::{Secret, SecretValues};
+pub use detect::blank_out;
+pub use extract::{Field, extract, json_fields, redact, redact_json};
+pub use masking::{mask, mask_bytes, register};
+pub use values::{Secret, SecretValues};
 
 /// The text that is shown instead of a secret.
 const MASK: &str = "***";
@@ -27,12 +27,12 @@ const MASK: &str = "***";
 const REFERENCE_PREFIX: &str = "{secret:";
 
 /// Formats a reference to the secret `name`.
-pub(crate) fn reference(name: &str) -> String {
+pub fn reference(name: &str) -> String {
     format!("{REFERENCE_PREFIX}{name}}}")
 }
 
 /// Returns the range and the name of each reference in a text.
-pub(crate) fn references(text: &str) -> impl Iterator<Item = (Range<usize>, &str)> {
+pub fn references(text: &str) -> impl Iterator<Item = (Range<usize>, &str)> {
     text.match_indices(REFERENCE_PREFIX)
         .filter_map(|(start, prefix)| {
             let rest = &text[start + prefix.len()..];

@@ -1,6 +1,8 @@
 use std::collections::BTreeSet;
 use std::num::NonZeroU32;
 
+use clusters::CellCommands;
+use clusters::spec::ClusterSpec;
 use faults::FaultSpec;
 use results::{Expectation, Parameters, StoppingRule};
 use targets::TargetSpec;
@@ -8,8 +10,6 @@ use vocab::ids::{CellId, Phase};
 use workloads::Workload;
 
 use super::{Phases, Spec};
-use crate::cluster::CellCommands;
-use crate::cluster::spec::ClusterSpec;
 
 /// The maximum length of a cell's name, which leaves room for the rest of a path.
 const MAX_NAME_LENGTH: usize = 120;

@@ -5,6 +5,7 @@ mod workload;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use clusters::spec::SshRole;
 use faults::{FaultScope, FaultSpec, FaultType};
 use targets::{Endpoints, Target};
 use vocab::ids::{NodeName, Phase, Role};
@@ -13,7 +14,6 @@ use vocab::units::Span;
 
 use super::overlap::overlap;
 use super::{Spec, compare, expectations, measure};
-use crate::cluster::spec::SshRole;
 
 /// Checks the experiment for one of its targets.
 pub(super) fn check(spec: &Spec, target: usize, problems: &mut Problems) {

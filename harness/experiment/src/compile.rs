@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use clusters::spec::ClusterSpec;
 use vocab::problem::{FieldPath, PathSegment, Problem, Problems, Validate, nearest};
 
 use super::budget::CopyBudget;
@@ -15,7 +16,6 @@ use super::sweep::{SweepPoint, Variant, points};
 use super::{
     Diagnostic, Diagnostics, Experiment, Spec, cases, changes, check, figures, inventory, paths,
 };
-use crate::cluster::spec::ClusterSpec;
 
 /// More trials than this are a mistake: at a minute each they take a week.
 const MAX_TRIALS: u64 = 10_000;

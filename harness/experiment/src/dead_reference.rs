@@ -134,9 +134,7 @@ phases: {fault: 10s}
 faults: [{name: f, type: {net.delay: {delay: 1ms}}, on: {role: leader, clients: exempt}}]
 sweep: {faults.f.on.role: [leader, follower], faults.f.type.net.delay.delay: [10ms, 20ms]}
 expect: [{never: worse-than-dead}]";
-        let cells = crate::experiment::from_text("x", text.to_owned())
-            .unwrap()
-            .cells;
+        let cells = crate::from_text("x", text.to_owned()).unwrap().cells;
         assert_eq!(cells.len(), 6);
         for cell in &cells[..4] {
             let dead = cells

@@ -23,6 +23,7 @@ mod variable_files;
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
+use clusters::spec::SshSpec;
 use vocab::problem::{FieldPath, Problems, Validate};
 
 use super::compile::locate;
@@ -32,7 +33,6 @@ use super::document::{
 use super::load::{LoadPurpose, read_up_to};
 use super::read::read;
 use super::{Diagnostic, Diagnostics};
-use crate::cluster::spec::SshSpec;
 
 /// The hint for an inventory that only Ansible can read.
 const CONVERT: &str =

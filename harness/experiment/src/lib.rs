@@ -3,6 +3,8 @@
 //! Every key and value keeps its position in the file until all checks are done. So all errors are reported at once, each with
 //! its line.
 
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
 mod budget;
 mod cases;
 mod cell;

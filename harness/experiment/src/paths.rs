@@ -2,11 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
+use clusters::CONTROLLER_ROOT;
 use nix::unistd::getuid;
 
 use super::compare::in_side;
 use super::document::{MapEntry, Meaning, Scalar, YamlNode, YamlValue};
-use crate::cluster::CONTROLLER_ROOT;
 
 /// Where the programs of an experiment run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

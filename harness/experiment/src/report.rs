@@ -1,10 +1,11 @@
 use std::collections::HashSet;
 use std::fmt::{self, Write as _};
 
+use clusters::secrets::blank_out;
+use vocab::terminal::is_terminal_control;
+
 use super::diagnostic::Diagnostic;
 use super::document::{Source, SourceSpan, false_space};
-use crate::secrets::blank_out;
-use crate::terminal::is_terminal_control;
 
 /// The maximum width of a quoted line. Longer lines are truncated.
 const MAX_LINE_WIDTH: usize = 100;

@@ -6,6 +6,7 @@ mod inline;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use clusters::secrets::{self, Secret, SecretValues};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems};
@@ -14,7 +15,6 @@ pub(super) use self::check::check;
 pub(super) use self::inline::{InlineSecrets, settle};
 use super::Experiment;
 use super::load::read_up_to;
-use crate::secrets::{self, Secret, SecretValues};
 
 /// A secret must fit into the job of a load worker several times.
 const MAX_SECRET_BYTES: u64 = 16 << 10;

@@ -1,6 +1,7 @@
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
+use clusters::spec::ClusterSpec;
 use faults::FaultSpec;
 use results::figure::FigureSpec;
 use results::{ExpectEntry, StoppingRule};
@@ -12,7 +13,6 @@ use vocab::problem::{FieldPath, Problems, Validate};
 use workloads::Workload;
 
 use super::{Case, CompareSpec, Phases, SecretSource, Sweep};
-use crate::cluster::spec::ClusterSpec;
 
 /// An experiment of depbench: what happens to a replicated system when one node is not dead, only slow.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]

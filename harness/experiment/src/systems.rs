@@ -43,7 +43,7 @@ mod tests {
     #[test]
     fn cells_that_differ_only_in_their_load_are_one_system() {
         let text = "name: a\ncluster: {local: {servers: 5}}\ntargets: [{etcd: {}}]\nsweep: {replicas: [3, 5], workload.write: [100%, 50%]}";
-        let experiment = crate::experiment::from_text("a.yaml", text.to_owned()).unwrap();
+        let experiment = crate::from_text("a.yaml", text.to_owned()).unwrap();
         let found = experiment.systems();
         let found = Vec::from_iter(
             found

@@ -5,16 +5,16 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use clap::Args;
+use clusters::budget_of_twin;
+use clusters::spec::LocalSpec;
 use results::bench::{Round, Rounds};
 use serde_json::json;
 use targets::TargetSpec;
+use trials::run::RunError;
 use vocab::units::{Cpus, Share, Span};
 
 use super::{incomparable, out_dir, run_experiment, target};
-use crate::cluster::budget_of_twin;
-use crate::cluster::spec::LocalSpec;
 use crate::flags;
-use crate::run::RunError;
 
 /// Compares a system with itself, to check that `compare` reports no false differences on this machine.
 ///

@@ -10,13 +10,12 @@ use std::time::{Duration, Instant};
 use std::{fmt, fs, thread};
 
 use clap::Args;
+use clusters::StateDir;
 use results::Latency;
 use results::figure::Metric;
 use results::sheet::Sheet;
 use targets::Durability;
 use vocab::units::Span;
-
-use crate::cluster::StateDir;
 
 /// Each writer overwrites a file of this size repeatedly.
 const FILE_BYTES: usize = 16 << 20;
@@ -116,8 +115,8 @@ fn repeat(
 
 /// Runs one writer for each file at the same time, and combines their results.
 fn flushes(files: &[File], bytes: usize, length: Duration) -> io::Result<OperationTimes> {
-    let mut random = crate::plan::ShuffleRng::new(1);
-    let block: Vec<u8> = (0..bytes).map(|_| random.next() as u8).collect();
+    let mut random = trials::plan::ShuffleRng::new(1);
+    let block: Vec<u8> = (0..bytes).map(|_| random.draw() as u8).collect();
     let write = |file: &File| {
         let mut offset = 0;
         repeat(length, || {

@@ -12,13 +12,13 @@ use serde::Deserialize as _;
 use serde::de::IntoDeserializer as _;
 use serde_json::json;
 use targets::{Durability, TargetSpec};
+use trials::run::RunError;
 use vocab::units::{Bytes, Span};
 use workloads::Workload;
 
 use super::lineup::ComparedTargets;
 use super::{incomparable, limit, out_dir, run_experiment, target};
 use crate::flags;
-use crate::run::RunError;
 
 /// The share of the slowest system's peak that is offered to all.
 const OFFERED: f64 = 0.6;

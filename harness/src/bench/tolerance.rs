@@ -5,22 +5,21 @@ use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use clusters::runtime;
+use clusters::{Cluster, ClusterError, Settings, run_of};
 use faults::{Availability, FaultType, available};
 use results::bench::SystemTolerance;
 use results::stats::Bound;
 use results::{Metric, RunDir};
 use targets::TargetSpec;
+use trials::run::RunError;
 use vocab::ids::Role;
+use vocab::terminal::not_one_of;
 use vocab::units::{Share, Span};
 
 use super::lineup::ComparedTargets;
 use super::{incomparable, out_dir, run_experiment, target};
-use crate::cluster::{Cluster, ClusterError, Settings, run_of};
-use crate::experiment;
 use crate::flags;
-use crate::run::RunError;
-use crate::runtime;
-use crate::terminal::not_one_of;
 
 mod experiments;
 

@@ -1,17 +1,17 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use experiment::{
+    LoadOptions, LoadPurpose, Override, from_bytes_as, load_as, load_document, read_document,
+};
 use results::stats::BoundVerdict;
 use serde_json::json;
+use trials::audit::{AuditOptions, AuditPlan, Catalogue, DEFAULT_CATALOGUE, overview};
+use trials::run::ReservedName;
 use vocab::time::Wall;
 use vocab::units::Span;
 
 use super::{CliError, Exit, heal, output};
-use crate::audit::{AuditOptions, AuditPlan, Catalogue, DEFAULT_CATALOGUE, overview};
-use crate::experiment::{
-    LoadOptions, LoadPurpose, Override, from_bytes_as, load_as, load_document, read_document,
-};
-use crate::run::ReservedName;
 
 /// Finds the fail-slow weaknesses of a system: where is a slow member worse than a dead one?
 ///

@@ -2,16 +2,16 @@ use std::num::NonZeroU32;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use trials::run::this_program;
+use trials::sudo::Handover;
+use vocab::terminal::not_one_of;
 use vocab::units::Span;
 use workloads::compare::{ComparisonPlan, compare_with_redis_benchmark};
 
 use super::{CliError, Exit, heal, output};
 use crate::bench::{aa, generator, limit, systems, tolerance};
 use crate::flags;
-use crate::run::this_program;
 use crate::selftest::fidelity;
-use crate::sudo::Handover;
-use crate::terminal::not_one_of;
 
 /// Runs ready-made benchmarks of systems, faults, the load generator and this machine.
 #[derive(Debug, Args)]

@@ -2,17 +2,18 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Args;
+use clusters::runtime;
+use clusters::spec::ClusterSpec;
+use clusters::{Cluster, NodeError, Settings, SetupStep, run_of};
+use experiment::{Cell, Experiment, LoadPurpose};
 use faults::{Availability, CheckRow, check_table};
 use targets::TargetSpec;
+use trials::preflight::{Preflight, layer_for};
+use trials::trial;
+use trials::trial::TrialUpdate;
 
 use super::run::Changes;
 use super::{CliError, Exit, output, plan};
-use crate::cluster::spec::ClusterSpec;
-use crate::cluster::{Cluster, NodeError, Settings, SetupStep, run_of};
-use crate::experiment::{Cell, Experiment, LoadPurpose};
-use crate::preflight::{Preflight, layer_for};
-use crate::trial::TrialUpdate;
-use crate::{runtime, trial};
 
 /// Checks that an experiment file is valid and that its nodes can run it.
 ///

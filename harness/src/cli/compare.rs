@@ -5,13 +5,13 @@ use clap::Args;
 use results::regression::{MetricSamples, RunComparison, RunMetrics};
 use results::stats::BoundVerdict;
 use results::{Assertion, ResultsError};
+use trials::run::RunError;
+use trials::sudo::Handover;
+use vocab::terminal::not_one_of;
 use vocab::units::Share;
 
 use super::{CliError, Exit, output};
 use crate::archive;
-use crate::run::RunError;
-use crate::sudo::Handover;
-use crate::terminal::not_one_of;
 
 /// Compares run B with run or baseline A, and gives a verdict for each metric.
 #[derive(Debug, Args)]

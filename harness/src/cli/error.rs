@@ -2,18 +2,17 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::process::ExitCode;
 
+use clusters::inject::InjectError;
+use clusters::running::RunningError;
+use clusters::runtime::NoRuntime;
+use clusters::{ClusterError, NodeError};
+use experiment::{ColorMode, ExperimentError};
 use faults::helpers::HelperError;
 use node::journal::JournalError;
 use results::ResultsError;
+use trials::run::RunError;
 use vocab::problem::Problem;
-
-use crate::cluster::running::RunningError;
-use crate::cluster::{ClusterError, NodeError};
-use crate::experiment::{ColorMode, ExperimentError};
-use crate::inject::InjectError;
-use crate::run::RunError;
-use crate::runtime::NoRuntime;
-use crate::terminal::{error_chain, escape_control, is_rich_terminal, print_colored_error};
+use vocab::terminal::{error_chain, escape_control, is_rich_terminal, print_colored_error};
 
 /// The exit status of a command. Scripts rely on the numeric codes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -2,12 +2,12 @@ use std::io::{stderr, stdout};
 use std::process::ExitCode;
 
 use clap::Args;
+use clusters::StateDir;
+use clusters::control::client;
+use clusters::running::{self, LiveNode, RunningError};
+use clusters::runtime;
 
 use super::CliError;
-use crate::cluster::StateDir;
-use crate::cluster::running::{self, LiveNode, RunningError};
-use crate::control::client;
-use crate::runtime;
 
 /// Runs a program on a node of a running cluster, in the node's namespaces.
 ///

@@ -1,15 +1,15 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use clusters::runtime;
+use experiment::{LoadOptions, LoadPurpose, Override, from_bytes_as, load_as};
 use results::RunDir;
 use results::explain::{DurabilityCheck, Explanation};
+use trials::explain::ExplainRequest;
+use trials::run::RunReport;
 use vocab::units::Span;
 
 use super::{CliError, Exit, heal, output};
-use crate::experiment::{LoadOptions, LoadPurpose, Override, from_bytes_as, load_as};
-use crate::explain::ExplainRequest;
-use crate::run::RunReport;
-use crate::runtime;
 
 /// Finds out which members and disk flushes a request waits for, and checks the system's durability.
 ///

@@ -3,15 +3,14 @@ mod leftovers;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use clusters::runtime;
+use clusters::spec::ClusterSpec;
+use clusters::{StateDir, heal};
 use node::journal::{self, HealReport, JournalError};
+use trials::run::this_program;
 
 use super::check::by_cluster;
 use super::{CliError, Exit, output};
-use crate::cluster::spec::ClusterSpec;
-use crate::cluster::{StateDir, heal};
-use crate::experiment;
-use crate::run::this_program;
-use crate::runtime;
 use crate::selftest::soak;
 use leftovers::{HealScope, Leftovers};
 

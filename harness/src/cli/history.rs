@@ -3,11 +3,11 @@ use std::path::PathBuf;
 
 use clap::Args;
 use results::regression::{self, RunMetrics};
+use trials::sudo::Handover;
 
 use super::compare::{check_comparable, read};
 use super::{CliError, Exit, output};
 use crate::archive;
-use crate::sudo::Handover;
 
 /// Exports the runs of an experiment as a time series, for change-point tools such as Apache Otava.
 #[derive(Debug, Args)]

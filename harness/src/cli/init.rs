@@ -3,11 +3,11 @@ use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use experiment::starter;
+use trials::sudo::Handover;
+use vocab::terminal::not_one_of;
 
 use super::{CliError, Exit, output};
-use crate::experiment::starter;
-use crate::sudo::Handover;
-use crate::terminal::not_one_of;
 
 /// Writes a commented experiment to start from.
 #[derive(Debug, Args)]

@@ -1,19 +1,19 @@
 use clap::{ArgGroup, Args};
+use clusters::control::{FaultRequest, InjectionEvent};
+use clusters::inject;
+use clusters::runtime::{self, StopSignals};
+use clusters::{Settings, StateDir, run_of, running};
 use faults::presets::{PRESETS, Preset};
 use faults::spec::{ClientTraffic, Link};
 use faults::{FaultScope, FaultType};
 use node::journal::NodeRef;
 use vocab::ids::NodeName;
 use vocab::problem::{FieldPath, Problem};
+use vocab::terminal::not_one_of;
 use vocab::units::Span;
 
 use super::{CliError, Exit, heal, output};
-use crate::cluster::{Settings, StateDir, run_of, running};
-use crate::control::{FaultRequest, InjectionEvent};
 use crate::flags;
-use crate::inject;
-use crate::runtime::{self, StopSignals};
-use crate::terminal::not_one_of;
 
 /// Injects a fault into a node of a running cluster, or into any process on this machine.
 ///

@@ -4,6 +4,7 @@ use std::io;
 use std::process::ExitCode;
 
 use clap::Subcommand;
+use clusters::{agent, runtime};
 use faults::helpers;
 use nix::sys::signal::{Signal, raise};
 use targets::MemberTask;
@@ -11,7 +12,6 @@ use workloads::{LoadError, LoadJob};
 
 use super::{CliError, Exit, output};
 use crate::selftest::soak;
-use crate::{agent, runtime};
 
 /// Hidden subcommands with which depbench starts its own helper processes.
 #[derive(Debug, Subcommand)]

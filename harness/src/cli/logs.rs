@@ -1,11 +1,11 @@
 use std::io;
 
 use clap::Args;
+use clusters::StateDir;
+use clusters::running::{self, Follow, RunningError};
+use clusters::runtime;
 
 use super::{CliError, Exit};
-use crate::cluster::StateDir;
-use crate::cluster::running::{self, Follow, RunningError};
-use crate::runtime;
 
 /// Shows the output of the programs on the nodes of a running cluster.
 ///

@@ -1,9 +1,9 @@
 pub(super) use results::sheet::aligned as table;
+use trials::run::RunError;
+use vocab::terminal;
+pub(super) use vocab::terminal::print_error;
 
 use super::CliError;
-use crate::run::RunError;
-use crate::terminal;
-pub(super) use crate::terminal::print_error;
 
 /// Prints to standard output.
 pub(super) fn print(text: &str) -> Result<(), CliError> {

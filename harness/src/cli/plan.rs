@@ -2,15 +2,15 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use experiment::{Cell, Experiment, LoadPurpose};
 use faults::FaultSpec;
 use faults::spec::Schedule;
+use trials::plan;
 use vocab::ids::Phase;
 use vocab::units::Span;
 
 use super::run::Changes;
 use super::{CliError, Exit, output};
-use crate::experiment::{Cell, Experiment, LoadPurpose};
-use crate::plan;
 
 /// Shows the trials of an experiment in the order they would run, and how long they would take.
 #[derive(Debug, Args)]

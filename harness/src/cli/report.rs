@@ -1,14 +1,14 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use clusters::runtime::{self, StopSignals};
 use results::RunDir;
+use trials::run;
+use trials::sudo::Handover;
 
 use super::{CliError, Exit, output};
 use crate::archive::server;
 use crate::flags;
-use crate::run;
-use crate::runtime::{self, StopSignals};
-use crate::sudo::Handover;
 
 /// Regenerates the tables, figures and report of a run from its result files.
 #[derive(Debug, Args)]

@@ -6,14 +6,14 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use experiment::{LoadOptions, LoadPurpose, Override};
+use trials::run::RunSource;
+use trials::sudo::Handover;
 use vocab::time::Wall;
 
 use super::run::{Changes, RunOptions};
 use super::{CliError, Exit, output};
-use crate::experiment::{self, LoadOptions, LoadPurpose, Override};
 use crate::papers::{PaperFigure, PaperScale};
-use crate::run::RunSource;
-use crate::sudo::Handover;
 
 /// Reproduces figures of the DepFast papers and reports whether their claims hold.
 ///

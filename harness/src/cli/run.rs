@@ -2,12 +2,12 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use clap::error::ErrorKind;
+use experiment::{Experiment, ExperimentError, LoadOptions, LoadPurpose, Override, load_as};
+use trials::run::{self, RunRequest, RunSource, RunVerdict, Verbosity};
+use trials::trial::AfterTrial;
+use vocab::terminal::{is_rich_terminal, print_error};
 
 use super::{CliError, Exit, heal};
-use crate::experiment::{Experiment, ExperimentError, LoadOptions, LoadPurpose, Override, load_as};
-use crate::run::{self, RunRequest, RunSource, RunVerdict, Verbosity};
-use crate::terminal::{is_rich_terminal, print_error};
-use crate::trial::AfterTrial;
 
 /// Runs an experiment, cleans up, and writes the report.
 #[derive(Debug, Args)]

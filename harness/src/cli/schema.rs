@@ -1,7 +1,7 @@
 use clap::Args;
+use experiment::schema;
 
 use super::{CliError, Exit, output};
-use crate::experiment::schema;
 
 /// Prints the JSON Schema of the experiment file, for editors.
 ///

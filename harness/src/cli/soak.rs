@@ -1,8 +1,8 @@
 use clap::Args;
+use trials::run::this_program;
 
 use super::{CliError, Exit, heal, output};
 use crate::flags;
-use crate::run::this_program;
 use crate::selftest::soak::{SoakRound, soak};
 
 /// Tests depbench's own cleanup by injecting faults and killing its processes at random.

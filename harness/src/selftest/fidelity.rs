@@ -14,18 +14,16 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
+use clusters::agent::wire::{ProcessGroup, Spawn};
+use clusters::runtime::{self, StopSignals};
+use clusters::{Cluster, ClusterError, NodeError, Settings, run_of};
 use faults::bench::{FidelityCase, Work};
 use node::facts::Facts;
+use trials::run::RunError;
 use vocab::units::Span;
 
 pub use line::CaseResult;
 pub use report::Fidelity;
-
-use crate::agent::wire::{ProcessGroup, Spawn};
-use crate::cluster::{Cluster, ClusterError, NodeError, Settings, run_of};
-use crate::experiment;
-use crate::run::RunError;
-use crate::runtime::{self, StopSignals};
 
 /// One server node with half of the machine.
 const CLUSTER: &str = "name: fidelity\n\

@@ -21,20 +21,19 @@ use std::process::{Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
+use clusters::run_of;
 use faults::FaultType;
 use node::journal;
+use trials::plan::ShuffleRng;
 use vocab::ids::RunName;
 use vocab::units::Span;
 
 use super::ChildGuard;
-use crate::cluster::run_of;
-use crate::plan::ShuffleRng;
 use bystander::Bystander;
+pub use hold::{Hold, hold};
 use kill::{Healer, KillTarget};
 use machine_state::{machine_state, wait_until_restored};
 use soak_dir::SoakDir;
-
-pub use hold::{Hold, hold};
 pub use soak_dir::heal_abandoned;
 pub use tally::{SoakRound, Tally};
 

@@ -3,11 +3,11 @@
 use std::process::Stdio;
 use std::time::Duration;
 
-use depbench::agent::wire::{
+use clusters::agent::wire::{
     AgentRequest, AgentResponse, Budget, FromAgent, Greeting, NodeRequirements, RequestId, ToAgent,
     read_frame, read_hello, write_frame,
 };
-use depbench::agent::{AgentOptions, Isolation, program_hash};
+use clusters::agent::{AgentOptions, Isolation, program_hash};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use node::journal::NodeRef;
@@ -218,7 +218,7 @@ async fn rejects_invalid_requests_and_keeps_running() {
         ),
         (
             AgentRequest::Signal {
-                process: depbench::agent::wire::ProcessNumber(99),
+                process: clusters::agent::wire::ProcessNumber(99),
                 signal: 9,
             },
             "process #99 has ended",

@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use depbench::run::RunReport;
 use results::CandidateComparison;
+use trials::run::RunReport;
 
 use crate::support::PROGRAM;
 use crate::support::lab::Lab;

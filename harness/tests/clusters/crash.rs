@@ -3,8 +3,8 @@
 use std::process::Command;
 use std::time::Duration;
 
-use depbench::cluster::spec::ModeSpec;
-use depbench::cluster::{Cluster, NodeEvent};
+use clusters::spec::ModeSpec;
+use clusters::{Cluster, NodeEvent};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tokio::time::timeout;

@@ -1,6 +1,6 @@
 //! Injects the documented example of every fault into a running cluster.
 
-use depbench::experiment::from_text;
+use experiment::from_text;
 use faults::{Availability, FaultType, Topology, available};
 use node::facts::Facts;
 use testenv::MachineLock;

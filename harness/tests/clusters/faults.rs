@@ -3,9 +3,9 @@
 use std::time::{Duration, Instant};
 
 use ::node::cgroup::CgroupMode;
-use depbench::agent::wire::{ExitCause, FaultOrder, Layer};
-use depbench::cluster::spec::{BudgetSpec, ClusterSpec, LocalSpec, ModeSpec};
-use depbench::cluster::{Cluster, Node, Settings};
+use clusters::agent::wire::{ExitCause, FaultOrder, Layer};
+use clusters::spec::{BudgetSpec, ClusterSpec, LocalSpec, ModeSpec};
+use clusters::{Cluster, Node, Settings};
 use faults::spec::DelayedBy;
 use faults::{Availability, LatencyNeeds, Reading, Site, available, effect, residue};
 use futures_util::future::join_all;

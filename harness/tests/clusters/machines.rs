@@ -3,9 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use depbench::agent::wire::FaultOrder;
-use depbench::cluster::Node;
-use depbench::cluster::spec::{BudgetSpec, LocalSpec, ModeSpec};
+use clusters::Node;
+use clusters::agent::wire::FaultOrder;
+use clusters::spec::{BudgetSpec, LocalSpec, ModeSpec};
 use results::stats::Resource;
 use results::{Analysis, ProbeMoment};
 use vocab::ids::Phase;

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use depbench::experiment::schema;
 use depfast::detect::Alert;
+use experiment::schema;
 use results::{RunDir, Validity};
 use serde_json::Value;
 use targets::{DepfastCopilot, TargetSpec};

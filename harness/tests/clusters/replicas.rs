@@ -6,7 +6,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::ops::Range;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use depbench::agent::clock;
+use clusters::agent::clock;
 use targets::{DepfastCopilot, DepfastRaft, TargetSpec};
 use vocab::ids::Role;
 use vocab::units::Span;

@@ -2,7 +2,7 @@
 
 use std::process::{Command, Output};
 
-use depbench::cluster::running::{self, LiveNode};
+use clusters::running::{self, LiveNode};
 
 use crate::support::state::TestState;
 use crate::support::{PROGRAM, in_every_mode, node, small, spawn};

@@ -18,9 +18,9 @@ mod wait;
 use std::num::NonZeroU8;
 use std::path::Path;
 
-use depbench::agent::wire::{FaultOrder, ProcessGroup, Spawn, StdoutTarget};
-use depbench::cluster::Node;
-use depbench::cluster::spec::{DiskSpec, LocalSpec, ModeSpec};
+use clusters::Node;
+use clusters::agent::wire::{FaultOrder, ProcessGroup, Spawn, StdoutTarget};
+use clusters::spec::{DiskSpec, LocalSpec, ModeSpec};
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
 use node::facts::{Facts, IsolationSupport};

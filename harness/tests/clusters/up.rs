@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use depbench::agent::wire::ExitCause;
-use depbench::cluster::spec::{ClusterSpec, ModeSpec};
-use depbench::cluster::{Cluster, ClusterError, NodeError, NodeEvent, SetupStep};
+use clusters::agent::wire::ExitCause;
+use clusters::spec::{ClusterSpec, ModeSpec};
+use clusters::{Cluster, ClusterError, NodeError, NodeEvent, SetupStep};
 use nix::sys::signal::Signal;
 use results::SampleScope;
 use vocab::units::Span;

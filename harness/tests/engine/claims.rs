@@ -1,7 +1,7 @@
 //! Runs that measure until the claims of a figure are decided.
 
-use depbench::experiment::{Experiment, from_text};
 use depbench::papers::{PaperFigure, PaperScale};
+use experiment::{Experiment, from_text};
 use rand::prelude::*;
 use rand_distr::StandardNormal;
 use results::figure::ClaimVerdict::{self, Fails, Holds, Undecided};

@@ -3,17 +3,15 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use depbench::engine::{
-    self, Batch, Executor, ExperimentStrategy, Outcomes, PlannedPoint, SearchId,
-};
-use depbench::experiment::{Cell, Experiment};
-use depbench::plan::PlannedTrial;
+use experiment::{Cell, Experiment};
 use futures_util::FutureExt;
 use rand::prelude::*;
 use results::stats::{CellAnalysis, PhaseSummary, Quantiles, TrialAnalysis};
 use results::{
     Analysis, InvalidCause, OpKind, Ops, PhaseSpan, Search, SearchPoint, TrialState, Validity,
 };
+use trials::engine::{self, Batch, Executor, ExperimentStrategy, Outcomes, PlannedPoint, SearchId};
+use trials::plan::PlannedTrial;
 use vocab::ids::{CellId, Phase, TrialId};
 use vocab::time::Wall;
 

@@ -17,7 +17,7 @@ mod support;
 use std::ops::Range;
 
 use ::results;
-use depbench::experiment::{self, Experiment};
+use experiment::Experiment;
 
 fn setting(name: &str) -> Option<u64> {
     Some(std::env::var(name).ok()?.parse().expect(name))

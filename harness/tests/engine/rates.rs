@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use depbench::experiment::Experiment;
+use experiment::Experiment;
 use rand::prelude::*;
 use results::stats::{BoundVerdict, Ratio};
 use results::{Analysis, Metric, OpKind, Ops};

@@ -1,8 +1,8 @@
 //! Which trials the strategies ask for.
 
-use depbench::plan::Plan;
 use results::Assertion;
 use results::stats::BoundVerdict;
+use trials::plan::Plan;
 
 use crate::executor::{MIN_FELT_SEVERITY, SimulatedExecutor};
 use crate::model::{CAPACITY, Harm, Model};

@@ -2,10 +2,10 @@
 
 use std::fs;
 
-use depbench::experiment::{LoadOptions, Override, from_text, load_as};
-use depbench::run::{RunReport, RunVerdict};
+use experiment::{LoadOptions, Override, from_text, load_as};
 use results::{ComparisonOutcome, InvalidCause, Metric, RunDir, Validity};
 use serde_json::json;
+use trials::run::{RunReport, RunVerdict};
 use vocab::ids::Phase;
 
 use crate::synthetic::{Cell, environment, write_trial};

@@ -1,6 +1,6 @@
 //! Changes of an experiment on the command line: `--set PATH=VALUE` and `--trials N`.
 
-use depbench::experiment::{Experiment, LoadOptions, LoadPurpose, Override, from_text, load_as};
+use experiment::{Experiment, LoadOptions, LoadPurpose, Override, from_text, load_as};
 use workloads::Mode;
 
 use crate::{depbench, names, text};

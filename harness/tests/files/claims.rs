@@ -2,13 +2,13 @@
 
 use std::fs;
 
-use depbench::experiment::{self, from_text};
 use depbench::papers::{PaperFigure, PaperScale};
-use depbench::run::RunReport;
+use experiment::from_text;
 use results::figure::ClaimVerdict::{Better, Fails, Holds, Impossible, Undecided, WithinMargin};
 use results::figure::{ClaimResult, ClaimVerdict};
 use results::{InvalidCause, Metric, RunDir, Validity};
 use serde_json::{Value, json};
+use trials::run::RunReport;
 use vocab::ids::Phase;
 
 use crate::assert_has;

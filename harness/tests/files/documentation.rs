@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use depbench::experiment::{Experiment, from_text};
+use experiment::{Experiment, from_text};
 
 use crate::{links, repository, right};
 

@@ -2,10 +2,8 @@
 
 use std::path::Path;
 
-use depbench::experiment::{
-    Experiment, LoadOptions, from_bytes, from_text, load_as, schema, starter,
-};
-use depbench::plan::Plan;
+use experiment::{Experiment, LoadOptions, from_bytes, from_text, load_as, schema, starter};
+use trials::plan::Plan;
 
 use crate::{experiment, files, repository, right};
 

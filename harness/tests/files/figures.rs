@@ -2,9 +2,9 @@
 
 use std::fs;
 
-use depbench::run::RunReport;
 use results::figure::ClaimVerdict;
 use results::{InvalidCause, RunDir, Validity};
+use trials::run::RunReport;
 use vocab::ids::Phase;
 
 use crate::assert_has;

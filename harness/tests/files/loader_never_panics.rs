@@ -1,6 +1,6 @@
 //! Whatever the bytes, loading ends with an experiment or with a report that can be printed.
 
-use depbench::experiment::{
+use experiment::{
     ColorMode, Experiment, ExperimentError, LoadOptions, Override, from_bytes, load_as,
 };
 use proptest::prelude::*;

@@ -30,7 +30,7 @@ mod ycsb;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use depbench::experiment::{Cell, Experiment, ExperimentError, from_text};
+use experiment::{Cell, Experiment, ExperimentError, from_text};
 
 /// A path of this repository.
 fn repository(path: &str) -> PathBuf {

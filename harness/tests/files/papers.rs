@@ -2,10 +2,10 @@
 
 use std::fs;
 
-use depbench::cluster::spec::{BudgetSpec, ClusterSpec, LocalSpec};
-use depbench::experiment::load;
+use clusters::spec::{BudgetSpec, ClusterSpec, LocalSpec};
 use depbench::papers::{PaperFigure, PaperScale};
-use depbench::plan::Plan;
+use experiment::load;
+use trials::plan::Plan;
 use vocab::units::Span;
 
 use crate::{assert_has, experiment, files, names, printed, right};

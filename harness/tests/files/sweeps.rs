@@ -1,6 +1,6 @@
 //! Sweeps: which cells a file has, what is in them, and what they are called.
 
-use depbench::experiment::{Cell, Experiment, from_text};
+use experiment::{Cell, Experiment, from_text};
 
 use crate::{names, right};
 

@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use depbench::experiment::{ExperimentError, load};
+use experiment::{ExperimentError, load};
 
 use crate::files;
 

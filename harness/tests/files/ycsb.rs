@@ -1,6 +1,6 @@
 //! Tests how `ycsb` is expanded, and how its key distribution is shown and saved.
 
-use depbench::experiment::Experiment;
+use experiment::Experiment;
 use workloads::{Keys, Workload, YcsbDistribution};
 
 use crate::{assert_has, experiment, printed};

@@ -27,25 +27,24 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
+use clusters::agent::wire::Layer;
+use experiment::{Experiment, ExperimentError, Override};
 use faults::{FaultType, LatencyNeeds};
 use results::audit::Overview;
 use results::stats::BoundVerdict;
 use results::{Analysis, RunDir};
-
-pub use accepted::Accepted;
-pub use catalogue::{Catalogue, DEFAULT_CATALOGUE};
+use vocab::terminal::{self, print_error};
 
 use self::assessment::{Assessment, Purpose};
 use self::evidence::Evidence;
 use self::progress::Progress;
 use self::strategy::AuditStrategy;
 use self::subject::Subject;
-use crate::agent::wire::Layer;
-use crate::experiment::{Experiment, ExperimentError, Override};
 use crate::run::{self, CustomRun, RunError, RunRequest, RunSource, Verbosity};
 use crate::sudo::Handover;
-use crate::terminal::{self, print_error};
 use crate::trial::AfterTrial;
+pub use accepted::Accepted;
+pub use catalogue::{Catalogue, DEFAULT_CATALOGUE};
 
 /// The smallest group that can tolerate the failure of a member.
 const MIN_MEMBERS: usize = 3;

@@ -18,16 +18,15 @@ pub(crate) mod starved;
 mod step;
 mod trials;
 
+use experiment::{Cell, Experiment};
 use results::{Analysis, Search, SearchPoint};
 use vocab::ids::{CellId, TrialId};
 
 pub use outcomes::Outcomes;
-pub use step::{Batch, Group, PlannedPoint, SearchId, Step};
-pub use trials::open_planned_trials;
-
-use crate::experiment::{Cell, Experiment};
 use searches::Searches;
 use starved::StarvedTrials;
+pub use step::{Batch, Group, PlannedPoint, SearchId, Step};
+pub use trials::open_planned_trials;
 use trials::{AddedTrials, PlannedTrials};
 
 /// Chooses what to measure.

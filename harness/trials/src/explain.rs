@@ -4,20 +4,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use clusters::runtime::StopSignals;
+use clusters::{Cluster, ClusterError, Settings, SetupStep};
+use experiment::{Cell, Experiment, System};
 use results::explain::{Component, Explanation, Suspicion};
 use results::stats::CellAnalysis;
 use results::{OpKind, ResultsError, replace_file};
 use targets::WriteGuarantee;
+use vocab::terminal::{self, print_error};
 use vocab::time::Wall;
 use vocab::units::Span;
 
-use crate::cluster::{Cluster, ClusterError, Settings, SetupStep};
-use crate::experiment::{Cell, Experiment, System};
 use crate::preflight::{Preflight, layer_for};
 use crate::run::{ReservedName, RunError, format_guard};
-use crate::runtime::StopSignals;
 use crate::sudo::Handover;
-use crate::terminal::{self, print_error};
 use crate::trial::{Inquiry, delay_of};
 
 /// The time for up to three members. With the cluster and the report, that makes two minutes.
@@ -63,7 +63,7 @@ impl ExplainRequest {
             std::fs::create_dir_all(&logs)
                 .map_err(|source| ResultsError::Write { path, source })?;
             let settings = Settings {
-                layer: layer_for([&system.with_delay(Some(Component::Flush))].into_iter()),
+                layer: layer_for([&with_delay(&system, Some(Component::Flush))].into_iter()),
                 format: format.clone(),
                 commands: vec![system.cell.commands()],
                 ..Settings::new(name.run().clone())?
@@ -134,7 +134,7 @@ impl ExplainRequest {
     ) -> Result<Explanation, ClusterError> {
         let target = system.cell.target.target();
         let members = target.members(system.cell.servers());
-        let mut plain = Preflight::of(cluster, [&system.with_delay(None)].into_iter()).await?;
+        let mut plain = Preflight::of(cluster, [&with_delay(system, None)].into_iter()).await?;
         let mut found = Explanation {
             system: system.name.clone(),
             version: plain.versions.into_values().next(),
@@ -161,7 +161,7 @@ impl ExplainRequest {
         let mut obstacles = BTreeMap::new();
         for component in Component::ALL {
             let obstacle =
-                Preflight::of_faults(cluster, &system.with_delay(Some(component))).await?;
+                Preflight::of_faults(cluster, &with_delay(system, Some(component))).await?;
             obstacles.extend(obstacle.map(|reason| (component, reason)));
         }
         let inquiry = Inquiry {
@@ -194,15 +194,12 @@ impl ExplainRequest {
     }
 }
 
-impl System<'_> {
-    /// Returns the cell for the preflight checks, whose result does not depend on the length of the delay.
-    fn with_delay(&self, component: Option<Component>) -> Cell {
-        let mut cell = self.cell.clone();
-        cell.workload.command = None;
-        cell.faults =
-            Vec::from_iter(component.map(|component| delay_of(component, Span::millis(40))));
-        cell
-    }
+/// Returns the cell for the preflight checks, whose result does not depend on the length of the delay.
+fn with_delay(system: &System<'_>, component: Option<Component>) -> Cell {
+    let mut cell = system.cell.clone();
+    cell.workload.command = None;
+    cell.faults = Vec::from_iter(component.map(|component| delay_of(component, Span::millis(40))));
+    cell
 }
 
 fn write(dir: &Path, all: &[Explanation]) -> Result<PathBuf, RunError> {

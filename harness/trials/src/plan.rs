@@ -6,17 +6,16 @@
 
 mod shuffle;
 
-pub(crate) use shuffle::ShuffleRng;
-
 use std::collections::HashSet;
-pub(crate) use std::sync::Arc;
+use std::sync::Arc;
 use std::time::Duration;
 
+use experiment::{Cell, Experiment};
 use vocab::ids::TrialId;
 use workloads::Workload;
 
-use crate::experiment::{Cell, Experiment};
 use crate::search::{MAX_POINTS, SearchPlan};
+pub use shuffle::ShuffleRng;
 
 /// A rough estimate of the time that a point of a search takes besides its phases.
 const OVERHEAD: Duration = Duration::from_secs(6);
@@ -74,7 +73,7 @@ impl Plan {
         let mut random = ShuffleRng::new(experiment.spec.seed);
         let mut order = 0;
         (1..=u32::MAX).map(move |number| {
-            let seed = ShuffleRng::new(experiment.spec.seed ^ (u64::from(number) << 32)).next();
+            let seed = ShuffleRng::new(experiment.spec.seed ^ (u64::from(number) << 32)).draw();
             let mut block = groups.clone();
             random.shuffle(&mut block);
             let mut trial = |mut cell: Arc<Cell>| {
@@ -173,7 +172,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::experiment::from_text;
+    use experiment::from_text;
 
     fn plan(rest: &str) -> Plan {
         let text = format!(

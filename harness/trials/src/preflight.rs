@@ -4,18 +4,17 @@ mod programs;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use clusters::agent::CONTROL_UNKNOWN;
+use clusters::agent::wire::Layer;
+use clusters::spec::ClusterSpec;
+use clusters::{Cluster, ClusterMode, Node, NodeError};
+use experiment::Cell;
 use faults::{Availability, LatencyNeeds, available};
 use node::facts::Facts;
 use vocab::ids::CellId;
 
-pub use programs::{TargetProperty, Versions, by_name};
-
-use crate::agent::CONTROL_UNKNOWN;
-use crate::agent::wire::Layer;
-use crate::cluster::spec::ClusterSpec;
-use crate::cluster::{Cluster, ClusterMode, Node, NodeError};
-use crate::experiment::Cell;
 use programs::Programs;
+pub use programs::{TargetProperty, Versions, by_name};
 
 /// The layer over the servers' data that these cells need from the start.
 pub fn layer_for<'a>(cells: impl Iterator<Item = &'a Cell>) -> Layer {

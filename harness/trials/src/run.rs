@@ -31,21 +31,21 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::PathBuf;
 
+use clusters::ClusterError;
+use clusters::runtime::NoRuntime;
+use experiment::ExperimentError;
 use results::ResultsError;
+use vocab::terminal::error_chain;
 
 pub(crate) use execute::{CustomRun, run_custom};
 pub use execute::{RunRequest, RunSource, run};
-pub(crate) use lock::{lock_run, try_lock};
+pub(crate) use lock::lock_run;
+pub use lock::try_lock;
 pub use progress::Verbosity;
 pub(crate) use progress::minutes;
 pub use report::RunReport;
 pub use reserved_name::ReservedName;
 pub use verdict::RunVerdict;
-
-use crate::cluster::ClusterError;
-use crate::experiment::ExperimentError;
-use crate::runtime::NoRuntime;
-use crate::terminal::error_chain;
 
 /// A run did not complete. Its results so far are in its directory.
 #[derive(Debug, thiserror::Error)]
@@ -163,7 +163,7 @@ fn continued(dir: &Option<PathBuf>) -> String {
 
 impl RunError {
     /// Returns a closure for `map_err` that wraps the I/O error of the operation `what`.
-    pub(crate) fn system(what: &'static str) -> impl FnOnce(io::Error) -> RunError {
+    pub fn system(what: &'static str) -> impl FnOnce(io::Error) -> RunError {
         move |source| RunError::System { what, source }
     }
 }

@@ -6,13 +6,12 @@ mod severity;
 
 use std::num::NonZeroU32;
 
+use experiment::{Cell, Phases};
 use results::table::thousands;
 use results::{Search, SearchPoint};
 use vocab::ids::CellId;
 use vocab::units::Rate;
 use workloads::{LoadGoal, LoadLevel, Workload};
-
-use crate::experiment::{Cell, Phases};
 
 /// A search ends after this many trials, however wide its interval still is.
 pub const MAX_POINTS: usize = 16;

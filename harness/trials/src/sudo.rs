@@ -13,7 +13,7 @@ use nix::sys::stat::Mode;
 
 /// Changes the owner of a command's output when it is dropped. Without sudo, it does nothing.
 #[must_use = "the output changes its owner when this is dropped"]
-pub(crate) struct Handover(Option<Output>);
+pub struct Handover(Option<Output>);
 
 struct Output {
     /// The directory that holds the output, and that the user can write to.
@@ -26,7 +26,7 @@ struct Output {
 impl Handover {
     /// Creates a handover for a file or directory that is about to be created, and for the directories above it that do
     /// not exist yet. A path that exists keeps its owner, because it may hold files that are not ours.
-    pub(crate) fn of_new(path: &Path) -> Handover {
+    pub fn of_new(path: &Path) -> Handover {
         let missing = path
             .ancestors()
             .take_while(|path| path.file_name().is_some() && path.symlink_metadata().is_err());
@@ -34,7 +34,7 @@ impl Handover {
     }
 
     /// Creates a handover for an existing directory that is known to hold results.
-    pub(crate) fn of_results(dir: &Path) -> Handover {
+    pub fn of_results(dir: &Path) -> Handover {
         Handover(dir.canonicalize().ok().as_deref().and_then(Output::at))
     }
 }

@@ -10,7 +10,7 @@ use faults::{FaultContext, Flow, HelperProgram, LEASE_MARGIN, Topology};
 use node::cgroup::Hierarchies;
 use node::facts::{Capability, Facts};
 use node::identity::ProcessId;
-use results::ProbeMoment;
+use records::ProbeMoment;
 use tokio::time::Instant;
 use vocab::ids::{FaultName, NodeName};
 use vocab::units::Span;
@@ -25,7 +25,7 @@ use super::wire::{AgentResponse, FaultOrder, NodeEvent, ProcessGroup, RequestId}
 use slot::FaultSlot;
 
 /// Why network faults are refused on a machine.
-pub(crate) const CONTROL_UNKNOWN: &str = "sshd on the node does not identify the controller's connection (`SSH_CONNECTION`), so the fault would affect it too: connect \
+pub const CONTROL_UNKNOWN: &str = "sshd on the node does not identify the controller's connection (`SSH_CONNECTION`), so the fault would affect it too: connect \
  to sshd's own port, not through a `ProxyCommand` that starts an sshd";
 
 /// The faults that were requested, by name and victim.

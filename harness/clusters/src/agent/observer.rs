@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 use nix::time::{ClockId, clock_gettime};
 use node::procfs::{MachineMemory, ProcessUsage, ThreadState, Threads};
-use results::record::Activity;
+use records::Activity;
 
 use super::clock;
 use super::resources::NodeResources;

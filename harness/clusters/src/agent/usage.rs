@@ -2,7 +2,7 @@
 
 use node::cgroup::{CgroupStat, Child, Scope};
 use node::procfs::{MachinePressure, MachineUsage, NetworkSample, ProcessTree};
-use results::{NodeSample, SampleScope};
+use records::{NodeSample, SampleScope};
 use vocab::ids::NodeName;
 use vocab::time::TrialTime;
 

@@ -51,9 +51,9 @@ impl ClockOffset {
     }
 }
 
-impl From<ClockOffset> for results::NodeClock {
-    fn from(clock: ClockOffset) -> results::NodeClock {
-        results::NodeClock {
+impl From<ClockOffset> for records::NodeClock {
+    fn from(clock: ClockOffset) -> records::NodeClock {
+        records::NodeClock {
             offset_ns: clock.nanos,
             error_ns: u64::try_from(clock.error.as_nanos()).unwrap_or(u64::MAX),
         }

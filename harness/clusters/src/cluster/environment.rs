@@ -3,13 +3,13 @@
 use faults::LatencyNeeds;
 use faults::spec::DelayedBy;
 use node::facts::Facts;
-use results::{Machine, NodeEnvironment};
+use records::{Machine, NodeEnvironment};
 
 use super::node::Node;
 use crate::agent::wire::{Budget, DataLocation, Layer, NodeRequirements, Prepared};
 
 /// Describes a machine from the facts that it reported.
-pub(crate) fn machine(facts: Facts) -> Machine {
+pub fn machine(facts: Facts) -> Machine {
     Machine {
         host: facts.hostname,
         kernel: format!("Linux {} {}", facts.kernel, facts.arch),

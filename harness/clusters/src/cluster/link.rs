@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
 use tokio::time::timeout;
 use vocab::ids::NodeName;
+use vocab::terminal::escape_control;
 
 use super::clock::ClockOffset;
 use super::error::NodeError;
@@ -15,7 +16,6 @@ use crate::agent::wire::{
     AgentRequest, AgentResponse, FromAgent, NodeEvent, ProcessExit, ProcessNumber, RequestId,
     ToAgent,
 };
-use crate::terminal::escape_control;
 
 mod tasks;
 mod transport;

@@ -8,7 +8,7 @@ mod twins;
 use std::collections::BTreeMap;
 use std::pin::pin;
 
-use results::NodeEnvironment;
+use records::NodeEnvironment;
 use tokio::sync::broadcast;
 use vocab::ids::NodeName;
 
@@ -20,7 +20,6 @@ use super::setup_step::SetupStep;
 use super::spec::LocalSpec;
 use super::state::Settings;
 use crate::agent::program_hash;
-
 pub use mode::ClusterMode;
 use share::Shares;
 pub use twins::{budget_of_twin, fit_as_twins};

@@ -1,9 +1,9 @@
 use std::path::PathBuf;
 
 use vocab::ids::NodeName;
+use vocab::terminal::escape_control;
 
 use super::ClusterMode;
-use crate::terminal::escape_control;
 
 /// How many files the line about an upload names.
 const MAX_NAMED_FILES: usize = 5;

@@ -18,7 +18,7 @@ mod upload;
 use std::collections::BTreeMap;
 
 use faults::TcpFlow;
-use results::{Machine, NodeEnvironment};
+use records::{Machine, NodeEnvironment};
 use tokio::sync::broadcast;
 use vocab::ids::NodeName;
 
@@ -32,9 +32,8 @@ use super::spec::SshSpec;
 use super::state::Settings;
 use super::user_files::Manifest;
 use builds::ProgramBuilds;
-use socket_dir::SocketDir;
-
 pub use heal::{HealedMachine, heal};
+use socket_dir::SocketDir;
 
 /// The provider that connects to machines, at the start and whenever one was lost.
 pub(super) struct Ssh {

@@ -35,7 +35,7 @@ impl StateDir {
     }
 
     /// Returns the parent of the nodes' directories.
-    pub(crate) fn nodes(&self) -> PathBuf {
+    pub fn nodes(&self) -> PathBuf {
         self.0.join("nodes")
     }
 

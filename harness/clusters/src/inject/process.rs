@@ -50,7 +50,7 @@ pub async fn inject(
 }
 
 /// The order for a fault on an adopted process, which `node` stands for.
-pub(crate) fn order(node: &Node, fault: &str, kind: &FaultType) -> FaultOrder {
+pub fn order(node: &Node, fault: &str, kind: &FaultType) -> FaultOrder {
     FaultOrder {
         fault: fault.parse().expect("a name"),
         kind: kind.clone(),

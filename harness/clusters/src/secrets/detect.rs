@@ -97,7 +97,7 @@ pub(super) fn in_text(text: &str) -> Vec<Found> {
 }
 
 /// Overwrites the obvious secrets in a line, and leaves everything else at its offset.
-pub(crate) fn blank_out(line: &str) -> String {
+pub fn blank_out(line: &str) -> String {
     let found = in_text(line).into_iter();
     splice(
         line,

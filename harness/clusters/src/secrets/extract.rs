@@ -8,14 +8,16 @@ use vocab::problem::{FieldPath, PathSegment};
 use super::{MASK, detect, is_ordinary, mask, reference, references, splice};
 
 /// A string field of an experiment, and its path.
-pub(crate) struct Field<'a> {
-    pub(crate) path: FieldPath,
-    pub(crate) text: &'a mut String,
+pub struct Field<'a> {
+    /// The field's place in the experiment.
+    pub path: FieldPath,
+    /// The field's value.
+    pub text: &'a mut String,
 }
 
 impl Field<'_> {
     /// Returns the keys that lead to the field. Keys of sweeps and cases are dotted paths, and are split.
-    pub(crate) fn keys(&self) -> Vec<&str> {
+    pub fn keys(&self) -> Vec<&str> {
         let keys = self
             .path
             .segments()
@@ -28,7 +30,7 @@ impl Field<'_> {
     }
 
     /// Returns whether references to secrets are resolved in this field.
-    pub(crate) fn takes_secrets(&self) -> bool {
+    pub fn takes_secrets(&self) -> bool {
         let keys = self.keys();
         let is_sent = matches!(
             keys[..],
@@ -69,7 +71,7 @@ impl Field<'_> {
 }
 
 /// Returns all string fields of `value` in order. `path` is the location of `value`.
-pub(crate) fn json_fields(value: &mut Value, path: FieldPath) -> Vec<Field<'_>> {
+pub fn json_fields(value: &mut Value, path: FieldPath) -> Vec<Field<'_>> {
     match value {
         Value::String(text) => vec![Field { path, text }],
         Value::Array(all) => (0..)
@@ -86,7 +88,7 @@ pub(crate) fn json_fields(value: &mut Value, path: FieldPath) -> Vec<Field<'_>> 
 
 /// Replaces the obvious secrets by references with names that are not `taken`, and returns their values by name. Filling these
 /// in restores each text exactly, so a setting that is mistaken for a secret keeps its effect.
-pub(crate) fn extract(
+pub fn extract(
     mut fields: Vec<Field<'_>>,
     mut taken: BTreeSet<String>,
 ) -> BTreeMap<String, String> {
@@ -151,7 +153,7 @@ fn replace_repeats(text: &str, value: &str, name: &str) -> String {
 
 /// Replaces all secrets in settings by the same mask, so that settings are equal whatever their secrets are and wherever
 /// those come from.
-pub(crate) fn redact_json(settings: &mut Value) {
+pub fn redact_json(settings: &mut Value) {
     let found = extract(json_fields(settings, FieldPath::root()), BTreeSet::new());
     for value in found.values().filter(|value| !is_ordinary(value)) {
         super::register(value, "");
@@ -162,7 +164,7 @@ pub(crate) fn redact_json(settings: &mut Value) {
 }
 
 /// Redacts a command line or another string, whose secrets need not be registered.
-pub(crate) fn redact(text: &str) -> String {
+pub fn redact(text: &str) -> String {
     let text = without_references(&mask(text));
     splice(
         &text,

@@ -11,7 +11,7 @@ use super::{MASK, MIN_DISTINCT_LENGTH, detect, is_ordinary, splice};
 static KNOWN: Mutex<Masker> = Mutex::new(Masker::new());
 
 /// Registers a value for masking. `public` is the text of the experiment as the results show it.
-pub(crate) fn register(value: &str, public: &str) {
+pub fn register(value: &str, public: &str) {
     KNOWN
         .lock()
         .unwrap_or_else(PoisonError::into_inner)
@@ -19,7 +19,7 @@ pub(crate) fn register(value: &str, public: &str) {
 }
 
 /// Hides the known secrets in a text that a program wrote.
-pub(crate) fn mask(text: &str) -> String {
+pub fn mask(text: &str) -> String {
     KNOWN
         .lock()
         .unwrap_or_else(PoisonError::into_inner)
@@ -27,7 +27,7 @@ pub(crate) fn mask(text: &str) -> String {
 }
 
 /// Masks the known secrets in a log, which need not be UTF-8.
-pub(crate) fn mask_bytes(log: &[u8]) -> Vec<u8> {
+pub fn mask_bytes(log: &[u8]) -> Vec<u8> {
     let mut masked = Vec::with_capacity(log.len());
     for chunk in log.utf8_chunks() {
         masked.extend_from_slice(mask(chunk.valid()).as_bytes());

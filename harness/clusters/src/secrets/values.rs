@@ -16,7 +16,7 @@ static CURRENT: Mutex<SecretValues> = Mutex::new(SecretValues(BTreeMap::new()));
 
 /// The value of a secret. It has neither `Debug` nor `Serialize` on purpose.
 #[derive(Clone)]
-pub(crate) enum Secret {
+pub enum Secret {
     /// A value that was written in the experiment, so it is already quoted for its context.
     Inline(String),
     /// A value from the environment, a file or `form`, which is treated as data in every context.
@@ -25,7 +25,7 @@ pub(crate) enum Secret {
 
 /// Secrets by their names.
 #[derive(Clone, Default)]
-pub(crate) struct SecretValues(BTreeMap<String, Secret>);
+pub struct SecretValues(BTreeMap<String, Secret>);
 
 impl FromIterator<(String, Secret)> for SecretValues {
     fn from_iter<T: IntoIterator<Item = (String, Secret)>>(secrets: T) -> SecretValues {
@@ -35,7 +35,7 @@ impl FromIterator<(String, Secret)> for SecretValues {
 
 impl SecretValues {
     /// Returns the secrets of the experiment in use.
-    pub(crate) fn current() -> SecretValues {
+    pub fn current() -> SecretValues {
         CURRENT
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -43,36 +43,40 @@ impl SecretValues {
     }
 
     /// Makes these the secrets of the experiment in use.
-    pub(crate) fn make_current(self) {
+    pub fn make_current(self) {
         *CURRENT.lock().unwrap_or_else(PoisonError::into_inner) = self;
     }
 
-    pub(crate) fn with(mut self, more: SecretValues) -> SecretValues {
+    /// Adds more values, which replace those of the same name.
+    pub fn with(mut self, more: SecretValues) -> SecretValues {
         self.0.extend(more.0);
         self
     }
 
-    pub(crate) fn is_external(&self, name: &str) -> bool {
+    /// Whether the value of this name comes from outside the experiment file.
+    pub fn is_external(&self, name: &str) -> bool {
         matches!(self.0.get(name), Some(Secret::External(_)))
     }
 
     /// Resolves the references in a text, and leaves unknown ones unchanged.
-    pub(crate) fn fill(&self, text: &str) -> String {
+    pub fn fill(&self, text: &str) -> String {
         self.fill_escaped(text, str::to_owned)
     }
 
-    pub(crate) fn fill_all<'t>(&self, texts: impl IntoIterator<Item = &'t mut String>) {
+    /// Resolves the references in each text.
+    pub fn fill_all<'t>(&self, texts: impl IntoIterator<Item = &'t mut String>) {
         for text in texts {
             *text = self.fill(text);
         }
     }
 
-    pub(crate) fn fill_url(&self, url: &str) -> String {
+    /// Resolves the references in a URL, with percent-encoded values.
+    pub fn fill_url(&self, url: &str) -> String {
         self.fill_escaped(url, percent_encoded)
     }
 
     /// Resolves the references in the load's requests and its adapter.
-    pub(crate) fn fill_driver(&self, settings: &DriverSettings) -> DriverSettings {
+    pub fn fill_driver(&self, settings: &DriverSettings) -> DriverSettings {
         let mut settings = serde_json::json!(settings);
         for field in json_fields(&mut settings, FieldPath::root()) {
             let escape: fn(&str) -> String = match field.keys()[..] {

@@ -5,7 +5,7 @@ use faults::{FaultSpec, Resolve};
 use vocab::ids::{Phase, Role};
 use vocab::problem::{FieldPath, Problems};
 
-use crate::experiment::Spec;
+use crate::Spec;
 
 pub(super) fn check(
     spec: &Spec,

@@ -4,7 +4,7 @@ use targets::{LoadProblem, Target};
 use vocab::problem::{FieldPath, Problems};
 use workloads::{DriverKind, LoadGoal, Workload};
 
-use crate::experiment::Spec;
+use crate::Spec;
 
 /// CPU use is the difference between samples that are a second apart, and several of them must fall within the baseline.
 const MIN_CPU_BASELINE_SECONDS: f64 = 3.0;

@@ -2,7 +2,7 @@ use std::collections::HashMap;
 
 use super::map::OpenMap;
 use super::{Scalar, Size, SourceSpan, YamlNode, YamlValue};
-use crate::experiment::diagnostic::Diagnostic;
+use crate::diagnostic::Diagnostic;
 
 /// The maximum nesting depth of maps and lists.
 pub(super) const MAX_DEPTH: usize = 64;

@@ -2,7 +2,7 @@ use std::collections::HashSet;
 
 use super::build::{Fatal, fatal};
 use super::{MapEntry, MapKey, Quoting, Scalar, YamlNode, YamlValue};
-use crate::experiment::diagnostic::Diagnostic;
+use crate::diagnostic::Diagnostic;
 
 /// The key that merges the entries of other maps.
 const MERGE: &str = "<<";

@@ -3,7 +3,7 @@ use granit_parser::{ErrorKind, Event, Options, Parser, ScalarStyle, ScanError, S
 use super::build::{Builder, Collection, DocumentLimit, Fatal, MAX_DEPTH, fatal};
 use super::map::OpenMap;
 use super::{Quoting, Scalar, Size, Source, SourceSpan, YamlNode};
-use crate::experiment::diagnostic::Diagnostic;
+use crate::diagnostic::Diagnostic;
 
 /// The hint for an inventory that is too large.
 pub(crate) const SMALLER_INVENTORY: &str =

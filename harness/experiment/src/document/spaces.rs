@@ -2,7 +2,7 @@
 //! has them.
 
 use super::SourceSpan;
-use crate::experiment::diagnostic::Diagnostic;
+use crate::diagnostic::Diagnostic;
 
 /// Finds the first such character where YAML expects a space. Call it only for a file that has other errors, which do
 /// not reveal this cause, because the character may be intended in a multi-line string.

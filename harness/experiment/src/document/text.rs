@@ -1,6 +1,5 @@
-use crate::experiment::diagnostic::Diagnostic;
-
 use super::SourceSpan;
+use crate::diagnostic::Diagnostic;
 
 /// The replacement for bytes that cannot be decoded.
 const UNKNOWN: char = char::REPLACEMENT_CHARACTER;

@@ -5,8 +5,8 @@ use vocab::problem::nearest;
 use super::groups::{InventoryGroups, PRINTED, ROLES};
 use super::machine::InventoryMachine;
 use super::variable_files;
-use crate::experiment::Diagnostic;
-use crate::experiment::document::{MapEntry, YamlNode};
+use crate::Diagnostic;
+use crate::document::{MapEntry, YamlNode};
 
 /// The fields of an `ssh` cluster, from an inventory in `folder`.
 pub(super) fn fields(

@@ -7,8 +7,8 @@ use vocab::problem::nearest;
 
 use super::CONVERT;
 use super::host_names::expand;
-use crate::experiment::Diagnostic;
-use crate::experiment::document::{MapEntry, MapKey, Scalar, WholeNumber, YamlNode, YamlValue};
+use crate::Diagnostic;
+use crate::document::{MapEntry, MapKey, Scalar, WholeNumber, YamlNode, YamlValue};
 
 /// The groups that assign a role, each with that role.
 pub(super) const ROLES: [(&str, &str); 2] = [("servers", "server"), ("clients", "client")];

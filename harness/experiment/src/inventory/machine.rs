@@ -7,9 +7,9 @@ use vocab::problem::is_typo;
 
 use super::groups::InventoryHost;
 use super::template::{fill, is_template};
-use crate::experiment::Diagnostic;
-use crate::experiment::document::{MapEntry, Scalar, SourceSpan, YamlNode, YamlValue};
-use crate::experiment::paths::absolute;
+use crate::Diagnostic;
+use crate::document::{MapEntry, Scalar, SourceSpan, YamlNode, YamlValue};
+use crate::paths::absolute;
 
 /// The fields of a node that are copied from variables. Of several names, the first that is set wins, as in Ansible.
 const NODE_FIELDS: [(&str, &[&str]); 4] = [

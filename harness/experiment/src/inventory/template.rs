@@ -2,7 +2,7 @@
 //! Ansible.
 
 use super::groups::InventoryHost;
-use crate::experiment::document::{Meaning, Quoting, Scalar, WholeNumber};
+use crate::document::{Meaning, Quoting, Scalar, WholeNumber};
 
 /// The limit on substitutions, because variables may refer to each other in a cycle.
 const MAX_SUBSTITUTIONS: usize = 100;
@@ -68,7 +68,7 @@ fn as_python_writes(scalar: &Scalar) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::experiment::document::{MapKey, Source, parse};
+    use crate::document::{MapKey, Source, parse};
 
     #[test]
     fn substitutes_only_inventory_variables() {

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use super::groups::InventoryHost;
 use super::machine::variables;
 use super::{CONVERT, shown};
-use crate::experiment::Diagnostic;
-use crate::experiment::document::{SourceSpan, decode};
+use crate::Diagnostic;
+use crate::document::{SourceSpan, decode};
 
 /// Reports variables that affect a node and are set in the files that Ansible reads beside the inventory. Ignoring them
 /// could mean logging in as the wrong user, or writing to a different disk than the playbook mounts.
@@ -80,7 +80,7 @@ fn entries(folder: &Path) -> Vec<PathBuf> {
 mod tests {
     use super::super::groups::InventoryGroups;
     use super::*;
-    use crate::experiment::document::{Source, parse};
+    use crate::document::{Source, parse};
 
     /// Returns the errors for a file with this text beside an inventory.
     fn found(file: &str, text: &str) -> String {

@@ -6,7 +6,7 @@ use serde::de::{
 use serde::forward_to_deserialize_any;
 
 use super::error::{ReadError, ReadErrorKind, ValidNames};
-use crate::experiment::document::{MapEntry, Meaning, Scalar, WholeNumber, YamlNode, YamlValue};
+use crate::document::{MapEntry, Meaning, Scalar, WholeNumber, YamlNode, YamlValue};
 
 /// A serde deserializer for one YAML node.
 #[derive(Clone, Copy)]

@@ -5,9 +5,9 @@ use super::deserializer::NodeReader;
 use super::error::{PathStep, ReadError, ReadErrorKind};
 use super::explain::explain;
 use super::suggestion::suggestion;
-use crate::experiment::diagnostic::Diagnostic;
-use crate::experiment::document::{SourceSpan, YamlNode, YamlValue};
-use crate::experiment::report::MAX_ERRORS;
+use crate::diagnostic::Diagnostic;
+use crate::document::{SourceSpan, YamlNode, YamlValue};
+use crate::report::MAX_ERRORS;
 
 /// Reads a whole document.
 ///

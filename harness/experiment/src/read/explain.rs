@@ -1,8 +1,8 @@
 use vocab::problem::nearest;
 
 use super::error::{FoundValue, PathStep, ReadError, ReadErrorKind, ValidNames};
-use crate::experiment::diagnostic::Diagnostic;
-use crate::experiment::document::{MapEntry, SourceSpan, YamlNode};
+use crate::diagnostic::Diagnostic;
+use crate::document::{MapEntry, SourceSpan, YamlNode};
 
 /// Converts an error to a diagnostic in the terms of the file.
 pub(super) fn explain(root: &YamlNode, error: &ReadError) -> Diagnostic {

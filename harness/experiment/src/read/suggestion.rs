@@ -1,4 +1,4 @@
-use crate::experiment::document::{Quoting, Scalar, YamlNode, YamlValue};
+use crate::document::{Quoting, Scalar, YamlNode, YamlValue};
 
 /// Units to try on a bare number, the likeliest of each kind first.
 const UNITS: [&str; 12] = [

@@ -1,15 +1,15 @@
 //! Checks that every reference to a secret has a value by the time it is needed.
 
+use clusters::secrets::{Field, json_fields, references};
 use serde_json::json;
 use vocab::placeholders::is_name;
 use vocab::problem::{FieldPath, Problems};
 
 use super::SecretSource;
-use crate::experiment::Spec;
-use crate::secrets::{Field, json_fields, references};
+use crate::Spec;
 
 /// Checks the load and the target with this index.
-pub(in crate::experiment) fn check(spec: &Spec, index: usize, problems: &mut Problems) {
+pub(crate) fn check(spec: &Spec, index: usize, problems: &mut Problems) {
     let is_inline = |source: &SecretSource| matches!(source, SecretSource::Inline { .. });
     // In a file that declares no secret, text that looks like a reference is meant literally.
     let declares_any = !spec.secrets.values().all(is_inline)

@@ -3,18 +3,18 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use clusters::secrets::{self, Field};
 use vocab::problem::FieldPath;
 
-use crate::experiment::document::{
+use crate::document::{
     MapEntry, Meaning, Scalar, Source, SourceSpan, YamlNode, YamlValue, decode, parse,
 };
-use crate::experiment::load::{MAX_FILE_BYTES, read_up_to};
-use crate::experiment::paths::absolute;
-use crate::secrets::{self, Field};
+use crate::load::{MAX_FILE_BYTES, read_up_to};
+use crate::paths::absolute;
 
 /// The handling of secrets that are written literally in an experiment.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::experiment) enum InlineSecrets {
+pub(crate) enum InlineSecrets {
     /// They are replaced by references.
     Extract,
     /// They stay, because the cells of a stored run must keep their names.
@@ -22,7 +22,7 @@ pub(in crate::experiment) enum InlineSecrets {
 }
 
 /// Makes the section `secrets` of the document in `file` complete, and valid in any directory. Returns the extracted values.
-pub(in crate::experiment) fn settle(
+pub(crate) fn settle(
     root: &mut YamlNode,
     file: &str,
     inline: InlineSecrets,

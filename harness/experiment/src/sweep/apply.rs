@@ -3,12 +3,12 @@ use std::collections::BTreeSet;
 use super::exclude::Exclusions;
 use super::field::{find, is_fixed, put};
 use super::resolve::Resolved;
-use crate::experiment::budget::CopyBudget;
-use crate::experiment::cell::Setting;
-use crate::experiment::diagnostic::Diagnostic;
-use crate::experiment::document::{MapEntry, MapKey, Scalar, Size, YamlNode, YamlValue};
-use crate::experiment::read::read;
-use crate::experiment::report::MAX_ERRORS;
+use crate::budget::CopyBudget;
+use crate::cell::Setting;
+use crate::diagnostic::Diagnostic;
+use crate::document::{MapEntry, MapKey, Scalar, Size, YamlNode, YamlValue};
+use crate::read::read;
+use crate::report::MAX_ERRORS;
 
 /// More cells than this are a mistake: at a minute each they take most of a day.
 pub(crate) const MAX_CELLS: usize = 1000;
@@ -61,7 +61,7 @@ type Choice = (usize, Vec<Option<usize>>);
 
 /// The documents of all cells: every target at every point of the grid. Even with problems there is at least one, so
 /// that the rest of the file can be judged. There is none only if the targets of a case have no cell.
-pub(in crate::experiment) fn points(
+pub(crate) fn points(
     root: &YamlNode,
     variant: &Variant,
     budget: &mut CopyBudget,

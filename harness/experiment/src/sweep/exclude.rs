@@ -6,10 +6,10 @@ use serde_json::Value;
 use vocab::problem::nearest;
 
 use super::resolve::name_of;
-use crate::experiment::diagnostic::Diagnostic;
-use crate::experiment::document::{MapEntry, YamlNode};
-use crate::experiment::read::read;
-use crate::experiment::report::MAX_ERRORS;
+use crate::diagnostic::Diagnostic;
+use crate::document::{MapEntry, YamlNode};
+use crate::read::read;
+use crate::report::MAX_ERRORS;
 
 /// A cell is excluded if it meets all conditions of one list.
 pub(super) struct Exclusions(Vec<Vec<CellCondition>>);

@@ -4,12 +4,10 @@ use vocab::problem::nearest;
 
 use super::axis::Sweep;
 use super::resolve::{Resolved, paths, resolve};
-use crate::experiment::diagnostic::Diagnostic;
-use crate::experiment::document::{
-    MapEntry, MapKey, Source, SourceSpan, YamlNode, YamlValue, parse,
-};
-use crate::experiment::read::{problem_at, read};
-use crate::experiment::spec::Spec;
+use crate::diagnostic::Diagnostic;
+use crate::document::{MapEntry, MapKey, Source, SourceSpan, YamlNode, YamlValue, parse};
+use crate::read::{problem_at, read};
+use crate::spec::Spec;
 
 /// Fields that have one value for the whole experiment.
 const FIXED: [&str; 12] = [

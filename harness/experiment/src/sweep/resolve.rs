@@ -2,7 +2,7 @@ use std::cmp::Reverse;
 
 use vocab::problem::{MAX_SUGGESTION_BYTES, nearest};
 
-use crate::experiment::document::{MapEntry, YamlNode, YamlValue};
+use crate::document::{MapEntry, YamlNode, YamlValue};
 
 /// The position that a dotted path refers to.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -189,7 +189,7 @@ fn collect(node: &YamlNode, so_far: &str, found: &mut Vec<String>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::experiment::document::{Source, parse};
+    use crate::document::{Source, parse};
 
     const FILE: &str = "
 workload: {clients: 64, mode: {closed: {}}}

@@ -30,7 +30,6 @@ mod tests {
 
     use super::super::of_the_papers;
     use super::*;
-    use crate::experiment;
 
     #[derive(Parser)]
     struct Line {
@@ -61,7 +60,7 @@ mod tests {
                     .unwrap_or_else(|error| panic!("{error}"));
                 assert_eq!(experiment.cells.len(), faults.len());
                 assert_eq!(experiment.cells[0].target, options.targets[0]);
-                assert_eq!(crate::plan::Plan::of(&experiment).searches.len(), 1);
+                assert_eq!(trials::plan::Plan::of(&experiment).searches.len(), 1);
             }
         }
     }

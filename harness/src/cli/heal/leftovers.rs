@@ -3,11 +3,10 @@
 use std::fs;
 use std::path::Path;
 
+use clusters::StateDir;
 use nix::unistd::geteuid;
 use node::cgroup::{self, Abandoned};
 use node::journal::{self, OtherJournal};
-
-use crate::cluster::StateDir;
 
 /// The scope of a `heal` command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

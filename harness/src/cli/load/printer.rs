@@ -97,7 +97,7 @@ impl Printer {
                 )
             }
             LoadReport::Notice(notice) => {
-                writeln!(out, "{}", crate::terminal::escape_control(&notice.detail))
+                writeln!(out, "{}", vocab::terminal::escape_control(&notice.detail))
             }
             LoadReport::Done(totals) => {
                 // The receiver lives as long as the load.

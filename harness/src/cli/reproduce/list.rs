@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
 
+use clusters::runtime;
+use clusters::{Cluster, Settings, run_of};
+use experiment::{Cell, Experiment};
+use trials::plan::Plan;
+use trials::preflight::Preflight;
 use vocab::ids::CellId;
 
 use crate::cli::{CliError, Exit, output};
-use crate::cluster::{Cluster, Settings, run_of};
-use crate::experiment::{self, Cell, Experiment};
 use crate::papers::{PaperFigure, PaperScale};
-use crate::plan::Plan;
-use crate::preflight::Preflight;
-use crate::runtime;
 
 pub(super) fn print(scale: PaperScale) -> Result<Exit, CliError> {
     let mut experiments = Vec::new();

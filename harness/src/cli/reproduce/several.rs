@@ -9,14 +9,13 @@ use std::path::{Path, PathBuf};
 use plots::{ReproducedFigure, write_claims};
 use results::figure::ClaimTally;
 use results::{ResultsError, RunDir};
+use trials::run::{RunError, RunReport, RunSource, try_lock};
+use trials::sudo::Handover;
+use vocab::terminal::error_chain;
 
 use crate::cli::run::RunOptions;
 use crate::cli::{CliError, Exit, output};
-use crate::experiment;
 use crate::papers::PaperFigure;
-use crate::run::{RunError, RunReport, RunSource, try_lock};
-use crate::sudo::Handover;
-use crate::terminal::error_chain;
 
 const EXPERIMENTS: &str = "experiments";
 

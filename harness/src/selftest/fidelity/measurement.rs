@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use clusters::agent::wire::FaultOrder;
+use clusters::{Cluster, Node, NodeError};
 use faults::bench::{BackgroundWork, DemandProof, FidelityCase, Measure};
 use faults::probes::{CONTENTION_SHARE, CPU_SHARE, OOM_KILLS, THROTTLED_PERIODS};
 use faults::{Availability, FaultScope, Probe, Reading, available};
@@ -10,8 +12,6 @@ use vocab::units::Span;
 
 use super::line::MeasuredValue;
 use super::work::full_load;
-use crate::agent::wire::FaultOrder;
-use crate::cluster::{Cluster, Node, NodeError};
 
 /// How many echoes each reading of a network probe sends.
 const ECHOES_PER_READING: u32 = 200;

@@ -4,11 +4,11 @@ use std::net::IpAddr;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use clusters::agent::wire::Layer;
 use faults::LatencyNeeds;
 use faults::bench::Work;
 use vocab::units::Span;
 
-use crate::agent::wire::Layer;
 use crate::selftest::ChildGuard;
 
 /// Returns the layer that this work needs over the server's data.

@@ -4,21 +4,20 @@ use std::io::{self, Write as _};
 use std::num::NonZeroU8;
 use std::path::PathBuf;
 
+use clusters::agent::wire::{FaultOrder, Layer, ProcessGroup, Spawn};
+use clusters::inject::process::order;
+use clusters::spec::{ClusterSpec, DiskSpec, LocalSpec};
+use clusters::{Adopted, Cluster, ClusterError, Node, Settings, StateDir};
 use faults::spec::between;
 use faults::{FaultScope, FaultType, LatencyNeeds};
 use nix::sys::prctl;
 use nix::sys::signal::Signal;
 use nix::unistd::getppid;
 use serde::{Deserialize, Serialize};
+use trials::plan::ShuffleRng;
 use vocab::ids::RunName;
+use vocab::terminal::print_error;
 use vocab::units::{Bytes, Span};
-
-use crate::agent::wire::{FaultOrder, Layer, ProcessGroup, Spawn};
-use crate::cluster::spec::{ClusterSpec, DiskSpec, LocalSpec};
-use crate::cluster::{Adopted, Cluster, ClusterError, Node, Settings, StateDir};
-use crate::inject::process::order;
-use crate::plan::ShuffleRng;
-use crate::terminal::print_error;
 
 /// The configuration of a controller that holds faults until it is killed.
 #[derive(Debug, Clone, Serialize, Deserialize)]

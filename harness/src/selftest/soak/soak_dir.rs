@@ -2,12 +2,11 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use clusters::StateDir;
 use nix::fcntl::Flock;
 use node::journal::{self, HealReport, JournalError};
+use trials::run::try_lock;
 use vocab::ids::RunName;
-
-use crate::cluster::StateDir;
-use crate::run::try_lock;
 
 /// The prefix of every soak's run name.
 const PREFIX: &str = "soak-";

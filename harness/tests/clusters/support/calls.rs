@@ -3,8 +3,8 @@
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 
-use depbench::agent::wire::{ExitCause, Spawn};
-use depbench::cluster::Node;
+use clusters::Node;
+use clusters::agent::wire::{ExitCause, Spawn};
 
 use super::{helper, spawn, wait_for};
 

@@ -6,8 +6,8 @@ use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use depbench::run::RunReport;
 use results::RunDir;
+use trials::run::RunReport;
 
 use super::lab::{MAX_ATTEMPTS, report_repeat};
 use super::needs_program;

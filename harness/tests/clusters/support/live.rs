@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use depbench::cluster::StateDir;
-use depbench::cluster::running;
+use clusters::StateDir;
+use clusters::running;
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use depbench::agent::wire::Layer;
-use depbench::cluster::spec::{ClusterSpec, LocalSpec};
-use depbench::cluster::{Cluster, Settings, StateDir};
+use clusters::agent::wire::Layer;
+use clusters::spec::{ClusterSpec, LocalSpec};
+use clusters::{Cluster, Settings, StateDir};
 use tempfile::TempDir;
 use vocab::ids::RunName;
 use vocab::units::Span;

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use results::audit::{Audit, Coverage, Harm};
 use serde::{Deserialize, Serialize};
-
-use crate::terminal::not_one_of;
+use vocab::terminal::not_one_of;
 
 const UNDECIDED: &str = "undecided";
 /// A loss near the border is a slowdown in one audit and an outage in the next. It is only new below this share of the throughput.

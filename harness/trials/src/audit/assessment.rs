@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use experiment::Cell;
 use faults::{FaultSpec, FaultType};
 use results::audit::{Audit, Coverage, Finding, Harm, ScenarioResult};
 use results::stats::{LateService, MedianRange, Sighting, Symptom};
@@ -16,7 +17,6 @@ use super::profile::Profile;
 use super::scenario::{Scenario, in_words, without_faults};
 use super::subject::{Subject, slug};
 use super::survey::Survey;
-use crate::experiment::Cell;
 
 /// If less than this share of the service remains with a dead member, the reference gets more trials, because an unlucky
 /// one would excuse every fault.

@@ -7,10 +7,10 @@ use results::stats::Symptom;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use vocab::ids::{FaultName, Role};
+use vocab::terminal::not_one_of;
 
 use super::profile::Profile;
 use super::subject::Subject;
-use crate::terminal::not_one_of;
 
 /// The text of the catalogue that is used by default.
 pub const DEFAULT_CATALOGUE: &str = include_str!("catalogue.yaml");

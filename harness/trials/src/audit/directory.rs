@@ -10,7 +10,6 @@ use serde_json::json;
 
 use super::subject::Subject;
 use super::{Accepted, AuditPlan, Catalogue, reproducer};
-use crate::experiment;
 use crate::run::RunError;
 
 const PLAN: &str = "plan.json";

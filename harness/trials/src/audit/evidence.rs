@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use experiment::Cell;
 use results::stats::{Cause, Diagnosis, LateService, MedianRange, TrialAnalysis, Turn};
 use results::{Analysis, Crash, HistoryVerdict, InvalidCause, Ops};
 use vocab::ids::{CellId, Phase};
 use vocab::units::Span;
-
-use crate::experiment::Cell;
 
 /// An invalid trial is repeated once, because a busy machine spoils one now and then.
 pub(super) const MAX_ATTEMPTS: usize = 2;

@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use results::audit::Overview;
+use vocab::terminal;
 
 use super::directory::{self, RESULT};
 use crate::run::RunError;
 use crate::sudo::Handover;
-use crate::terminal;
 
 /// The figure has a column for each audit, and a wider one is of no use.
 const MAX_AUDITS: usize = 50;

@@ -1,14 +1,14 @@
 //! The measured properties of a system, and the fault lengths and severities that are derived from them.
 
+use clusters::spec::SshRole;
 use results::InvalidCause;
 use results::audit::Coverage;
 use serde_json::{Value, json};
 use vocab::ids::Role;
+use vocab::terminal::not_one_of;
 
 use super::evidence::Observation;
 use super::subject::Subject;
-use crate::cluster::spec::SshRole;
-use crate::terminal::not_one_of;
 
 /// Roles are asked for once a second, so a shorter failover cannot be measured. All times here are in seconds.
 pub(super) const MIN_FAILOVER: f64 = 2.0;

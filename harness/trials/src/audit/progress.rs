@@ -4,14 +4,14 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use experiment::Cell;
 use results::audit::Audit;
+use vocab::terminal::print_error;
 
 use super::assessment::Purpose;
 use super::evidence::Evidence;
 use super::scenario::in_words;
-use crate::experiment::Cell;
 use crate::run::minutes;
-use crate::terminal::print_error;
 
 /// A progress printer. It remembers its output, because each step passes it the whole state of the audit.
 #[derive(Default)]

@@ -1,5 +1,6 @@
 //! Turns an entry of the catalogue into an ordinary experiment for one system and role.
 
+use experiment::Cell;
 use faults::spec::SeverityRange;
 use results::Parameters;
 use results::stats::Symptom;
@@ -9,7 +10,6 @@ use vocab::ids::{CellId, Phase, Role};
 use super::catalogue::Template;
 use super::profile::Profile;
 use super::subject::Subject;
-use crate::experiment::Cell;
 
 /// A scenario that is ready to run.
 #[derive(Debug, Clone)]

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use experiment::Cell;
 use vocab::ids::TrialId;
 
 use super::assessment::{Assessment, Purpose};
@@ -11,7 +12,6 @@ use super::evidence::Evidence;
 use super::progress::Progress;
 use super::subject::Subject;
 use crate::engine::{Batch, Outcomes, Step, Strategy};
-use crate::experiment::Cell;
 use crate::plan::{PlannedTrial, ShuffleRng};
 
 /// Without a time limit, milder severities are only tried while the audit is shorter than this.
@@ -84,7 +84,7 @@ impl Strategy for AuditStrategy<'_> {
             },
             order: outcomes.complete.len() + 1,
             cell: Arc::new(cell),
-            seed: ShuffleRng::new(self.subject.experiment.spec.seed ^ u64::from(number)).next(),
+            seed: ShuffleRng::new(self.subject.experiment.spec.seed ^ u64::from(number)).draw(),
             workload: None,
         };
         Some(Step::Trials(Batch {

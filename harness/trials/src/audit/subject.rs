@@ -3,11 +3,10 @@
 use std::cell::RefCell;
 use std::collections::HashMap;
 
+use experiment::{Cell, Experiment, ExperimentError, LoadOptions, Override, Spec};
 use results::Parameters;
 use serde_json::{Value, json};
 use targets::{ReadGuarantee, Target};
-
-use crate::experiment::{self, Cell, Experiment, ExperimentError, LoadOptions, Override, Spec};
 
 /// One target on its cluster, under the audit's load and without faults.
 pub(super) struct Subject {

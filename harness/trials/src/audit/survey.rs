@@ -1,5 +1,6 @@
 //! The trials that learn a system before its scenarios run.
 
+use clusters::spec::SshRole;
 use faults::spec::shortest_phase_for_turns;
 use results::audit::Coverage;
 use results::stats::{LateService, Turn};
@@ -14,7 +15,6 @@ use super::judge::gap_of;
 use super::profile::{MIN_FAILOVER, Profile};
 use super::scenario::Scenario;
 use super::subject::{Subject, slug};
-use crate::cluster::spec::SshRole;
 
 /// The lengths of the warmup trials, in seconds. The second is only used if the system needs more than half of the first
 /// to warm up.

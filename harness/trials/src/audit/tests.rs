@@ -1,5 +1,6 @@
 //! Audits of model systems, whose trials take no time.
 
+use experiment::{Cell, from_text, read_document};
 use results::audit::{Audit, Coverage, Harm};
 use results::stats::{Cause, Diagnosis, LateService, Sighting, Symptom, Turn};
 use results::{HistoryVerdict, InvalidCause, Ops};
@@ -8,7 +9,6 @@ use vocab::units::Span;
 
 use super::evidence::Observation;
 use super::*;
-use crate::experiment::{Cell, from_text, read_document};
 
 fn catalogue(text: &str) -> Catalogue {
     read_document("catalogue", text.into()).unwrap()
@@ -209,7 +209,7 @@ fn the_exit_of_a_slow_member_is_mentioned_but_passes() {
 
 #[test]
 fn a_reproducer_finds_the_users_files_from_anywhere() {
-    let text = include_str!("../../../experiments/tutorial/store.yaml");
+    let text = include_str!("../../../../experiments/tutorial/store.yaml");
     let subject = Subject::new(
         "store".to_owned(),
         from_text("store.yaml", text.to_owned()).unwrap(),

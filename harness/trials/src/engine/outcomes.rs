@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use experiment::Experiment;
 use results::{Analysis, Search, SearchPoint, TrialRecord};
 use vocab::ids::{CellId, TrialId};
 use workloads::Workload;
 
 use super::standing::{self, Standing};
 use super::{Executor, SearchId};
-use crate::experiment::Experiment;
 
 /// The results of all steps so far.
 #[derive(Debug, Default)]

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use experiment::{Cell, Experiment};
 use vocab::ids::TrialId;
 use workloads::Workload;
 
 use super::{Outcomes, PlannedPoint, SearchId, Step, Strategy};
-use crate::experiment::{Cell, Experiment};
 use crate::plan::PlannedTrial;
 use crate::search::{SearchPlan, load_of_trials};
 

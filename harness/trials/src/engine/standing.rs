@@ -6,11 +6,10 @@ mod whole_trials;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use experiment::{Cell, Experiment};
 use results::stats::{BoundVerdict, CellAnalysis};
 use results::{Analysis, Blocks, CandidateComparison, ExpectEntry, Goal, StoppingRule};
 use vocab::ids::CellId;
-
-use crate::experiment::{Cell, Experiment};
 
 /// The measurements that are still needed.
 #[derive(Debug, Default)]

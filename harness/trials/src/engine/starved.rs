@@ -3,11 +3,11 @@
 //! It only sets them aside, and the other strategies then find them missing. That happens after the whole batch, because a busy
 //! spell of a host often outlasts a trial. The choice does not depend on throughput or latency, so it favours no verdict.
 
+use experiment::Experiment;
 use results::{Analysis, Goal, HistoryVerdict};
 use vocab::ids::TrialId;
 
 use super::{Outcomes, Step, Strategy};
-use crate::experiment::Experiment;
 
 /// Repeats each starved trial once. A resumed run tries again, since the machine may have recovered.
 pub(super) struct StarvedTrials<'a>(pub(super) &'a Experiment);

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use experiment::Cell;
 use results::Search;
 use vocab::ids::{CellId, TrialId};
 use workloads::Workload;
 
-use crate::experiment::Cell;
 use crate::plan::PlannedTrial;
 
 /// The next thing to do.

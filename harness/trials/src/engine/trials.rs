@@ -3,8 +3,9 @@
 
 use std::time::Duration;
 
+use experiment::Experiment;
+
 use super::{Batch, Group, Outcomes, Step, Strategy};
-use crate::experiment::Experiment;
 use crate::plan::Plan;
 
 /// Runs the number of trials that the experiment states.

@@ -4,15 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
+use clusters::agent::wire::{ExitCause, ProcessGroup, Spawn, StdoutTarget};
+use clusters::secrets::mask;
+use clusters::{CONTROLLER_ROOT, Job, Node, NodeError};
+use experiment::Cell;
 use nix::sys::signal::Signal;
 use targets::{Layout, MemberAddress, Target, TargetSpec};
 use tokio::time::timeout;
 use vocab::ids::NodeName;
-
-use crate::agent::wire::{ExitCause, ProcessGroup, Spawn, StdoutTarget};
-use crate::cluster::{CONTROLLER_ROOT, Job, Node, NodeError};
-use crate::experiment::Cell;
-use crate::secrets::mask;
 
 /// How long a program may take to print its version.
 const PROGRAM_TIMEOUT: Duration = Duration::from_secs(10);

@@ -3,13 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use clusters::agent::wire::{ProcessGroup, Spawn};
+use clusters::{Cluster, Node};
 use futures_util::future::join_all;
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
-
-use crate::agent::wire::{ProcessGroup, Spawn};
-use crate::cluster::{Cluster, Node};
-use crate::terminal::escape_control;
+use vocab::terminal::escape_control;
 
 /// How long the counters are observed.
 const SAMPLE_PERIOD: Duration = Duration::from_millis(500);

@@ -6,15 +6,15 @@ use std::fs;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
+use clusters::secrets;
+use experiment::{Cell, Experiment, Spec, Sweep};
 use results::regression::differences;
 use results::{PhaseSpan, ResultsError, RunDir, TrialRecord};
 use serde_json::{Value, json};
 use vocab::ids::CellId;
 
 use super::RunError;
-use crate::experiment::{self, Cell, Experiment, Spec, Sweep};
 use crate::plan::Plan;
-use crate::secrets;
 
 /// The name of the settings file in a cell's directory.
 const FILE: &str = "cell.yaml";

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use experiment::{Cell, Experiment};
 use results::Search;
 use vocab::ids::CellId;
-
-use crate::experiment::{Cell, Experiment};
 
 /// Gives the same number to cells that differ only in their target or its settings.
 pub(super) fn numbered(experiment: &Experiment, searches: &[Search]) -> BTreeMap<CellId, usize> {
@@ -38,7 +37,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::experiment::from_text;
+    use experiment::from_text;
 
     fn groups(fields: &str) -> usize {
         let text = format!(

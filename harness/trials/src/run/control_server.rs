@@ -4,6 +4,10 @@ use std::collections::BTreeMap;
 use std::io;
 use std::os::unix::net::UnixListener as StdListener;
 
+use clusters::agent::wire::{ProcessGroup, Spawn, StdoutTarget};
+use clusters::control::{ControlRequest, ControlResponse, FaultRequest, address};
+use clusters::inject::run_fault;
+use clusters::{InjectionSites, Node, NodeError};
 use nix::sys::signal::Signal;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
@@ -12,11 +16,6 @@ use tokio::sync::mpsc::{self, UnboundedSender};
 use tokio::task::JoinHandle;
 use vocab::ids::{FaultName, NodeName, RunName};
 use vocab::time::Wall;
-
-use crate::agent::wire::{ProcessGroup, Spawn, StdoutTarget};
-use crate::cluster::{InjectionSites, Node, NodeError};
-use crate::control::{ControlRequest, ControlResponse, FaultRequest, address};
-use crate::inject::run_fault;
 
 /// Serves requests until it is dropped.
 pub(super) struct ControlServer(JoinHandle<()>);

@@ -2,18 +2,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::{fs, io};
 
+use clusters::Cluster;
+use clusters::agent::program_hash;
+use clusters::environment::machine;
+use clusters::secrets::redact;
+use experiment::{Cell, Experiment};
 use node::facts::Facts;
 use results::{Environment, Machine, ProgramVersion, ResultsError, RunDir};
 use vocab::ids::RunName;
 use vocab::time::Wall;
 
 use super::RunError;
-use crate::agent::program_hash;
-use crate::cluster::Cluster;
-use crate::cluster::environment::machine;
-use crate::experiment::{Cell, Experiment};
 use crate::preflight::{TargetProperty, Versions, by_name};
-use crate::secrets::redact;
 
 /// The machines, nodes and programs of a run.
 pub(super) fn describe(
@@ -141,7 +141,7 @@ fn add(known: &mut BTreeMap<String, String>, versions: BTreeMap<String, String>)
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::experiment::from_text;
+    use experiment::from_text;
 
     fn map(all: &[(&str, &str)]) -> BTreeMap<String, String> {
         let pair = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());

@@ -1,7 +1,11 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use clusters::agent::wire::Layer;
+use clusters::runtime::{self, StopSignals};
+use experiment::Experiment;
 use results::{ResultsError, RunDir};
+use vocab::terminal::{self, error_chain, print_error};
 use vocab::time::Wall;
 
 use super::progress::{ProgressDisplay, Verbosity};
@@ -9,12 +13,8 @@ use super::report::RunReport;
 use super::reserved_name::ReservedName;
 use super::session::RunSession;
 use super::{RunError, RunVerdict, format_guard};
-use crate::agent::wire::Layer;
 use crate::engine::Strategy;
-use crate::experiment::{self, Experiment};
-use crate::runtime::{self, StopSignals};
 use crate::sudo::Handover;
-use crate::terminal::{self, error_chain, print_error};
 use crate::trial::AfterTrial;
 
 /// The input of a run.

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use clusters::spec::ClusterSpec;
+use experiment::Experiment;
 use vocab::ids::NodeName;
 use vocab::problem::nearest;
 
 use super::RunError;
-use crate::cluster::spec::ClusterSpec;
-use crate::experiment::Experiment;
 
 /// A device of a node.
 type NodeDevice = (NodeName, PathBuf);
@@ -84,7 +84,7 @@ fn asked(experiment: &Experiment) -> BTreeSet<NodeDevice> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::experiment::from_text;
+    use experiment::from_text;
 
     const FILE: &str = "name: disks
 cluster:

@@ -9,7 +9,7 @@ use nix::fcntl::{Flock, FlockArg};
 use super::RunError;
 
 /// Locks a directory; `None` while another process has the lock.
-pub(crate) fn try_lock(dir: &Path) -> io::Result<Option<Flock<File>>> {
+pub fn try_lock(dir: &Path) -> io::Result<Option<Flock<File>>> {
     match Flock::lock(File::open(dir)?, FlockArg::LockExclusiveNonblock) {
         Ok(lock) => Ok(Some(lock)),
         Err((_, nix::Error::EWOULDBLOCK)) => Ok(None),

@@ -7,19 +7,19 @@ use std::fmt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use clusters::runtime::StopSignals;
+use clusters::{Cluster, Node, Rebuilt, SetupStep};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
 use results::{Interval, table};
 use tokio::task::JoinHandle;
 use vocab::ids::NodeName;
+use vocab::terminal::is_rich_terminal;
 
 use self::dashboard::{Dashboard, Second};
 use self::forecast::Forecast;
 use self::screen::Screen;
 use self::steal_watch::StealWatch;
-use crate::cluster::{Cluster, Node, Rebuilt, SetupStep};
 use crate::plan::PlannedTrial;
-use crate::runtime::StopSignals;
-use crate::terminal::is_rich_terminal;
 use crate::trial::{Attempt, MAX_TRIAL_ATTEMPTS, TrialUpdate};
 
 /// How much a run prints.
@@ -436,7 +436,7 @@ impl ProgressDisplay {
     }
 
     fn label(&self, doing: &str) {
-        let doing = crate::terminal::escape_control(doing);
+        let doing = vocab::terminal::escape_control(doing);
         self.screen.bar(move |bar| bar.set_message(doing));
     }
 }

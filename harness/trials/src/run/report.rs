@@ -1,15 +1,15 @@
 use std::path::PathBuf;
 
+use experiment::{Cell, Experiment, ExperimentError};
 use results::answer::Answer;
 use results::figure::FigureData;
 use results::regression::RunMetrics;
 use results::{Analysis, ResultsError, RunDir, table};
 use vocab::ids::{CellId, Phase};
+use vocab::terminal;
 
 use super::{RunError, cell_settings, conditions};
 use crate::engine::{standing, starved};
-use crate::experiment::{self, Cell, Experiment, ExperimentError};
-use crate::terminal;
 
 /// The results of a run, computed from its files. Nothing is written until a method is called for it.
 #[derive(Debug)]

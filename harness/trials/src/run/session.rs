@@ -1,7 +1,7 @@
 //! The state of a run while its trials run: the clusters, the directory of results, the name.
 
-mod clusters;
 mod executor;
+mod live_cluster;
 mod start;
 mod time_share;
 mod twins;
@@ -10,6 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
+use clusters::Rebuilt;
+use clusters::runtime::StopSignals;
+use experiment::{Cell, Experiment};
 use nix::fcntl::Flock;
 use results::{
     Environment, InvalidCause, PhaseSpan, RunDir, StoppingRule, TrialSetup, TrialWriter, Validity,
@@ -17,17 +20,14 @@ use results::{
 use vocab::ids::{CellId, NodeName};
 use vocab::time::Wall;
 
-use self::clusters::{LiveCluster, Place};
+use self::live_cluster::{LiveCluster, Place};
 use super::execute::{CustomRun, RunRequest};
 use super::lock::lock_run;
 use super::progress::ProgressDisplay;
 use super::reserved_name::ReservedName;
 use super::{RunError, cell_settings, environment};
-use crate::cluster::Rebuilt;
-use crate::experiment::{Cell, Experiment};
 use crate::plan::PlannedTrial;
 use crate::preflight::Versions;
-use crate::runtime::StopSignals;
 use crate::sudo::Handover;
 use crate::trial::{self, AfterTrial, Attempt, Trial, TrialError, TrialUpdate};
 

@@ -3,6 +3,7 @@
 use std::convert::Infallible;
 use std::path::PathBuf;
 
+use clusters::Node;
 use targets::Endpoints;
 use tokio::sync::watch;
 use vocab::ids::Role;
@@ -10,7 +11,6 @@ use vocab::ids::Role;
 use super::attempt::Trial;
 use super::deploy::Deployment;
 use super::fault::MemberRoles;
-use crate::cluster::Node;
 
 /// Returns the file in which the worker on a client node finds the address of the leader.
 pub(super) fn leader_file(client: &Node) -> PathBuf {

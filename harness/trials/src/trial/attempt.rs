@@ -1,5 +1,11 @@
 //! A whole trial: deploy the target, drive the load, clear the faults, stop the target, check the history.
 
+use clusters::spec::ClusterSpec;
+use clusters::{Cluster, Node, NodeError, Rebuilt};
+use experiment::Cell;
+use results::{EventKind, HistoryVerdict, TrialWriter, Validity};
+use vocab::ids::NodeName;
+
 use super::TrialError;
 use super::breakdown::{Breakdown, Symptoms};
 use super::clocks::Clocks;
@@ -14,11 +20,6 @@ use super::setup::Setup;
 use super::start_line::StartLine;
 use super::waits;
 use super::workers::{self, LOAD_WORKER};
-use crate::cluster::spec::ClusterSpec;
-use crate::cluster::{Cluster, Node, NodeError, Rebuilt};
-use crate::experiment::Cell;
-use results::{EventKind, HistoryVerdict, TrialWriter, Validity};
-use vocab::ids::NodeName;
 
 /// The maximum number of attempts at a trial whose cluster keeps breaking before the fault.
 pub const MAX_TRIAL_ATTEMPTS: usize = 3;

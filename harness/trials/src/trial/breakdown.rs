@@ -2,6 +2,7 @@
 
 use std::cell::OnceCell;
 
+use clusters::agent::wire::ExitCause;
 use faults::FaultSpec;
 use faults::spec::Reaction;
 use results::Crash;
@@ -14,7 +15,6 @@ use super::exits::{Exits, MemberExit, REPORTED_WITHIN};
 use super::last_words::{has_panicked, last_words, ran_out_of_space};
 use super::recorder::{TrialRecorder, event};
 use super::service::ServiceWatch;
-use crate::agent::wire::ExitCause;
 
 /// How the system under test broke down.
 #[derive(Debug, PartialEq, Eq)]

@@ -2,12 +2,11 @@
 
 use std::path::Path;
 
+use clusters::{Cluster, ClusterMode, NodeError};
 use futures_util::future::join_all;
 use results::{NodeClock, ResultsError};
 use serde::Serialize;
 use vocab::ids::NodeName;
-
-use crate::cluster::{Cluster, ClusterMode, NodeError};
 
 /// The clock offsets at the beginning of a trial, with which all of its times are converted.
 pub(super) struct Clocks(Vec<(NodeName, NodeClock)>);

@@ -12,6 +12,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use clusters::agent::wire::{ExitCause, ProcessExit};
+use clusters::{Node, NodeError};
 use futures_util::future::join_all;
 use targets::{Layout, MemberAddress, MemberCommand, StatusError, TargetSpec};
 use tokio::time::{Instant, sleep};
@@ -21,13 +23,9 @@ use vocab::units::Span;
 use super::TrialError;
 use super::roles::Roles;
 use super::shell::DataPaths;
-use crate::agent::wire::{ExitCause, ProcessExit};
-use crate::cluster::{Node, NodeError};
-
 pub(super) use group::{Clients, Grouping};
 pub(super) use logs::{LogExcerpt, LogOffsets};
 pub(super) use member::{Member, stop};
-
 use member::{STOP_TIMEOUT, prepare};
 
 /// How often the members are polled.

@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use std::pin::pin;
 use std::time::Duration;
 
+use clusters::agent::clock;
+use clusters::{Cluster, ClusterEvent, NodeError, NodeEvent};
 use faults::spec::Reaction;
 use futures_util::future::{LocalBoxFuture, join_all};
 use futures_util::stream::FuturesUnordered;
@@ -32,8 +34,6 @@ use super::roles::Roles;
 use super::service::HUNG_AFTER;
 use super::windows::{Conductor, Cue, WindowMeter};
 use super::workers::LoadWorkers;
-use crate::agent::clock;
-use crate::cluster::{Cluster, ClusterEvent, NodeError, NodeEvent};
 
 /// How long after the end of the last phase the worker must have said that it is done.
 const DONE_TIMEOUT: Duration = Duration::from_secs(30);

@@ -1,8 +1,8 @@
+use clusters::NodeError;
 use results::{InvalidCause, ResultsError};
 use vocab::ids::NodeName;
 
 use super::Objection;
-use crate::cluster::NodeError;
 
 /// An error that prevents a trial from producing results.
 #[derive(Debug, thiserror::Error)]

@@ -4,6 +4,9 @@ use std::cell::RefCell;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
+use clusters::agent::clock;
+use clusters::agent::wire::{ChildReport, Sample};
+use clusters::{ClusterEvent, NodeError, NodeEvent};
 use faults::Effect;
 use results::{EventKind, Interval, InvalidCause, ProbeReading, TrialEvent, WindowRecord};
 use tokio::sync::watch;
@@ -20,9 +23,6 @@ use super::recorder::{TrialRecorder, event};
 use super::roles::{LeaderChange, Roles};
 use super::service::ServiceWatch;
 use super::windows::{RowJoiner, WindowMeter};
-use crate::agent::clock;
-use crate::agent::wire::{ChildReport, Sample};
-use crate::cluster::{ClusterEvent, NodeError, NodeEvent};
 
 /// An update about a running trial, for the terminal.
 #[derive(Debug)]

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use clusters::agent::wire::{ChildExit, ChildReport, ExitCause, LogLengths};
 use faults::FaultSpec;
 use faults::spec::Reaction;
 use results::{EventKind, InvalidCause, TrialEvent};
@@ -12,7 +13,6 @@ use vocab::time::Monotonic;
 use super::deploy::Deployment;
 use super::objection::Objection;
 use super::recorder::event;
-use crate::agent::wire::{ChildExit, ChildReport, ExitCause, LogLengths};
 
 /// A probe or a client may fail because of the exit of a member this long before its agent reports it.
 pub(super) const REPORTED_WITHIN: Duration = Duration::from_millis(300);

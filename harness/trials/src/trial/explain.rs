@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
+use clusters::{Cluster, Node};
+use experiment::Cell;
 use futures_util::future::join_all;
 use results::OpKind;
 use results::explain::{Component, Explanation, Inference, Members, RequestPath};
@@ -18,16 +20,13 @@ use vocab::ids::{NodeName, Role};
 use vocab::units::Span;
 use workloads::{DriverKind, Workload};
 
-pub use delays::delay_of;
-
 use super::TrialError;
 use super::deploy::{Clients, Deployment, LogOffsets, Member};
 use super::objection::Objection;
 use super::roles::Roles;
-use crate::cluster::{Cluster, Node};
-use crate::experiment::Cell;
 use crate::plan::ShuffleRng;
 use client::Client;
+pub use delays::delay_of;
 
 /// The delay is this many times the usual latency, so that concurrent work hides little of it.
 const DELAY_PER_LATENCY: f64 = 5.0;

@@ -10,6 +10,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
+use clusters::InjectionSites;
+use experiment::Phases;
 use faults::spec::ActivePeriod;
 use faults::{Effect, FaultSpec, FaultType, Reading, Resolve};
 use futures_util::future::try_join_all;
@@ -21,9 +23,6 @@ use vocab::time::Monotonic;
 
 use super::deploy::Deployment;
 use super::error::TrialError;
-use crate::cluster::InjectionSites;
-use crate::experiment::Phases;
-
 pub(super) use requests::{ActiveFaults, clear_all};
 pub(super) use switched::SwitchedFault;
 

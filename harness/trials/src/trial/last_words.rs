@@ -1,7 +1,7 @@
 //! Finds the log line that explains why a program exited. The very last line is usually part of a stack trace.
 
-use crate::agent::wire::ExitCause;
-use crate::terminal::escape_control;
+use clusters::agent::wire::ExitCause;
+use vocab::terminal::escape_control;
 
 /// The maximum length of the quoted line in characters, so that it fits into a sentence or a table.
 const MAX_CHARS: usize = 240;

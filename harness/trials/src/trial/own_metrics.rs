@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use clusters::agent::clock;
 use futures_util::future::LocalBoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
@@ -12,7 +13,6 @@ use vocab::ids::NodeName;
 
 use super::deploy::Deployment;
 use super::recorder::{TrialRecorder, event};
-use crate::agent::clock;
 
 /// A member, the metrics that were requested from it, and its response or the error.
 type Answer<'a> = (&'a NodeName, &'a OwnMetrics, Result<String, String>);

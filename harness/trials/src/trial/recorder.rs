@@ -2,6 +2,9 @@
 
 use std::net::SocketAddr;
 
+use clusters::agent::clock;
+use clusters::agent::wire::Sample;
+use clusters::secrets::mask;
 use history::Operation;
 use results::record::MemberObservation;
 use results::{EventKind, LoadStart, NodeSample, ResultsError, TrialEvent, TrialWriter};
@@ -9,9 +12,6 @@ use vocab::ids::NodeName;
 use vocab::time::{Monotonic, TrialTime, Wall};
 
 use super::linearizability::TrialHistory;
-use crate::agent::clock;
-use crate::agent::wire::Sample;
-use crate::secrets::mask;
 
 /// An event whose times are filled in when it is recorded.
 pub(super) fn event(kind: EventKind) -> TrialEvent {

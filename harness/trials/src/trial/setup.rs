@@ -7,9 +7,10 @@ mod read_back;
 
 use std::fmt;
 
+use clusters::Cluster;
+use experiment::Cell;
+
 use super::deploy::Deployment;
-use crate::cluster::Cluster;
-use crate::experiment::Cell;
 
 /// A target that is ready, and has no load yet.
 #[derive(Clone, Copy)]

@@ -7,10 +7,9 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use clusters::secrets::{SecretValues, reference, references};
 use targets::{MemberCommand, Target};
 use workloads::DriverSettings;
-
-use crate::secrets::{SecretValues, reference, references};
 
 /// Programs that read scripts as POSIX describes them.
 const SHELLS: [&str; 6] = ["sh", "bash", "dash", "ash", "ksh", "zsh"];

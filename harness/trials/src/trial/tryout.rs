@@ -1,3 +1,5 @@
+use clusters::{Cluster, Node, NodeError};
+use experiment::Cell;
 use tokio::time::Instant;
 use vocab::units::Span;
 
@@ -6,8 +8,6 @@ use super::roles::Roles;
 use super::setup::Setup;
 use super::workers::LOAD_WORKER;
 use super::{TrialError, TrialUpdate};
-use crate::cluster::{Cluster, Node, NodeError};
-use crate::experiment::Cell;
 
 /// The outcome of starting a target once, without load.
 #[derive(Debug)]

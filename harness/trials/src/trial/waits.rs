@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use clusters::agent::clock;
 use depfast::NodeId;
 use depfast::detect::Alert;
 use depfast::spg::Graph;
@@ -15,7 +16,6 @@ use vocab::units::Span;
 
 use super::deploy::Deployment;
 use super::recorder::{TrialRecorder, event};
-use crate::agent::clock;
 
 /// A member whose fault was just cleared may answer late.
 const FETCH_TIMEOUT: Span = Span::seconds(3);

@@ -8,7 +8,9 @@ mod rows;
 use std::cell::RefCell;
 use std::time::Duration;
 
+use experiment::{Cell, Paired};
 use futures_util::future::try_join_all;
+pub(super) use results::windows::WindowMeter;
 use results::windows::{PlannedWindow, Schedule, Step};
 use results::{Metric, Ops, WindowSeries};
 use tokio::sync::mpsc;
@@ -18,10 +20,7 @@ use workloads::TICK;
 
 use super::error::TrialError;
 use super::fault::{PROBE_AFTER, SwitchedFault};
-use crate::experiment::{Cell, Paired};
 use crate::plan::ShuffleRng;
-
-pub(super) use results::windows::WindowMeter;
 pub(super) use rows::RowJoiner;
 
 /// A phase with no more than this left runs to its planned end, because the load could hardly end it sooner.

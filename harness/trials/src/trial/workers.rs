@@ -3,6 +3,10 @@
 use std::num::NonZeroU32;
 use std::time::Duration;
 
+use clusters::agent::wire::{ProcessGroup, Spawn};
+use clusters::secrets::mask;
+use clusters::{Job, Node, Process};
+use experiment::Paired;
 use futures_util::FutureExt;
 use futures_util::future::{select_all, try_join_all};
 use nix::sys::signal::Signal;
@@ -23,10 +27,6 @@ use super::error::TrialError;
 use super::events::TrialUpdate;
 use super::merge::ReportMerger;
 use super::shell::DataPaths;
-use crate::agent::wire::{ProcessGroup, Spawn};
-use crate::cluster::{Job, Node, Process};
-use crate::experiment::Paired;
-use crate::secrets::mask;
 
 /// The subcommand that starts load workers, which also names their logs.
 pub(super) const LOAD_WORKER: &str = "load-worker";

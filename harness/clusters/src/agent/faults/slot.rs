@@ -2,12 +2,12 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use faults::{Fault, FaultContext};
-use results::ProbeMoment;
+use records::ProbeMoment;
 use tokio::time::Instant;
+use vocab::terminal::error_chain;
 
 use crate::agent::clock;
 use crate::agent::wire::{AgentResponse, FaultOrder};
-use crate::terminal::error_chain;
 
 /// How long the first probe observes a node before its fault. Later readings cover the time since the last injection or
 /// clearing.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use node::connections::{Connection, ConnectionId, Connections};
 use node::procfs::ThreadState;
-use results::record::{Activity, Traffic};
+use records::{Activity, Traffic};
 use vocab::ids::NodeName;
 
 use crate::agent::wire::Observe;

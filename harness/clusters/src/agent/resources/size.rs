@@ -7,6 +7,7 @@ use nix::sched::sched_getaffinity;
 use nix::unistd::Pid;
 use node::blockdev::WholeDisk;
 use node::cgroup::{DiskBudget, DiskRates, NodeCgroup};
+use vocab::terminal::error_chain;
 use vocab::units::Span;
 
 use crate::agent::interfaces;
@@ -14,7 +15,6 @@ use crate::agent::options::Isolation;
 use crate::agent::setup::{AgentSetup, disk_dir};
 use crate::agent::wire::Layer;
 use crate::cluster::spec::MachineSpec;
-use crate::terminal::error_chain;
 
 /// Formats the error for a field of `machine` that cannot be applied.
 pub(super) fn refusal(field: &str, reason: &str) -> String {

@@ -1,8 +1,8 @@
 use std::fmt;
 use std::time::Duration;
 
-use results::NodeSample;
-use results::record::{Activity, CanaryReading};
+use records::NodeSample;
+use records::{Activity, CanaryReading};
 use serde::{Deserialize, Serialize};
 use vocab::ids::{FaultName, NodeName};
 use vocab::time::{Monotonic, TrialTime};

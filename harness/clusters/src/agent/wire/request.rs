@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use faults::{FaultType, Flow, LatencyNeeds};
 use node::cgroup::{CpuBandwidth, DiskBudget};
-use results::ProbeMoment;
+use records::ProbeMoment;
 use serde::{Deserialize, Serialize};
 use targets::{Membership, Status, StatusError, TargetSpec, Waits};
 use vocab::ids::{FaultName, NodeName};

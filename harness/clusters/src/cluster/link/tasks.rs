@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio::io::AsyncReadExt;
 use tokio::sync::{broadcast, mpsc, watch};
 use tokio::time::{MissedTickBehavior, interval, timeout};
+use vocab::terminal::escape_control;
 
 use super::transport::{AgentPipes, AgentProcess, FromNode, Launch, ToNode};
 use super::{AgentLink, LinkShared, MAX_QUEUED_REQUESTS};
@@ -13,7 +14,6 @@ use crate::agent::AgentOptions;
 use crate::agent::wire::{FromAgent, Hello, ToAgent, read_frame, read_hello, write_frame};
 use crate::cluster::error::ClusterError;
 use crate::cluster::event::ClusterEvent;
-use crate::terminal::escape_control;
 
 /// How long an agent may take to set itself up.
 const START_TIMEOUT: Duration = Duration::from_secs(30);

@@ -31,7 +31,7 @@ fn default_disk_budget(cpus: Cpus) -> DiskBudget {
 
 impl LocalSpec {
     /// Returns how many CPUs of this machine each server can count on.
-    pub(crate) fn cpus_of_server(&self) -> f64 {
+    pub fn cpus_of_server(&self) -> f64 {
         let part = HostCpus::detect().capacity() / f64::from(self.servers.get());
         match self.machine.cpu.map_or(self.budget, BudgetSpec::Each) {
             BudgetSpec::Each(cpus) => cpus.get().min(part),

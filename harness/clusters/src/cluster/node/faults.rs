@@ -1,4 +1,4 @@
-use results::ProbeMoment;
+use records::ProbeMoment;
 use vocab::time::Monotonic;
 use vocab::units::Span;
 

@@ -3,12 +3,12 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use tokio::time::timeout;
+use vocab::terminal::escape_control;
 
 use super::Node;
 use crate::agent::wire::{ExitCause, ProcessGroup, Spawn};
 use crate::cluster::error::NodeError;
 use crate::secrets::mask;
-use crate::terminal::escape_control;
 
 /// The maximum number of bytes that are kept of a program's output.
 const MAX_OUTPUT_BYTES: usize = 1 << 20;

@@ -10,9 +10,9 @@ use nix::sys::signal::{SigHandler, Signal, signal};
 use nix::sys::wait::{WaitStatus, waitpid};
 use nix::unistd::{ForkResult, fork};
 use node::namespace::{Namespace, NamespaceId};
+use vocab::terminal::{error_chain, print_error};
 
 use super::{RunningError, RunningNode};
-use crate::terminal::{error_chain, print_error};
 
 /// The order in which namespaces are entered. The user namespace is first, because it grants the privilege to enter the
 /// others.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use node::journal::NodeRef;
 use tokio::time::sleep;
+use vocab::terminal::escape_control;
 
 use super::{LiveNode, RunningError, RunningNode, names};
 use crate::agent::read_log;
@@ -12,7 +13,6 @@ use crate::agent::wire::LogPiece;
 use crate::cluster::process::Lines;
 use crate::control::ControlError;
 use crate::control::client::ControlClient;
-use crate::terminal::escape_control;
 
 /// Whether to keep printing new output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -8,6 +8,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, interval, sleep};
 use vocab::ids::NodeName;
+use vocab::terminal::escape_control;
 
 use super::host::Host;
 use super::launch::{address, kinds, node_name};
@@ -18,7 +19,6 @@ use crate::cluster::node::{Node, NodeKind};
 use crate::cluster::node_set::NodeSet;
 use crate::cluster::spec::SshNode;
 use crate::cluster::{ClusterMode, Rebuilt, SetupStep};
-use crate::terminal::escape_control;
 
 /// How often a lost machine is tried again.
 const RECONNECT_INTERVAL: Duration = Duration::from_secs(1);

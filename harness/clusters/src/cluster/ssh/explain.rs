@@ -2,7 +2,7 @@
 
 use std::error::Error;
 
-use crate::terminal::error_chain;
+use vocab::terminal::error_chain;
 
 const NO_SUDO: &str = "install sudo there, log in as root, or write `login: {become: none}`";
 

@@ -3,6 +3,7 @@ use std::path::Path;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use vocab::ids::NodeName;
+use vocab::terminal::escape_control;
 
 use super::builds::ProgramBuilds;
 use super::deadline::{FINISH_TIMEOUT, within};
@@ -11,7 +12,6 @@ use super::host::Host;
 use super::socket_dir::SocketDir;
 use crate::cluster::error::ClusterError;
 use crate::cluster::spec::{SshNode, SshSpec};
-use crate::terminal::escape_control;
 
 /// The result of healing a machine.
 #[derive(Debug)]

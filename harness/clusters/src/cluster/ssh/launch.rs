@@ -2,9 +2,10 @@ use std::net::IpAddr;
 use std::path::Path;
 
 use node::journal::NodeRef;
-use results::Machine;
+use records::Machine;
 use tokio::sync::watch;
 use vocab::ids::NodeName;
+use vocab::terminal::escape_control;
 
 use super::explain::with_hint;
 use super::host::Host;
@@ -20,7 +21,6 @@ use crate::cluster::node::{Identity, Node, NodeKind};
 use crate::cluster::node_set::NodeSet;
 use crate::cluster::spec::{DiskSpec, SshNode, SshRole};
 use crate::cluster::state::StateDir;
-use crate::terminal::escape_control;
 
 /// The machine and the resources that a new agent reported.
 pub(super) struct AgentReport {

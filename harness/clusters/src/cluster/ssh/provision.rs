@@ -4,12 +4,12 @@ use std::cell::RefCell;
 
 use futures_util::future::try_join_all;
 use tokio::task::spawn_blocking;
+use vocab::terminal::escape_control;
 
 use super::Ssh;
 use crate::cluster::node_set::NodeSet;
 use crate::cluster::user_files::ManifestBuilder;
 use crate::cluster::{ClusterError, Node, NodeKind, SetupStep};
-use crate::terminal::escape_control;
 
 impl Ssh {
     pub(super) async fn provision(

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use experiment::Experiment;
 use results::Analysis;
 use results::figure::ClaimVerdict;
 use vocab::ids::CellId;
-
-use crate::experiment::Experiment;
 
 /// Cells that claims compare with each other. Their trials are paired by number, so they must have equally many.
 pub(super) struct ComparedCells {

@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
+use experiment::Cell;
 use results::stats::{CellAnalysis, Looks, Outlasting};
 use results::{Goal, Metric, Ops, StoppingRule};
-
-use crate::experiment::Cell;
 
 /// Returns how many trials the cell must have, of which the first `paired` have windows, and how long the missing ones
 /// may take. `spent` is the time that all trials of the run have taken.

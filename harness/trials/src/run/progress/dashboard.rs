@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, VecDeque};
 use results::figure::Metric;
 use results::{EventKind, SampleScope};
 use vocab::ids::{FaultName, NodeName, Phase, Role};
+use vocab::terminal::escape_control;
 use vocab::time::Monotonic;
 
-use crate::terminal::escape_control;
 use crate::trial::TrialUpdate;
 
 /// The number of seconds that fit into a terminal of 80 columns.

@@ -71,8 +71,8 @@ impl Forecast {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::experiment::from_text;
     use crate::plan::Plan;
+    use experiment::from_text;
 
     #[test]
     fn forecast_is_within_ten_percent_after_half_the_trials() {

@@ -2,8 +2,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
-
-use crate::terminal::{escape_control, print_error};
+use vocab::terminal::{escape_control, print_error};
 
 /// How long a step may take before it is printed, where no bar shows it.
 const SLOW_STEP_THRESHOLD: Duration = Duration::from_secs(1);

@@ -1,18 +1,18 @@
 //! Carries out the steps of the trial engine on real clusters.
 
+use clusters::ClusterError;
+use clusters::runtime::StopSignals;
+use experiment::Cell;
 use results::{Analysis, RunDir, Search, SearchPoint};
 use vocab::ids::{CellId, TrialId};
 
-use super::clusters::Place;
+use super::live_cluster::Place;
 use super::{RunSession, unless_stopped};
-use crate::cluster::ClusterError;
 use crate::engine::{Batch, Executor, Group, PlannedPoint, SearchId};
-use crate::experiment::Cell;
 use crate::plan::PlannedTrial;
 use crate::preflight::Preflight;
 use crate::run::progress::ProgressDisplay;
 use crate::run::{RunError, cell_settings};
-use crate::runtime::StopSignals;
 use crate::trial::AfterTrial;
 
 /// Runs trials on the clusters of a session, and stores them in its directory.

@@ -1,5 +1,6 @@
 //! Starts or resumes a run, and hands it to the trial engine.
 
+use clusters::runtime::StopSignals;
 use results::RunDir;
 
 use super::RunSession;
@@ -10,7 +11,6 @@ use crate::run::execute::RunSource;
 use crate::run::lock::lock_run;
 use crate::run::progress::{ProgressDisplay, minutes};
 use crate::run::{RunError, cell_settings};
-use crate::runtime::StopSignals;
 use crate::trial::AfterTrial;
 
 impl RunSession<'_> {

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use experiment::Cell;
 use results::{ResultsError, RunDir, TrialRecord};
 
 use super::RunSession;
-use crate::experiment::Cell;
 use crate::plan::PlannedTrial;
 
 /// Some trials are decided early, so an undecided one may take this many times as much of the spare time as it leaves

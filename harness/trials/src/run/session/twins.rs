@@ -5,18 +5,18 @@
 
 use std::cell::RefCell;
 
+use clusters::fit_as_twins;
+use clusters::runtime::StopSignals;
+use experiment::Cell;
 use results::{RunDir, TrialDir, TrialWriter};
 use vocab::time::Wall;
 
 use super::RunSession;
-use super::clusters::Place;
-use crate::cluster::fit_as_twins;
+use super::live_cluster::Place;
 use crate::engine::Group;
-use crate::experiment::Cell;
 use crate::plan::PlannedTrial;
 use crate::run::RunError;
 use crate::run::progress::ProgressDisplay;
-use crate::runtime::StopSignals;
 use crate::trial::{AfterTrial, Attempt, StartLine, TrialUpdate};
 
 impl RunSession<'_> {

@@ -1,9 +1,9 @@
 //! The step that makes a group of the members, and the secrets that it passes on.
 
+use clusters::secrets::{self, Secret, SecretValues};
 use workloads::DriverSettings;
 
 use super::{Deployment, Member};
-use crate::secrets::{self, Secret, SecretValues};
 use crate::trial::roles::Roles;
 use crate::trial::{TrialError, shell};
 

@@ -3,13 +3,13 @@
 
 use std::collections::BTreeMap;
 
+use clusters::NodeError;
 use futures_util::future::join_all;
 use targets::Membership;
 use vocab::ids::NodeName;
+use vocab::terminal::escape_control;
 
 use super::Member;
-use crate::cluster::NodeError;
-use crate::terminal::escape_control;
 
 /// Whether the members form one group.
 #[derive(Debug, Clone, PartialEq, Eq)]

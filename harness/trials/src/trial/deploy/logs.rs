@@ -5,15 +5,14 @@ use std::fmt;
 use std::ops::Range;
 use std::path::PathBuf;
 
+use clusters::agent::KEPT_BYTES_PER_LOG_END;
+use clusters::agent::wire::LogLengths;
+use clusters::secrets::mask_bytes;
+use clusters::{Cluster, Node, NodeError};
 use results::TrialWriter;
 use results::table::thousands;
 use vocab::ids::NodeName;
-
-use crate::agent::KEPT_BYTES_PER_LOG_END;
-use crate::agent::wire::LogLengths;
-use crate::cluster::{Cluster, Node, NodeError};
-use crate::secrets::mask_bytes;
-use crate::terminal::escape_control;
+use vocab::terminal::escape_control;
 
 /// The maximum number of lines of a log that a message quotes.
 const QUOTED_LINES: usize = 5;

@@ -4,6 +4,9 @@ use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use clusters::agent::wire::{ChildReport, ProcessGroup, Spawn};
+use clusters::secrets::{SecretValues, mask};
+use clusters::{Node, NodeError, Process, ProgramOutput};
 use nix::sys::signal::Signal;
 use targets::{
     MemberCommand, Membership, Page, PageRequest, Question, Status, StatusError, TargetSpec,
@@ -13,9 +16,6 @@ use vocab::ids::Role;
 use vocab::units::Span;
 
 use super::POLL_TIMEOUT;
-use crate::agent::wire::{ChildReport, ProcessGroup, Spawn};
-use crate::cluster::{Node, NodeError, Process, ProgramOutput};
-use crate::secrets::{SecretValues, mask};
 
 /// The timeout for a program that reports a member's status. Some start a virtual machine first.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);

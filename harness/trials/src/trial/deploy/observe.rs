@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use clusters::agent::wire::Observe;
+use clusters::{Cluster, Node};
+
 use super::{Deployment, Member};
-use crate::agent::wire::Observe;
-use crate::cluster::{Cluster, Node};
 
 impl Deployment {
     /// Returns the settings for observing the member on `node`, or `None` if it has no member.

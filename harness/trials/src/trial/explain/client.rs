@@ -5,6 +5,9 @@ use std::num::NonZeroU32;
 use std::pin::pin;
 use std::time::Duration;
 
+use clusters::Node;
+use clusters::agent::clock;
+use experiment::Cell;
 use results::{Interval, Latency, OpKind};
 use tokio::time::timeout;
 use vocab::ids::Phase;
@@ -13,9 +16,6 @@ use vocab::units::Span;
 use workloads::report::{LoadReport, NoticeKind};
 use workloads::{LoadJob, Workload};
 
-use crate::agent::clock;
-use crate::cluster::Node;
-use crate::experiment::Cell;
 use crate::trial::TrialError;
 use crate::trial::deploy::Deployment;
 use crate::trial::workers::LoadWorkers;

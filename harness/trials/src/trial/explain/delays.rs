@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use clusters::agent::wire::FaultOrder;
+use clusters::{InjectionSites, Node};
 use faults::probes::{DELAYED_OPERATIONS, DELAYED_PACKETS, UNDELAYED_SYNCS};
 use faults::spec::{ClientTraffic, Link};
 use faults::{FaultScope, FaultSpec, Reading};
@@ -11,8 +13,6 @@ use results::explain::{Component, Members};
 use vocab::ids::NodeName;
 use vocab::units::Span;
 
-use crate::agent::wire::FaultOrder;
-use crate::cluster::{InjectionSites, Node};
 use crate::trial::TrialError;
 
 /// Agents clear a delay by themselves after this time, which is longer than any window.

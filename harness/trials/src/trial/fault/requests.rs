@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use clusters::Node;
+use clusters::agent::clock;
+use clusters::agent::wire::FaultOrder;
 use faults::spec::Link;
 use faults::{FaultScope, FaultSpec, FaultType, LEASE_MARGIN};
 use futures_util::future::try_join_all;
@@ -13,9 +16,6 @@ use vocab::time::Monotonic;
 use vocab::units::Span;
 
 use super::{FaultEvent, FaultEventKind, FaultRunner, Readings};
-use crate::agent::clock;
-use crate::agent::wire::FaultOrder;
-use crate::cluster::Node;
 use crate::trial::exits::REPORTED_WITHIN;
 
 /// Faults that are in force, also after their runner was dropped because the trial ended early.

@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
+use experiment::Phases;
 use faults::spec::ActivePeriod;
 use faults::{FaultSpec, FaultType};
-
-use crate::experiment::Phases;
 
 /// The intervals in which a fault is in force, from the start of its phase; none if the trial has no such phase.
 pub(super) fn active_periods(spec: &FaultSpec, phases: &Phases, seed: u64) -> Vec<ActivePeriod> {

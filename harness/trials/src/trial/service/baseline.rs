@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 
 use results::{ErrorKind, Interval};
+use vocab::terminal::escape_control;
 use vocab::time::TrialTime;
 use workloads::report::NoticeKind;
-
-use crate::terminal::escape_control;
 
 /// The longest outage at the end of a baseline, in nanoseconds. A leader can change without a fault, too.
 const MAX_ELECTION_NS: i64 = 3_000_000_000;

@@ -4,16 +4,16 @@ use std::net::SocketAddr;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
+use clusters::agent::clock;
 use history::Operation;
 use tokio::time::{Instant, timeout_at};
 use vocab::ids::Phase;
+use vocab::terminal::escape_control;
 use vocab::time::{Monotonic, TrialTime};
 use vocab::units::{Bytes, Share, Span};
 use workloads::{Keys, LoadJob, LoadReport, NoticeKind, Workload};
 
 use super::Setup;
-use crate::agent::clock;
-use crate::terminal::escape_control;
 use crate::trial::TrialError;
 use crate::trial::workers::LoadWorkers;
 

@@ -8,6 +8,8 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use clusters::agent::wire::FaultOrder;
+use clusters::{Node, NodeError};
 use faults::{FaultScope, FaultSpec};
 use futures_util::future::join_all;
 use history::{Operation, Output};
@@ -19,8 +21,6 @@ use vocab::units::Span;
 
 use super::client::{ProbeClient, Requests};
 use super::{Evidence, Proof, Setup};
-use crate::agent::wire::FaultOrder;
-use crate::cluster::{Node, NodeError};
 use crate::trial::deploy::Member;
 use crate::trial::roles::Roles;
 use crate::trial::{TrialError, TrialUpdate};

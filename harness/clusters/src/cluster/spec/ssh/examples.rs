@@ -11,7 +11,7 @@ const DOMAINS: [&str; 4] = ["example", "example.com", "example.net", "example.or
 
 impl SshSpec {
     /// Reports machines whose name or address is reserved for examples.
-    pub(crate) fn refuse_examples(&self, at: &FieldPath, problems: &mut Problems) {
+    pub fn refuse_examples(&self, at: &FieldPath, problems: &mut Problems) {
         for (index, node) in self.nodes.iter().enumerate() {
             let at = at.key("nodes").index(index);
             let host = node.destination();

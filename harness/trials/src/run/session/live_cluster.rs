@@ -1,19 +1,19 @@
 //! Brings up the cluster of a run, and its twin.
 
+use clusters::runtime::StopSignals;
+use clusters::spec::ClusterSpec;
+use clusters::{Cluster, ClusterError, Rebuilt, Settings};
+use experiment::Cell;
 use vocab::ids::NodeName;
 use vocab::time::Wall;
 
 use super::RunSession;
-use crate::cluster::spec::ClusterSpec;
-use crate::cluster::{Cluster, ClusterError, Rebuilt, Settings};
-use crate::experiment::Cell;
 use crate::preflight::{Preflight, layer_for};
 use crate::run::control_server::ControlServer;
 use crate::run::execute::RunSource;
 use crate::run::progress::ProgressDisplay;
 use crate::run::reserved_name::ReservedName;
 use crate::run::{RunError, background_load, environment};
-use crate::runtime::StopSignals;
 
 /// Identifies one of the clusters of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
