@@ -184,11 +184,8 @@ async fn attempt(
     let mut symptoms = None;
     let driven = match ready.await {
         Ok(shown) => {
-            // If the target cannot report its group at all, the run notes that once instead.
-            if shown.is_none() && trial.cell.target.target().reports_membership() {
-                let unknown = "it is not known whether the members are one group, because they did not say so when asked; \
-                               add a `group` question to the description to have it checked";
-                recorder.event_now(event(EventKind::Warning).with_detail(unknown))?;
+            if shown.is_none() {
+                warn_of_unknown_group(trial, recorder)?;
             }
             let context = TrialContext {
                 deployment: &deployment,
@@ -233,24 +230,12 @@ async fn attempt(
         live(TrialUpdate::Doing("stopping servers"));
         deployment.stop().await;
     }
-    let members = deployment.members.iter();
-    let members = members.map(|member| (member.node(), member.process.name()));
-    let workers = trial.cluster.clients().map(|client| (client, LOAD_WORKER));
-    for (node, program) in members.chain(workers) {
-        for cut in logs.fetch(node, program, recorder.files()).await {
-            let warning = event(EventKind::Warning).on(node.name().clone());
-            recorder.event_now(warning.with_detail(cut))?;
-        }
-        let is_to_blame = match program {
-            LOAD_WORKER => matches!(driven, Err(TrialError::Load(_))),
-            _ => failed.contains(node.name()),
-        };
-        if is_to_blame {
-            diagnosis
-                .excerpts
-                .extend(logs.excerpt(node, program, recorder.files()).await);
-        }
-    }
+    let is_to_blame = |node: &Node, program: &str| match program {
+        LOAD_WORKER => matches!(driven, Err(TrialError::Load(_))),
+        _ => failed.contains(node.name()),
+    };
+    let excerpts = fetch_logs(trial, &deployment, &logs, recorder, is_to_blame).await?;
+    diagnosis.excerpts.extend(excerpts);
     // Members end with their agent, which says nothing about them.
     if let Some(symptoms) = &symptoms
         && trial.cluster.nodes().all(|node| node.lost().is_none())
@@ -272,6 +257,58 @@ async fn attempt(
             let told = driven?;
             clocks_kept?;
             Ok(told)
+        }
+    }
+}
+
+fn warn_of_unknown_group(
+    trial: &Trial<'_>,
+    recorder: &mut TrialRecorder,
+) -> Result<(), TrialError> {
+    // If the target cannot report its group at all, the run notes that once instead.
+    if trial.cell.target.target().reports_membership() {
+        let unknown = "it is not known whether the members are one group, because they did not say so when asked; \
+                       add a `group` question to the description to have it checked";
+        recorder.event_now(event(EventKind::Warning).with_detail(unknown))?;
+    }
+    Ok(())
+}
+
+/// Copies the logs of all members and workers to the results, and returns excerpts from those that are to blame.
+async fn fetch_logs(
+    trial: &Trial<'_>,
+    deployment: &Deployment,
+    logs: &LogOffsets,
+    recorder: &mut TrialRecorder,
+    is_to_blame: impl Fn(&Node, &str) -> bool,
+) -> Result<Vec<LogExcerpt>, TrialError> {
+    let mut excerpts = Vec::new();
+    let members = deployment.members.iter();
+    let members = members.map(|member| (member.node(), member.process.name()));
+    let workers = trial.cluster.clients().map(|client| (client, LOAD_WORKER));
+    for (node, program) in members.chain(workers) {
+        for cut in logs.fetch(node, program, recorder.files()).await {
+            let warning = event(EventKind::Warning).on(node.name().clone());
+            recorder.event_now(warning.with_detail(cut))?;
+        }
+        if is_to_blame(node, program) {
+            excerpts.extend(logs.excerpt(node, program, recorder.files()).await);
+        }
+    }
+    Ok(excerpts)
+}
+
+/// Records the settings of the load and the faults that the statistics need.
+fn record_settings(cell: &Cell, files: &mut TrialWriter) {
+    if cell.workload.command.is_none() {
+        files.clients(cell.workload.clients.get(), cell.workload.timeout);
+    }
+    for fault in &cell.faults {
+        if fault.takes_turns() {
+            files.takes_turns();
+        }
+        if let Some(link) = &fault.on.link {
+            files.link(fault.name.clone(), link.to.clone());
         }
     }
 }
@@ -316,23 +353,7 @@ async fn under_load(
         context.live,
     )
     .await?;
-    if trial.cell.workload.command.is_none() {
-        context.recorder.files().clients(
-            trial.cell.workload.clients.get(),
-            trial.cell.workload.timeout,
-        );
-    }
-    for fault in &trial.cell.faults {
-        if fault.takes_turns() {
-            context.recorder.files().takes_turns();
-        }
-        if let Some(link) = &fault.on.link {
-            context
-                .recorder
-                .files()
-                .link(fault.name.clone(), link.to.clone());
-        }
-    }
+    record_settings(trial.cell, context.recorder.files());
     context.recorder.load_started(start)?;
     if trial.cell.workload.sample_keys > 0 {
         context

@@ -1,21 +1,21 @@
 //! The loop of a trial, from the start of load to its end.
 
-use std::cell::{OnceCell, RefCell};
-use std::collections::BTreeSet;
+mod ending;
+mod phase_plan;
+mod running_faults;
+mod status_polls;
+
 use std::pin::pin;
 use std::time::Duration;
 
 use clusters::agent::clock;
-use clusters::{Cluster, ClusterEvent, NodeError, NodeEvent};
-use faults::spec::Reaction;
-use futures_util::future::{LocalBoxFuture, join_all};
+use clusters::{Cluster, ClusterEvent, NodeError};
 use futures_util::stream::FuturesUnordered;
-use futures_util::{FutureExt, StreamExt, TryFutureExt};
-use results::{EventKind, LoadStart, PhaseSpan, SampleScope, TrialEvent};
-use tokio::sync::{broadcast, mpsc, watch};
-use tokio::time::{Instant, interval, sleep, sleep_until, timeout};
-use vocab::ids::{NodeName, Phase, Role};
-use vocab::time::TrialTime;
+use futures_util::{FutureExt, StreamExt};
+use results::{EventKind, LoadStart};
+use tokio::sync::broadcast::error::RecvError;
+use tokio::sync::{broadcast, watch};
+use tokio::time::{Instant, interval, sleep_until};
 use vocab::units::Span;
 use workloads::report::LoadReport;
 
@@ -25,27 +25,19 @@ use super::breakdown::Symptoms;
 use super::deploy::Deployment;
 use super::error::TrialError;
 use super::events::{TrialObserver, TrialUpdate};
-use super::exits::RESTART_GRACE;
-use super::fault::{ActiveFaults, FaultRunner, MemberRoles, SwitchedFault};
+use super::fault::ActiveFaults;
 use super::objection::Objection;
 use super::own_metrics::MetricPolls;
 use super::recorder::{TrialRecorder, event};
 use super::roles::Roles;
-use super::service::HUNG_AFTER;
-use super::windows::{Conductor, Cue, WindowMeter};
+use super::windows::Cue;
 use super::workers::LoadWorkers;
-
-/// How long after the end of the last phase the worker must have said that it is done.
-const DONE_TIMEOUT: Duration = Duration::from_secs(30);
+use phase_plan::PhasePlan;
+use running_faults::{FaultSchedule, RunningFaults};
+use status_polls::StatusPolls;
 
 /// Usage is sampled, and roles are asked for, this often.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
-
-/// How long to wait for the last samples.
-const LAST_SAMPLE_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// How often a member is asked whether its server is back after the load.
-const RESTART_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The state of a trial's main loop, apart from the load.
 pub(super) struct TrialContext<'a> {
@@ -65,272 +57,172 @@ pub(super) async fn drive(
     load: &mut LoadWorkers,
     start: LoadStart,
 ) -> Result<Vec<Objection>, TrialError> {
-    let TrialContext {
-        deployment,
-        roles,
-        events,
-        recorder,
-        active,
-        symptoms,
-        live,
-    } = context;
-    let first_order = &symptoms.first_order;
+    let (deployment, symptoms) = (context.deployment, &mut *context.symptoms);
     let age = clock::now().since(start.monotonic);
     let zero = Instant::now().checked_sub(age).unwrap_or_else(Instant::now);
-    let (fault_events, mut reported) = mpsc::unbounded_channel();
     let names = deployment.names();
-    let (member_roles, watched) = watch::channel::<MemberRoles>(roles.of(&names));
-    let meter = RefCell::new(super::windows::meter(trial.cell));
-    let faults = Vec::from_iter(trial.cell.faults.iter().flat_map(|fault| {
-        let phase = trial.cell.phases.length(fault.during).unwrap_or_default();
-        fault.turns(phase, &watched.borrow())
-    }));
-    let runners = faults.iter().map(|spec| FaultRunner {
-        spec,
+    let (member_roles, watched) = watch::channel(context.roles.of(&names));
+    let schedule = FaultSchedule::new(trial, zero, watched);
+    let mut running = RunningTrial {
+        trial,
         deployment,
-        phases: &trial.cell.phases,
-        start: zero,
-        receiver: OnceCell::new(),
-        seed: trial.seed,
-        sites: trial.cluster.injection_sites(),
-        member_roles: watched.clone(),
-        fault_events: fault_events.clone(),
-        active: active.clone(),
-        first_order,
-        // Another fault may raise the demand of this one's victim later, for example by making it the leader.
-        may_give_up: trial.may_end_early() && trial.cell.faults.len() == 1 && spec.allow.is_empty(),
-        may_lose_members: trial
-            .cell
-            .faults
-            .iter()
-            .any(|fault| fault.allow.contains(&Reaction::Exit)),
-    });
-    let (cues, mut cued) = mpsc::unbounded_channel();
-    let mut runners = run_faults(trial, runners.collect(), zero, &meter, cues);
-    let mut announcing = pin!(announce::leaders(trial, deployment, watched));
-    drop(fault_events);
-
-    let mut observer = TrialObserver {
-        recorder,
-        live,
-        roles,
-        member_roles,
-        names: &names,
-        clients: trial.cell.workload.clients,
-        service: &mut symptoms.service,
-        meter: &meter,
-        joiners: Default::default(),
-        exits: &mut symptoms.exits,
-        objections: Vec::new(),
+        events: &mut context.events,
+        phases: PhasePlan::new(trial.cell.longest_phases()),
+        faults: schedule.start(trial, deployment, context.active, &symptoms.first_order),
+        statuses: StatusPolls::default(),
+        metrics: MetricPolls::default(),
+        had_one_leader: context.roles.claimants().len() == 1,
+        observer: TrialObserver {
+            recorder: context.recorder,
+            live: context.live,
+            roles: &mut context.roles,
+            member_roles,
+            names: &names,
+            clients: trial.cell.workload.clients,
+            service: &mut symptoms.service,
+            meter: &schedule.meter,
+            joiners: Default::default(),
+            exits: &mut symptoms.exits,
+            objections: Vec::new(),
+        },
     };
-    let mut started = event(EventKind::LoadStarted);
-    started.node = observer.roles.leader().cloned();
-    observer.event(start.monotonic, started)?;
-    // The requests are not awaited here, because the output of the load must be read meanwhile.
-    let nodes = trial.cluster.nodes();
-    let has_faults = !trial.cell.faults.is_empty();
-    let mut sampling: FuturesUnordered<_> = nodes
-        .map(|node| {
-            let observe = deployment
-                .observation_order(trial.cluster, node)
-                .filter(|_| has_faults);
-            node.sample_with(Span::from(SAMPLE_INTERVAL), has_faults, observe)
-        })
-        .collect();
-    let mut phases = PhasePlan::new(trial.cell.longest_phases());
-    // A member that is slow to answer must not delay the status of the others.
-    let (mut polls, mut asked) = (FuturesUnordered::new(), BTreeSet::new());
-    // Members that miss a poll in the baseline are asked again, with a longer timeout, because most of them are merely
-    // busy.
-    let (mut second_polls, mut doubted) = (FuturesUnordered::new(), BTreeSet::new());
-    let mut metrics = MetricPolls::default();
-    let had_one_leader = observer.roles.claimants().len() == 1;
-    let mut in_baseline = false;
-    let mut poll_again = interval(SAMPLE_INTERVAL);
-    let mut done = false;
-    while !done || !runners.is_empty() {
-        let has_ended = !observer.exits.is_empty();
-        let is_broken =
-            (has_ended && first_order.get().is_none()) || observer.service.fell_silent_early();
-        if is_broken && trial.may_end_early() {
-            let reasons = observer.invalid_reasons();
+    running.record_start(start)?;
+    running.run_phases(load, &schedule).await?;
+    running.record_end().await?;
+    running.sample_last().await?;
+    running.await_restarts().await?;
+    Ok(running.observer.invalid_reasons())
+}
+
+/// A trial whose load has started.
+struct RunningTrial<'a> {
+    trial: &'a Trial<'a>,
+    deployment: &'a Deployment,
+    events: &'a mut broadcast::Receiver<ClusterEvent>,
+    phases: PhasePlan,
+    faults: RunningFaults<'a>,
+    statuses: StatusPolls<'a>,
+    metrics: MetricPolls<'a>,
+    /// Whether exactly one member claimed to lead when the load started.
+    had_one_leader: bool,
+    observer: TrialObserver<'a>,
+}
+
+impl RunningTrial<'_> {
+    fn record_start(&mut self, start: LoadStart) -> Result<(), TrialError> {
+        let mut started = event(EventKind::LoadStarted);
+        started.node = self.observer.roles.leader().cloned();
+        self.observer.event(start.monotonic, started)
+    }
+
+    /// Handles everything that happens, until the load and all faults have ended.
+    ///
+    /// No branch may wait for a node, because the load's unread output would block the node's response.
+    async fn run_phases(
+        &mut self,
+        load: &mut LoadWorkers,
+        schedule: &FaultSchedule,
+    ) -> Result<(), TrialError> {
+        let (trial, deployment) = (self.trial, self.deployment);
+        let member_roles = schedule.member_roles.clone();
+        let mut announcing = pin!(announce::leaders(trial, deployment, member_roles));
+        let mut sampling = start_sampling(trial, deployment);
+        let mut poll_again = interval(SAMPLE_INTERVAL);
+        let mut done = false;
+        while !done || !self.faults.tasks.is_empty() {
+            self.give_up_if_broken()?;
+            tokio::select! {
+                report = load.next(), if !done => done = self.load_report(report?)?,
+                () = sleep_until(schedule.zero + self.phases.next_moment()) => self.observer.phase(self.phases.begin_next()?)?,
+                Some(outcome) = self.faults.tasks.next() => outcome.or_else(|error| self.fault_failed(error))?,
+                Some(event) = self.faults.events.recv() => self.observer.fault_event(event)?,
+                Some(cue) = self.faults.cues.recv() => self.cue(cue, load)?,
+                event = self.events.recv() => self.cluster_event(event)?,
+                _ = poll_again.tick() => {
+                    self.metrics.ask(deployment);
+                    self.statuses.ask(deployment);
+                }
+                Some(answer) = self.metrics.next() => self.metrics.record(answer, self.observer.recorder)?,
+                Some(answer) = self.statuses.next() => self.statuses.record(answer, self.phases.current(), &mut self.observer)?,
+                Some(started) = sampling.next() => started?,
+                never = &mut announcing => match never {},
+            }
+        }
+        Ok(())
+    }
+
+    fn give_up_if_broken(&self) -> Result<(), TrialError> {
+        let ended_early =
+            !self.observer.exits.is_empty() && self.faults.first_order.get().is_none();
+        if (ended_early || self.observer.service.fell_silent_early()) && self.trial.may_end_early()
+        {
+            let reasons = self.observer.invalid_reasons();
             return Err(TrialError::Broken(Objection::join(&reasons)));
         }
-        tokio::select! {
-            report = load.next(), if !done => {
-                let report = report?;
-                if let LoadReport::FaultPhaseEnds { at } = report {
-                    phases.end_fault_phase(at);
-                }
-                done = observer.report(report)?;
+        Ok(())
+    }
+
+    /// Returns whether this was the load's last report.
+    fn load_report(&mut self, report: LoadReport) -> Result<bool, TrialError> {
+        if let LoadReport::FaultPhaseEnds { at } = report {
+            self.phases.end_fault_phase(at);
+        }
+        self.observer.report(report)
+    }
+
+    /// Fails with the root cause. A fault most likely fails because its node or its server is gone, so those are checked first.
+    fn fault_failed(&mut self, error: TrialError) -> Result<(), TrialError> {
+        check_agents(self.trial.cluster)?;
+        self.record_queued_fault_events()?;
+        while let Ok(event) = self.events.try_recv() {
+            self.observer.cluster_event(event, self.deployment)?;
+        }
+        let exit = self.observer.exits.unexpected().into_iter().next();
+        Err(exit.map_or(error, |exit| TrialError::Broken(exit.into())))
+    }
+
+    fn record_queued_fault_events(&mut self) -> Result<(), TrialError> {
+        while let Ok(event) = self.faults.events.try_recv() {
+            self.observer.fault_event(event)?;
+        }
+        Ok(())
+    }
+
+    fn cue(&mut self, cue: Cue, load: &mut LoadWorkers) -> Result<(), TrialError> {
+        match cue {
+            Cue::Window(which) => {
+                let started = event(EventKind::WindowStarted).with_detail(which);
+                self.observer.event_now(started)?;
             }
-            Some(outcome) = runners.next() => {
-                if let Err(error) = outcome {
-                    // The fault most likely failed because its node or its server is gone, so those are checked first.
-                    check_agents(trial.cluster)?;
-                    while let Ok(event) = reported.try_recv() {
-                        observer.fault_event(event)?;
-                    }
-                    while let Ok(event) = events.try_recv() {
-                        observer.cluster_event(event, deployment)?;
-                    }
-                    let exit = observer.exits.unexpected().into_iter().next();
-                    return Err(exit.map_or(error, |exit| TrialError::Broken(exit.into())));
-                }
-            }
-            never = &mut announcing => match never {},
-            Some(cue) = cued.recv() => match cue {
-                Cue::Window(which) => observer.event_now(event(EventKind::WindowStarted).with_detail(which))?,
-                Cue::Note(note) => (observer.live)(TrialUpdate::Note(&note)),
-                // This is not awaited either, because unread output of the load would block the response.
-                Cue::EndPhase => runners.push(load.end_fault_phase().boxed_local()),
-            },
-            Some(event) = reported.recv() => observer.fault_event(event)?,
-            Some(asked) = sampling.next() => asked?,
-            event = events.recv() => match event {
-                Ok(event) => observer.cluster_event(event, deployment)?,
-                // Some events were dropped. Exits are the ones that matter, and the process handles record them too.
-                Err(broadcast::error::RecvError::Lagged(_)) => observer.main_exits(deployment)?,
-                Err(broadcast::error::RecvError::Closed) => {}
-            },
-            Some(answer) = metrics.next() => metrics.record(answer, observer.recorder)?,
-            _ = poll_again.tick() => {
-                metrics.ask(deployment);
-                for member in &deployment.members {
-                    let node = member.node().name();
-                    if asked.insert(node) {
-                        polls.push(async move {
-                            let status = member.status().await;
-                            let children = member.children().await;
-                            (member, status.ok().and_then(Result::ok), children.ok())
-                        });
-                    }
-                }
-            }
-            Some((member, status, children)) = polls.next() => {
-                let node = member.node().name();
-                asked.remove(node);
-                if in_baseline && status.is_none() && doubted.insert(node) {
-                    second_polls.push(async move { (node, member.is_silent_for(HUNG_AFTER).await) });
-                }
-                observer.member_status(node, status)?;
-                if let Some(children) = children {
-                    observer.child_exits(node, children)?;
-                }
-            }
-            Some((node, is_silent)) = second_polls.next() => if is_silent {
-                observer.service.hung(node);
-            } else {
-                doubted.remove(node);
-            },
-            () = sleep_until(zero + phases.next_moment()) => match phases.begin_next() {
-                Some(phase) => {
-                    in_baseline = phase == Phase::Baseline;
-                    observer.phase(phase)?;
-                }
-                None => return Err(TrialError::Load(format!("the load worker did not end within {DONE_TIMEOUT:?}"))),
-            },
+            Cue::Note(note) => (self.observer.live)(TrialUpdate::Note(&note)),
+            Cue::EndPhase => self.faults.tasks.push(load.end_fault_phase().boxed_local()),
+        }
+        Ok(())
+    }
+
+    fn cluster_event(&mut self, event: Result<ClusterEvent, RecvError>) -> Result<(), TrialError> {
+        match event {
+            Ok(event) => self.observer.cluster_event(event, self.deployment),
+            // Some events were dropped. Exits are the ones that matter, and the process handles record them too.
+            Err(RecvError::Lagged(_)) => self.observer.main_exits(self.deployment),
+            Err(RecvError::Closed) => Ok(()),
         }
     }
-    if trial.cell.phases.paired.is_some() {
-        observer
-            .recorder
-            .files()
-            .phases(PhaseSpan::in_turn(phases.lengths))?;
-    }
-    // The last events of the fault runners may still be queued.
-    while let Ok(event) = reported.try_recv() {
-        observer.fault_event(event)?;
-    }
-    observer.event_now(event(EventKind::LoadEnded))?;
-    if had_one_leader && let Some(warning) = second_leader(observer.roles, deployment).await {
-        observer.event_now(warning)?;
-    }
-    if let Some(warning) = metrics.warning() {
-        observer.event_now(warning)?;
-    }
-    for member in &deployment.members {
-        observer.child_exits(member.node().name(), member.children().await?)?;
-    }
-    if let Ok(heard) = timeout(
-        LAST_SAMPLE_TIMEOUT,
-        sample_last(trial, events, &mut observer, deployment),
-    )
-    .await
-    {
-        heard?;
-    }
-    await_restarts(&mut observer, deployment).await?;
-    Ok(observer.invalid_reasons())
 }
 
-/// Waits for the allowed restarts that are under way when the load ends, because they look like crashes until they finish.
-async fn await_restarts(
-    observer: &mut TrialObserver<'_>,
+/// Returns the requests that make each node report its usage regularly.
+fn start_sampling(
+    trial: &Trial<'_>,
     deployment: &Deployment,
-) -> Result<(), TrialError> {
-    let deadline = Instant::now() + RESTART_GRACE;
-    for member in &deployment.members {
-        let node = member.node().name();
-        while observer.exits.awaits_restart(node)
-            && member.process.exit().is_none()
-            && Instant::now() < deadline
-        {
-            sleep(RESTART_POLL_INTERVAL).await;
-            observer.child_exits(node, member.children().await?)?;
-        }
-    }
-    Ok(())
-}
-
-/// Runs each fault by its own schedule, but those of a paired phase together, window by window.
-fn run_faults<'a>(
-    trial: &Trial<'a>,
-    runners: Vec<FaultRunner<'a>>,
-    zero: Instant,
-    meter: &'a RefCell<WindowMeter>,
-    cues: mpsc::UnboundedSender<Cue>,
-) -> FuturesUnordered<LocalBoxFuture<'a, Result<(), TrialError>>> {
-    let paired = trial.cell.phases.paired.as_ref();
-    let is_switched =
-        |runner: &FaultRunner<'_>| paired.is_some() && runner.spec.during == Phase::Fault;
-    let (switched, others): (Vec<_>, Vec<_>) = runners.into_iter().partition(is_switched);
-    let conductor = paired.map(|paired| Conductor {
-        cell: trial.cell,
-        paired,
-        zero,
-        seed: trial.seed,
-        faults: switched.into_iter().map(SwitchedFault::new).collect(),
-        meter,
-        cues,
+) -> FuturesUnordered<impl Future<Output = Result<(), NodeError>>> {
+    let has_faults = !trial.cell.faults.is_empty();
+    let requests = trial.cluster.nodes().map(|node| {
+        let observe = deployment
+            .observation_order(trial.cluster, node)
+            .filter(|_| has_faults);
+        node.sample_with(Span::from(SAMPLE_INTERVAL), has_faults, observe)
     });
-    let others = others.into_iter().map(|runner| {
-        let failed = runner.failed();
-        runner.run().map_err(failed).boxed_local()
-    });
-    others
-        .chain(conductor.map(|conductor| conductor.run().boxed_local()))
-        .collect()
-}
-
-/// A warning about a member that was replaced as the leader, and still says that it leads.
-async fn second_leader(roles: &Roles, deployment: &Deployment) -> Option<TrialEvent> {
-    let (leader, claimants) = (roles.leader()?, roles.claimants());
-    let deposed = deployment.members.iter().find(|member| {
-        let node = member.node().name();
-        node != leader && claimants.contains(&node)
-    })?;
-    // The member's last known role may date from before it fell silent.
-    let status = deposed.status().await.ok()?.ok()?;
-    let node = deposed.node().name();
-    let detail = format!(
-        "{node} still said that it leads when the load ended, although {leader} had taken over"
-    );
-    (status.role == Some(Role::Leader)).then(|| {
-        event(EventKind::Warning)
-            .on(node.clone())
-            .with_detail(detail)
-    })
+    requests.collect()
 }
 
 /// Fails if a node has lost its agent.
@@ -342,71 +234,4 @@ fn check_agents(cluster: &Cluster) -> Result<(), NodeError> {
         }
     }
     Ok(())
-}
-
-/// Takes a last sample of all nodes, so that the last second of the load is covered.
-async fn sample_last(
-    trial: &Trial<'_>,
-    events: &mut broadcast::Receiver<ClusterEvent>,
-    observer: &mut TrialObserver<'_>,
-    deployment: &Deployment,
-) -> Result<(), TrialError> {
-    let ended = clock::now();
-    let nodes = || trial.cluster.nodes();
-    let mut missing: BTreeSet<NodeName> = nodes().map(|node| node.name().clone()).collect();
-    join_all(nodes().map(|node| node.sample(Span::from(SAMPLE_INTERVAL)))).await;
-    while !missing.is_empty() {
-        let Ok(event) = events.recv().await else {
-            break;
-        };
-        if let NodeEvent::Sample(sample) = &event.event
-            && sample.at >= ended
-            && sample.usage.scope == SampleScope::Node
-        {
-            missing.remove(&event.node);
-        }
-        observer.cluster_event(event, deployment)?;
-    }
-    Ok(())
-}
-
-/// The phases of a trial, and how many have begun.
-struct PhasePlan {
-    lengths: Vec<(Phase, Span)>,
-    begun: usize,
-}
-
-impl PhasePlan {
-    fn new(lengths: Vec<(Phase, Span)>) -> PhasePlan {
-        PhasePlan { lengths, begun: 0 }
-    }
-
-    /// Returns the start of the next phase, relative to the start of the load. After the last phase, it returns the
-    /// workers' deadline.
-    fn next_moment(&self) -> Duration {
-        let over: Duration = self.lengths[..self.begun]
-            .iter()
-            .map(|(_, length)| length.duration())
-            .sum();
-        over + self
-            .lengths
-            .get(self.begun)
-            .map_or(DONE_TIMEOUT, |_| Duration::ZERO)
-    }
-
-    fn begin_next(&mut self) -> Option<Phase> {
-        let (phase, _) = self.lengths.get(self.begun)?;
-        self.begun += 1;
-        Some(*phase)
-    }
-
-    fn end_fault_phase(&mut self, at: TrialTime) {
-        let mut left = Duration::from_nanos(at.nanos().max(0) as u64);
-        for (phase, length) in &mut self.lengths {
-            if *phase == Phase::Fault {
-                *length = left.into();
-            }
-            left = left.saturating_sub(length.duration());
-        }
-    }
 }

@@ -328,7 +328,7 @@ impl TrialObserver<'_> {
     }
 
     /// All objections to the numbers at the end of the load. Those that explain others come first.
-    pub(super) fn invalid_reasons(self) -> Vec<Objection> {
+    pub(super) fn invalid_reasons(&self) -> Vec<Objection> {
         let exits = self.exits.unexpected();
         let member_ended = !exits.is_empty();
         let service_cause = if self.service.is_impaired() {
@@ -342,7 +342,7 @@ impl TrialObserver<'_> {
             .into_iter()
             .map(Objection::from)
             .chain(of_service.into_iter().map(because(service_cause)))
-            .chain(self.objections)
+            .chain(self.objections.iter().cloned())
             .collect()
     }
 

@@ -1,0 +1,61 @@
+//! When the phases of a trial begin.
+
+use std::time::Duration;
+
+use vocab::ids::Phase;
+use vocab::time::TrialTime;
+use vocab::units::Span;
+
+use crate::trial::error::TrialError;
+
+/// How long after the end of the last phase the worker must have said that it is done.
+const DONE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The phases of a trial, and how many have begun.
+pub(super) struct PhasePlan {
+    pub(super) lengths: Vec<(Phase, Span)>,
+    begun: usize,
+}
+
+impl PhasePlan {
+    pub(super) fn new(lengths: Vec<(Phase, Span)>) -> PhasePlan {
+        PhasePlan { lengths, begun: 0 }
+    }
+
+    /// Returns the start of the next phase, relative to the start of the load. After the last phase, it returns the
+    /// workers' deadline.
+    pub(super) fn next_moment(&self) -> Duration {
+        let over: Duration = self.lengths[..self.begun]
+            .iter()
+            .map(|(_, length)| length.duration())
+            .sum();
+        over + self
+            .lengths
+            .get(self.begun)
+            .map_or(DONE_TIMEOUT, |_| Duration::ZERO)
+    }
+
+    pub(super) fn begin_next(&mut self) -> Result<Phase, TrialError> {
+        let (phase, _) = self.lengths.get(self.begun).ok_or_else(|| {
+            TrialError::Load(format!(
+                "the load worker did not end within {DONE_TIMEOUT:?}"
+            ))
+        })?;
+        self.begun += 1;
+        Ok(*phase)
+    }
+
+    pub(super) fn current(&self) -> Option<Phase> {
+        self.lengths[..self.begun].last().map(|(phase, _)| *phase)
+    }
+
+    pub(super) fn end_fault_phase(&mut self, at: TrialTime) {
+        let mut left = Duration::from_nanos(at.nanos().max(0) as u64);
+        for (phase, length) in &mut self.lengths {
+            if *phase == Phase::Fault {
+                *length = left.into();
+            }
+            left = left.saturating_sub(length.duration());
+        }
+    }
+}
