@@ -13,8 +13,8 @@ live=$(cat /proc/[0-9]*/cmdline 2>/dev/null | tr '\0' '\n' | grep -oE '"run":"[^
     losetup --list --noheadings --output NAME,BACK-FILE 2>/dev/null | grep depbench | sed 's/^/loop /'
     grep -h depbench /sys/block/dm-*/dm/name 2>/dev/null | sed 's/^/device /'
     awk '$1 ~ /^\/dev\/loop/ { print "swap " $1 }' /proc/swaps
-    ip -o link 2>/dev/null | grep -oE '\bdb-[^:@ ]*' | sed 's/^/link /'
-    ip netns list 2>/dev/null | sed 's/^/netns /'
+    ip -o link 2>/dev/null | sed -nE 's/^[0-9]+: (db-[^:@ ]*).*/link \1/p'
+    ip netns list 2>/dev/null | grep -oE '^db[tk][0-9]+[^ ]*' | sed 's/^/netns /'
     grep depbench /proc/self/mounts | cut -d' ' -f1,2 | sed 's/^/mount /'
     tc qdisc show 2>/dev/null | grep -i depbench | sed 's/^/qdisc /'
     iptables-save 2>/dev/null | grep DEPBENCH | sed 's/^/iptables /'

@@ -9,7 +9,7 @@ use testenv::MachineLock;
 use crate::support::lab::Lab;
 use crate::support::leftovers::{self, Leftovers, pids, texts};
 use crate::support::program::Program;
-use crate::support::{helper, wait_until_none};
+use crate::support::{PROGRAM, helper, needs_program, wait_until_none};
 
 #[test]
 fn a_short_soak_leaves_nothing() {
@@ -29,6 +29,31 @@ fn a_short_soak_leaves_nothing() {
         .says(&["round  10", "agents", "guardians", "depbench heal"])
         .says(&["cleaned up after an earlier run: healed: earlier/s1: remove directory"]);
     assert!(!left.exists());
+}
+
+/// Runs a soak in a network namespace of its own, in which one bridge after the other is added and removed, as Docker does.
+const BESIDE_BRIDGES: &str = r#"set -e; PATH=$PATH:/usr/sbin:/sbin
+mkdir sys && mount -t sysfs sysfs sys
+for part in class/net devices/virtual/net; do mount --bind sys/$part /sys/$part; done
+i=0 && ip link add br-0 type bridge && test -e /sys/class/net/br-0/tx_queue_len
+"$0" soak --rounds 1 --seed 1 &
+while kill -0 $! 2>/dev/null; do
+    ip link del br-$i
+    i=$((i + 1))
+    ip link add br-$i type bridge
+    sleep 0.2
+done
+wait $!"#;
+
+#[test]
+fn links_of_other_programs_may_come_and_go() {
+    let test = "soak-links";
+    let Some(lab) = Lab::as_root(test).filter(|_| needs_program(test, "ip")) else {
+        return;
+    };
+    let arguments = ["--net", "--mount", "sh", "-c", BESIDE_BRIDGES, PROGRAM];
+    let soak = Program::start(lab.command("unshare", &arguments), lab.path());
+    soak.end().expect(0);
 }
 
 fn left_behind(state: &Path) -> PathBuf {

@@ -1,8 +1,11 @@
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use node::links::LinkName;
+use node::tool::iptables::ChainName;
+use node::tool::{Tool, ToolCall};
 use node::{cgroup, tag};
 use vocab::ids::RunName;
 
@@ -19,9 +22,40 @@ const SETTINGS: [&str; 6] = [
     "kernel/sched_rt_runtime_us",
 ];
 
-/// Describes the state that a round may change, with one line per item: cgroups, links and their queues, packet filter
-/// rules, mounts, loop devices, processes, files of the state directory, kernel settings, and a bystander.
-pub(super) fn machine_state(context: &RoundContext<'_>) -> BTreeSet<String> {
+/// The state that a round may change.
+pub(super) struct MachineState {
+    /// One line for each of our cgroups, links, packet filter rules, mounts, loop devices, processes and files, for each kernel
+    /// setting, and for the bystander.
+    items: BTreeSet<String>,
+    /// The queue length of every other link. Programs such as Docker add and remove these links at any time.
+    foreign_links: BTreeMap<String, String>,
+}
+
+impl MachineState {
+    fn new(
+        mut items: BTreeSet<String>,
+        links: impl Iterator<Item = (String, String)>,
+    ) -> MachineState {
+        let (ours, foreign_links): (BTreeMap<_, _>, _) =
+            links.partition(|(name, _)| name.starts_with(LinkName::PREFIX));
+        items.extend(ours.keys().map(|name| format!("link {name}")));
+        MachineState {
+            items,
+            foreign_links,
+        }
+    }
+
+    fn differences(&self, later: &MachineState) -> Vec<String> {
+        let queues = self.foreign_links.iter().filter_map(|(link, before)| {
+            let now = later.foreign_links.get(link).filter(|now| *now != before)?;
+            Some(format!("link {link}, queue of {now} instead of {before}"))
+        });
+        let items = self.items.symmetric_difference(&later.items).cloned();
+        items.chain(queues).collect()
+    }
+}
+
+pub(super) fn machine_state(context: &RoundContext<'_>) -> MachineState {
     let RoundContext {
         run,
         home,
@@ -34,7 +68,6 @@ pub(super) fn machine_state(context: &RoundContext<'_>) -> BTreeSet<String> {
     processes(run, &mut found);
     mounts(home, &mut found);
     loops(home, &mut found);
-    links(&mut found);
     rules(&mut found);
     files(home, &mut found);
     for setting in SETTINGS {
@@ -42,20 +75,19 @@ pub(super) fn machine_state(context: &RoundContext<'_>) -> BTreeSet<String> {
             found.insert(format!("{setting} = {}", value.trim()));
         }
     }
-    found
+    MachineState::new(found, links())
 }
 
 /// Waits with a timeout until the machine is restored, and returns the remaining differences. A spared controller does
 /// not count, nor do the resources that it shares with the killed processes.
 pub(super) fn wait_until_restored(
-    before: &BTreeSet<String>,
+    before: &MachineState,
     context: &RoundContext<'_>,
     spares_controller: bool,
 ) -> Vec<String> {
     let begun = Instant::now();
     loop {
-        let now = machine_state(context);
-        let mut different: Vec<String> = before.symmetric_difference(&now).cloned().collect();
+        let mut different = before.differences(&machine_state(context));
         if spares_controller {
             different.retain(|line| !line.contains("soak-hold"));
         }
@@ -105,19 +137,27 @@ fn loops(home: &Path, found: &mut BTreeSet<String>) {
     }
 }
 
-/// Records the host's network links and their queue lengths.
-fn links(found: &mut BTreeSet<String>) {
-    for (name, path) in names(Path::new("/sys/class/net")) {
-        let length = fs::read_to_string(path.join("tx_queue_len")).unwrap_or_default();
-        found.insert(format!("link {name}, queue of {}", length.trim()));
-    }
+/// Returns the host's network links and their queue lengths, without those that vanish meanwhile.
+fn links() -> impl Iterator<Item = (String, String)> {
+    names(Path::new("/sys/class/net")).filter_map(|(name, path)| {
+        let length = fs::read_to_string(path.join("tx_queue_len")).ok()?;
+        Some((name, length.trim().to_owned()))
+    })
 }
 
-/// Records the host's packet filter tables and queues.
+/// Records the host's packet queues, and our rules in its packet filter tables. Any program may load another table.
 fn rules(found: &mut BTreeSet<String>) {
-    for file in ["ip_tables_names", "netfilter/nfnetlink_queue"] {
-        let text = fs::read_to_string(format!("/proc/self/net/{file}")).unwrap_or_default();
-        found.extend(text.lines().map(|line| format!("{file}: {line:.20}")));
+    let read = |file| fs::read_to_string(format!("/proc/self/net/{file}")).unwrap_or_default();
+    for queue in read("netfilter/nfnetlink_queue").lines() {
+        found.insert(format!("packet queue {queue:.20}"));
+    }
+    for table in read("ip_tables_names").lines() {
+        let list = ToolCall::new(Tool::Iptables).args(["-w", "5", "-t", table, "-S"]);
+        let rules = list.run().unwrap_or_default();
+        let ours = rules
+            .lines()
+            .filter(|rule| rule.contains(ChainName::PREFIX));
+        found.extend(ours.map(|rule| format!("table {table}: {rule}")));
     }
 }
 
@@ -127,5 +167,22 @@ fn files(home: &Path, found: &mut BTreeSet<String>) {
     for (owner, path) in names(&home.join("journal")) {
         let entries = names(&path).filter(|(name, _)| name.ends_with(".json"));
         found.extend(entries.map(|(name, _)| format!("journal {owner}/{name}")));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_our_links_and_changed_queues_are_differences() {
+        let state = |links: [(&str, &str); 3]| {
+            let links = links.map(|(name, length)| (name.to_owned(), length.to_owned()));
+            MachineState::new(BTreeSet::new(), links.into_iter())
+        };
+        let before = state([("eth0", "1000"), ("br-1", "0"), ("veth1", "0")]);
+        let after = state([("eth0", "50"), ("br-2", "0"), ("db-s1", "0")]);
+        let expected = ["link db-s1", "link eth0, queue of 50 instead of 1000"];
+        assert_eq!(before.differences(&after), expected);
     }
 }

@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 pub struct ChainName(String);
 
 impl ChainName {
-    const PREFIX: &str = "DEPBENCH-";
+    /// The beginning of the name of every chain of ours.
+    pub const PREFIX: &str = "DEPBENCH-";
 
     /// The name as text.
     pub fn as_str(&self) -> &str {
