@@ -13,7 +13,7 @@ Usage:
   scripts/test.sh --rest       Does the same for every group except quick.
   scripts/test.sh GROUP...     Does the same for some of these groups: ${all_groups[*]}.
   scripts/test.sh --install    Only installs what the tests need.
-  scripts/test.sh ARGUMENT...  Passes the arguments to cargo nextest run, as in: -p depfast-raft --test simulation random
+  scripts/test.sh ARGUMENT...  Passes the arguments to cargo nextest run, as in: -p depfast-raft --test integration simulation::random
 END
 }
 

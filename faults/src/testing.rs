@@ -1,14 +1,13 @@
 //! Shared helpers for unit tests.
 
-#[path = "../tests/common/support.rs"]
+#[path = "../tests/integration/common/support.rs"]
 mod support;
-
-pub(crate) use support::{Reason, rows, skip};
 
 use crate::kinds::FaultType;
 use crate::net::packet_fault::PacketFault;
 use crate::reading::{Probe, Reading};
 use crate::verify::{effect, residue};
+pub(crate) use support::{Reason, rows, skip};
 
 /// Checks the verdicts on a fault. Each row has the readings before the fault, those during it, and the expected
 /// message. Readings are numbers in the order of `probes`, with `-` for a missing one.

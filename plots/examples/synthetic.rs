@@ -1,6 +1,6 @@
 //! Writes runs like real ones, for `depbench report` to draw: `cargo run -p depbench-plots --example synthetic -- DIRECTORY`.
 
-#[path = "../tests/support/mod.rs"]
+#[path = "../tests/integration/support/mod.rs"]
 mod support;
 
 use std::path::{Path, PathBuf};

@@ -11,20 +11,19 @@ portable_clusters='test(/^(end_to_end|released|data_directories)::/)
 
 declare -A group_matches=(
     [measured]="(binary(clusters) & test(/^(measured|tutorial|known_bugs)::/) - ($portable_clusters))
-        | (binary(processes) & test(idle_replicas))"
+        | (binary(integration) & test(idle_replicas))"
     [ssh]='binary(clusters) & test(/^ssh::/)'
-    [kernel]='(package(depbench-faults) & kind(test) - binary(/^spec_/))
+    [kernel]='(package(depbench-faults) & kind(test) - test(/^spec_/))
         | (package(depbench-faults) & test(/^net::echo::/))
         | (package(depbench-node) & (kind(test) | test(/^(cgroup::vacate|loopdisk::device)::/)))
         | (package(depfast) & test(/^real::slice::/))
         | (binary(clusters) & test(/^machines::/))'
     [servers]='(package(depbench-workloads) & kind(test))
-        | binary(processes) | binary(redis_clients) | binary(stopped_peer)
-        | (binary(framework) & test(/^real::/))
+        | (package(/^depfast/) & kind(test) & test(/^(processes|redis_clients|stopped_peer|real)::/))
         | (binary(files) & test(/^browser::/))'
     [clusters]="binary(clusters) - ($portable_clusters)"
-    [exhaustive]='(binary(simulation) | binary(storage) | binary(explore)) & (
-        test(/^(planted|space)::/) | test(duels_end) | test(a_pilot_may_die_at_any) | test(what_a_pilot_proposed_alone)
+    [exhaustive]='kind(test) & test(/^(simulation|storage|explore)::/) & (
+        test(/::(planted|space)::/) | test(duels_end) | test(a_pilot_may_die_at_any) | test(what_a_pilot_proposed_alone)
         | test(every_flipped_bit_is_refused) | test(a_missing_or_shortened_segment)
         | test(of_five_replicas) | test(cases::three_of_five) | test(states_with_restarts_and_decisions))'
     [quick]='all()'

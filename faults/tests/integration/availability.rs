@@ -1,10 +1,5 @@
 //! Tests which faults and backends are available on different kinds of machines.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod common;
-
-use common::kind;
-use common::support::rows;
 use depbench_faults::{
     Availability, CatalogEntry, CheckRow, FaultType, Site, Topology, available, check_table,
 };
@@ -12,6 +7,9 @@ use node::facts::{Capability, Facts};
 use node::tool::Tool;
 use serde_json::json;
 use vocab::units::{Bytes, Span};
+
+use crate::common::kind;
+use crate::common::support::rows;
 
 /// Returns this machine's facts with other capabilities.
 fn machine(cgroups: serde_json::Value, netem: Capability, nfqueue: Capability) -> Facts {

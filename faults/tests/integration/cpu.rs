@@ -1,21 +1,19 @@
 //! CPU faults on real processes.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod common;
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use common::support::{Reason, skip};
-use common::{
-    Rig, assert_not_injected, busy, has_cgroups, idle, judged, kind, pinned, probe_until, refusal,
-    state, until_confirmed, until_gone, value,
-};
 use depbench_faults::{Effect, Fault, FaultError, HelperProgram, Reading};
 use node::cgroup::{Child, Scope};
 use testenv::MachineLock;
+
+use crate::common::support::{Reason, skip};
+use crate::common::{
+    self, Rig, assert_not_injected, busy, has_cgroups, idle, judged, kind, pinned, probe_until,
+    refusal, state, until_confirmed, until_gone, value,
+};
 
 const TENTH: &str = "{cpu.quota: {share: 10%}}";
 

@@ -1,9 +1,4 @@
 //! The injecting process is killed: helpers end, and a heal restores the rest.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod common;
-#[path = "common/network.rs"]
-mod network;
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::UdpSocket;
@@ -11,14 +6,17 @@ use std::path::{Path, PathBuf};
 use std::process::{Child as Process, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use common::support::{Reason, skip};
-use common::{Server, busy, example, has_cgroups, is_root, is_yes, run_name, state, wait_for};
-use network::Network;
 use node::facts::Facts;
 use node::journal::heal;
 use node::tool::Tool;
 use serde_json::{Value, json};
 use testenv::MachineLock;
+
+use crate::common::network::{self, Network};
+use crate::common::support::{Reason, skip};
+use crate::common::{
+    self, Server, busy, example, has_cgroups, is_root, is_yes, run_name, state, wait_for,
+};
 
 /// An injecting process, and the line in which it reported the injection.
 struct Agent {

@@ -1,16 +1,14 @@
 //! Tests disk faults on real disks, with one loop device per node.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod common;
-
-use common::support::{Reason, skip};
-use common::{
-    Rig, assert_not_injected, has_disks, judged, probe_until, refusal, shell, until_confirmed,
-    until_gone, value, wait_for, with_disks, writing,
-};
 use depbench_faults::{FaultContext, Reading};
 use node::blockdev::WholeDisk;
 use node::cgroup::{CgroupMode, Child, Scope};
+
+use crate::common::support::{Reason, skip};
+use crate::common::{
+    self, Rig, assert_not_injected, has_disks, judged, probe_until, refusal, shell,
+    until_confirmed, until_gone, value, wait_for, with_disks, writing,
+};
 
 /// A node with a disk of its own, on which its server writes and syncs.
 fn rig_with_a_busy_disk() -> Rig {

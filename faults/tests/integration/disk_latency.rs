@@ -1,7 +1,4 @@
 //! Tests that the FUSE layer forwards operations correctly and delays the right ones.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod common;
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{Read, Seek, SeekFrom, Write};
@@ -10,12 +7,13 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use common::{
-    Rig, has_cgroups, in_a_mount_namespace, is_root_with, judged, kind, probe_until, refusal,
-    until_confirmed, value, wait_for, with_disks, writing,
-};
 use depbench_faults::{
     DiskDelay, Effect, Fault, FaultContext, HelperProgram, LatencyLayer, residue,
+};
+
+use crate::common::{
+    self, Rig, has_cgroups, in_a_mount_namespace, is_root_with, judged, kind, probe_until, refusal,
+    until_confirmed, value, wait_for, with_disks, writing,
 };
 
 /// Returns whether the test can mount a FUSE file system.

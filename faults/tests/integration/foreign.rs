@@ -1,18 +1,14 @@
 //! Tests that a node's existing nft rules stay unchanged, and do not let packets through a partition.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod common;
-#[path = "common/network.rs"]
-mod network;
 
 use std::process::Command;
 
-use common::support::{Reason, skip};
-use common::{Rig, is_root, kind, until_confirmed, until_gone};
 use depbench_faults::{Fault, FaultContext, Topology};
-use network::{Network, within};
 use node::netns::NetNs;
 use node::tool::{Tool, ToolCall};
+
+use crate::common::network::{Network, within};
+use crate::common::support::{Reason, skip};
+use crate::common::{Rig, is_root, kind, until_confirmed, until_gone};
 
 /// Another program's rules, with priorities before and after those of depbench.
 const RULESET: &str = "\

@@ -1,14 +1,12 @@
 //! Tests that removing the server's cgroups during a fault is reported, and that the undo still completes.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod common;
 
 use std::fs;
 use std::path::Path;
 
-use common::{Rig, assert_not_injected, has_disks, in_a_mount_namespace, shell, wait_for};
 use node::cgroup::{Child, Hierarchies};
 use testenv::MachineLock;
+
+use crate::common::{Rig, assert_not_injected, has_disks, in_a_mount_namespace, shell, wait_for};
 
 /// Moves the processes in the server's cgroups to the base of each hierarchy, and removes those cgroups.
 fn remove_underneath(rig: &Rig) {

@@ -1,14 +1,12 @@
 //! Tests killing and restarting servers.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod common;
 
 use std::process::Stdio;
 use std::sync::{Arc, Mutex};
 
-use common::{Rig, Server, assert_gone, judged, kind, refusal, value, wait_for};
 use depbench_faults::{Effect, Fault, FaultContext, RestartServers, Restarter, residue};
 use node::identity::ProcessId;
+
+use crate::common::{self, Rig, Server, assert_gone, judged, kind, refusal, value, wait_for};
 
 /// Starts one server again and again.
 #[derive(Clone, Default)]

@@ -1,17 +1,15 @@
 //! Memory limits on real processes.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod common;
-
-use common::support::{Reason, skip};
-use common::{
-    Rig, assert_gone, assert_not_injected, has_cgroups, idle, is_root_with, judged, probe_until,
-    refusal, shell, until_confirmed, unwanted, value, wait_for,
-};
 use depbench_faults::{Effect, Fault};
 use nix::sys::statfs::{TMPFS_MAGIC, statfs};
 use node::cgroup::{CgroupMode, CgroupStat, Child, Hierarchies, Scope};
 use testenv::MachineLock;
+
+use crate::common::support::{Reason, skip};
+use crate::common::{
+    self, Rig, assert_gone, assert_not_injected, has_cgroups, idle, is_root_with, judged,
+    probe_until, refusal, shell, until_confirmed, unwanted, value, wait_for,
+};
 
 /// Whether a test that is about one version of cgroups can run.
 fn has_version(test: &str, version: CgroupMode) -> bool {

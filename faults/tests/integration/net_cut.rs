@@ -1,23 +1,19 @@
 //! Tests that a partition cuts connections in the requested directions, and affects no others.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod common;
-#[path = "common/network.rs"]
-mod network;
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::time::Duration;
 
-use common::support::{Reason, skip};
-use common::{Rig, is_root, is_root_with, judged, kind, until_gone, value};
 use depbench_faults::{Effect, Fault, FaultContext, Flow, RemoteHosts, TcpFlow, Topology};
-use network::{
-    Network, assert_no_chains, clear, filter, hub_address, inject, node_address, probe, within,
-};
 use nix::mount::{MsFlags, mount};
 use node::netns::NetNs;
 use node::tool::Tool;
+
+use crate::common::network::{
+    Network, assert_no_chains, clear, filter, hub_address, inject, node_address, probe, within,
+};
+use crate::common::support::{Reason, skip};
+use crate::common::{self, Rig, is_root, is_root_with, judged, kind, until_gone, value};
 
 const CUT: &str = "{net.partition: {}}";
 

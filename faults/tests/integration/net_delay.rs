@@ -1,21 +1,19 @@
 //! Delays on real packets between namespaces.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod common;
-#[path = "common/network.rs"]
-mod network;
 
 use std::io::{Read, Write};
 use std::net::{IpAddr, TcpListener, TcpStream};
 use std::time::{Duration, Instant};
 
-use common::{
+use depbench_faults::{Effect, Fault, FaultContext, Topology};
+use node::facts::Capability;
+
+use crate::common::network::{
+    self, Arrivals, Network, assert_no_chains, node_address, node_address_6, within,
+};
+use crate::common::{
     Rig, assert_not_injected, is_root_with, is_yes, judged, kind, refusal, until_gone, unwanted,
     value,
 };
-use depbench_faults::{Effect, Fault, FaultContext, Topology};
-use network::{Arrivals, Network, assert_no_chains, node_address, node_address_6, within};
-use node::facts::Capability;
 
 /// Returns the context for a delay line for node 1 in the hub.
 fn in_the_hub(network: &Network, rig: &Rig) -> FaultContext {

@@ -1,22 +1,18 @@
 //! Delay, loss and rate on the packets that a node receives, in the hub and on the node itself.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod common;
-#[path = "common/network.rs"]
-mod network;
 
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::time::Duration;
 
-use common::{Rig, is_root_with, judged, kind, value};
 use depbench_faults::{Fault, FaultContext, RemoteHosts, TcpFlow, Topology};
-use network::{
+use node::facts::Capability;
+use node::netns::NetNs;
+
+use crate::common::network::{
     Network, assert_no_chains, clear, hub_address, inject, node_address, node_address_6, probe,
     within,
 };
-use node::facts::Capability;
-use node::netns::NetNs;
+use crate::common::{Rig, is_root_with, judged, kind, value};
 
 /// `Network::datagrams` sends from one of these nodes to the other.
 const RECEIVER: usize = 0;

@@ -1,16 +1,12 @@
 //! Tests loss, duplication, corruption, reordering and rate limits on real packets.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod common;
-#[path = "common/network.rs"]
-mod network;
 
 use std::time::{Duration, Instant};
 
-use common::{Rig, is_root, is_yes, judged, kind, until_gone, unwanted};
 use depbench_faults::{Fault, FaultContext, Topology};
-use network::{Arrivals, Network, assert_no_chains, within};
 use node::netns::NetNs;
+
+use crate::common::network::{Arrivals, Network, assert_no_chains, within};
+use crate::common::{Rig, is_root, is_yes, judged, kind, until_gone, unwanted};
 
 const COUNT: u32 = 2000;
 

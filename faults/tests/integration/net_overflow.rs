@@ -1,16 +1,12 @@
 //! Tests that a delay whose queue drops packets invalidates the trial.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod common;
-#[path = "common/network.rs"]
-mod network;
 
 use std::time::Duration;
 
-use common::{Rig, is_root_with, judged, kind, unwanted, value};
 use depbench_faults::{Effect, Fault};
-use network::{Network, within};
 use nix::sys::signal::{Signal, kill};
+
+use crate::common::network::{Network, within};
+use crate::common::{Rig, is_root_with, judged, kind, unwanted, value};
 
 /// A number of packets that overflows the queue of a short delay.
 const FLOOD: u32 = 40_000;

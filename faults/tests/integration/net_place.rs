@@ -1,19 +1,19 @@
 //! Tests which packets a network fault affects, and that it preserves the node's existing configuration.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod common;
-#[path = "common/network.rs"]
-mod network;
 
 use std::io::{Read, Write};
 use std::net::{IpAddr, TcpListener, TcpStream};
 use std::time::Duration;
 
-use common::{Rig, assert_not_injected, is_root, is_root_with, judged, kind, unwanted, value};
 use depbench_faults::{Effect, Fault, FaultContext, Flow, RemoteHosts, TcpFlow, Topology};
-use network::{Network, clear, hub_address, inject, node_address, probe, tc, within};
 use node::facts::Capability;
 use node::netns::NetNs;
+
+use crate::common::network::{
+    Network, clear, hub_address, inject, node_address, probe, tc, within,
+};
+use crate::common::{
+    Rig, assert_not_injected, is_root, is_root_with, judged, kind, unwanted, value,
+};
 
 const RATE: &str = "{net.rate: {rate: 2MB/s, queue: 10s}}";
 

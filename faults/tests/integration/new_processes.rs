@@ -1,22 +1,20 @@
 //! Tests that an active fault also slows down newly started server processes.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod common;
 
 use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex};
 
-use common::support::rows;
-use common::{
-    Rig, Server, assert_gone, busy, has_cgroups, idle, judged, kind, probe_until, shell, state,
-    value, wait_for, with_disks, writing,
-};
 use depbench_faults::{Effect, Fault, FaultContext, RestartServers, Restarter};
 use nix::sys::signal::Signal;
 use node::cgroup::Child;
 use node::identity::ProcessId;
 use node::procfs::{ProcessSample, ProcessTree};
 use testenv::MachineLock;
+
+use crate::common::support::rows;
+use crate::common::{
+    Rig, Server, assert_gone, busy, has_cgroups, idle, judged, kind, probe_until, shell, state,
+    value, wait_for, with_disks, writing,
+};
 
 /// Starts a server again in the group of the node, if that has one.
 #[derive(Clone)]

@@ -1,12 +1,12 @@
 //! Pauses of real processes.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod common;
-
-use common::{Rig, assert_gone, busy, judged, shell, state, until_confirmed, value, wait_for};
 use depbench_faults::Effect;
 use nix::sys::signal::Signal;
 use node::procfs::ProcessTree;
+
+use crate::common::{
+    Rig, assert_gone, busy, judged, shell, state, until_confirmed, value, wait_for,
+};
 
 #[test]
 fn pauses_and_resumes_a_server_with_its_children() {

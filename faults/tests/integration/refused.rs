@@ -1,13 +1,13 @@
 //! Tests that impossible disk, memory and process faults are rejected with a reason and leave no partial changes.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod common;
-
-use common::{Rig, assert_not_injected, has_cgroups, has_disks, in_a_mount_namespace, refusal};
 use depbench_faults::FaultContext;
 use nix::sys::signal::Signal;
 use node::cgroup::Hierarchies;
 use node::facts::Facts;
+
+use crate::common::{
+    self, Rig, assert_not_injected, has_cgroups, has_disks, in_a_mount_namespace, refusal,
+};
 
 const FAULTS: [&str; 8] = [
     "{memory.limit: {bytes: 50MB}}",

@@ -1,5 +1,4 @@
 //! Tests the parsing of the `faults:` section of an experiment file.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use depbench_faults::{FaultSpec, FaultType, Resolve};
 use vocab::ids::Phase;

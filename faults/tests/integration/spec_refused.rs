@@ -1,11 +1,9 @@
 //! Tests that each error in the `faults:` section names its field and the expected value.
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod common;
-
-use common::support::rows;
 use depbench_faults::FaultSpec;
 use vocab::problem::{FieldPath, Problems, Validate};
+
+use crate::common::support::rows;
 
 /// Fails unless the fault is refused at this field with this message.
 fn assert_refused(rest: &str, field: &str, message: &str) {

@@ -3,15 +3,13 @@
 //! `DEPBENCH_SEEDS=N` sets the number of seeds for each kind of harm. `DEPBENCH_SEED=N` replays one seed, and prints its systems and
 //! verdicts.
 
-#![cfg(test)]
-
 mod claims;
 mod executor;
 mod model;
 mod rates;
 mod strategies;
 #[expect(dead_code, reason = "it is shared with the tests of the results")]
-#[path = "../../../results/tests/support/mod.rs"]
+#[path = "../../../results/tests/integration/support/mod.rs"]
 mod support;
 
 use std::ops::Range;

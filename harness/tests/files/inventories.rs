@@ -1,7 +1,5 @@
 //! Ansible inventories as the cluster of an experiment.
 
-#![expect(clippy::unwrap_used, reason = "a test may fail anywhere")]
-
 use std::collections::BTreeSet;
 use std::path::Path;
 

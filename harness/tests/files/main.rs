@@ -9,8 +9,10 @@ mod claims;
 mod command_line;
 mod comparisons;
 mod documentation;
+mod engine;
 mod experiments;
 mod figures;
+mod inventories;
 mod limits;
 mod links;
 mod loader_never_panics;
@@ -21,7 +23,7 @@ mod sweeps;
     unused_imports,
     reason = "the tests of the figures use the rest"
 )]
-#[path = "../../../plots/tests/support/mod.rs"]
+#[path = "../../../plots/tests/integration/support/mod.rs"]
 mod synthetic;
 mod test_summary;
 mod wrong_files;

@@ -1,17 +1,13 @@
 //! Figures as files for papers: their names, sizes and formats, and what is left when they cannot be written.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
-
-#[expect(dead_code, reason = "other tests use the rest")]
-mod support;
-
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
 use depbench_plots::report;
 use results::{Analysis, Validity};
-use support::*;
+
+use crate::support::*;
 
 fn names(folder: &Path) -> Vec<String> {
     let files = fs::read_dir(folder).unwrap();

@@ -1,14 +1,12 @@
 //! A run of more cells than a figure can show.
 
-#[expect(dead_code, reason = "other tests use the rest")]
-mod support;
-
 use std::fs;
 
 use depbench_plots::report;
 use results::Analysis;
-use support::*;
 use vocab::ids::Phase;
+
+use crate::support::*;
 
 /// Taller figures do not fit on a page together with their caption.
 const MAX_FIGURE_HEIGHT: f64 = 864.0;

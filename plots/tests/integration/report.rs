@@ -1,16 +1,12 @@
 //! Tests the figures and the report of a run, including the escaping of hostile content in its files.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
-
-#[expect(dead_code, reason = "other tests use the rest")]
-mod support;
-
 use std::fs;
 use std::path::PathBuf;
 
 use depbench_plots::{PlotError, ReportFiles, report};
 use results::{Analysis, InvalidCause, RunDir, Validity};
-use support::*;
+
+use crate::support::*;
 
 fn draw(run: &RunDir) -> Result<ReportFiles, PlotError> {
     report(run, &Analysis::of(run)?)

@@ -1,17 +1,13 @@
 //! Tests the answer of a run, as shown in the terminal and in Markdown.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
-
-mod support;
-
 use depbench_results as results;
-
 use results::Analysis;
 use results::answer::Answer;
 use results::*;
-use support::*;
 use vocab::ids::Phase;
 use vocab::units::Span;
+
+use crate::support::*;
 
 const SLOW: &str = "one follower at 5 % of its CPU";
 

@@ -1,19 +1,14 @@
 //! Comparisons of builds and of runs judge the failed requests, and each kind of operation.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
-
-#[expect(dead_code, reason = "other tests use the rest")]
-mod support;
-
 use depbench_results as results;
-
 use results::Analysis;
 use results::regression::{RunComparison, RunMetrics};
 use results::stats::BoundVerdict::{Inside, Outside};
 use results::*;
-use support::*;
 use vocab::ids::Phase;
 use vocab::units::Span;
+
+use crate::support::*;
 
 /// Builds three trials that each serve 10,000 slow writes and 50 reads, while `failed_reads` further reads fail.
 fn build(read_micros: u64, failed_reads: [u64; 3], validity: &Validity) -> Analysis {

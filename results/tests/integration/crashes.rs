@@ -1,20 +1,15 @@
 //! A crash is a result, and the trials that survived cannot make up for it.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
-
-#[expect(dead_code, reason = "other tests use the rest")]
-mod support;
-
 use depbench_results as results;
-
 use results::Analysis;
 use results::answer::Answer;
 use results::regression::{Calibration, RunComparison, RunMetrics};
 use results::stats::BoundVerdict::{Inside, Outside, Undecided};
 use results::*;
-use support::*;
 use vocab::ids::Phase;
 use vocab::units::Span;
+
+use crate::support::*;
 
 const SOUND: &str = "vvvvvv";
 const CRASHES: &str = "vvvvvvci";

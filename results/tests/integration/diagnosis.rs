@@ -1,14 +1,8 @@
 //! Causes and symptoms of trials with known numbers, and the lookalikes that must not be taken for them.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
-
-#[path = "../support/mod.rs"]
-mod support;
-
 mod evidence;
 
 use depbench_results as results;
-
 use results::record::{Activity, MemberObservation, ThreadSamples, Traffic};
 use results::stats::{BoundVerdict, CellAnalysis, Symptom};
 use results::{Absence, Analysis, EventKind, PhaseSpan, ProbeMoment, ProbeReading, Validity};

@@ -1,18 +1,13 @@
 //! Tests the absolute values of cells and the ratios between them, from the trials to the answer and the files.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
-
-#[expect(dead_code, reason = "these trials have no events")]
-mod support;
-
 use depbench_results as results;
-
 use results::Analysis;
 use results::answer::Answer;
 use results::*;
-use support::*;
 use vocab::ids::{CellId, Phase};
 use vocab::units::Span;
+
+use crate::support::*;
 
 /// The throughput that marks a trial as invalid.
 const INVALID: usize = 7;

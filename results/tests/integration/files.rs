@@ -1,13 +1,8 @@
 //! Tests that the files of a trial can be read back at any moment, including after a crash of the writer.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
-
-mod support;
-
-use depbench_results as results;
-
 use std::fs;
 
+use depbench_results as results;
 use hdrhistogram::Histogram;
 use hdrhistogram::serialization::Deserializer;
 use hdrhistogram::serialization::interval_log::{
@@ -16,9 +11,10 @@ use hdrhistogram::serialization::interval_log::{
 use results::Analysis;
 use results::stats::TrialData;
 use results::*;
-use support::*;
 use vocab::ids::Phase;
 use vocab::time::Monotonic;
+
+use crate::support::*;
 
 fn fill(writer: &mut TrialWriter) {
     writer

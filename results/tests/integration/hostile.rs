@@ -1,21 +1,17 @@
 //! Damaged files are errors, never panics.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
-
-mod support;
-
-use depbench_results as results;
-
 use std::fs;
 
 use base64::Engine as _;
+use depbench_results as results;
 use hdrhistogram::serialization::{Serializer as _, V2Serializer};
 use proptest::prelude::*;
 use results::Analysis;
 use results::stats::TrialData;
 use results::*;
-use support::*;
 use vocab::ids::Phase;
+
+use crate::support::*;
 
 const FILES: [&str; 6] = [
     "intervals.csv",

@@ -1,18 +1,13 @@
 //! Tests that interference is reported with the results, and withholds only the verdicts that it could explain.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
-
-#[expect(dead_code, reason = "other tests use the rest")]
-mod support;
-
 use depbench_results as results;
-
 use results::Analysis;
 use results::answer::Answer;
 use results::stats::BoundVerdict;
 use results::*;
-use support::*;
 use vocab::ids::Phase;
+
+use crate::support::*;
 
 /// Two cells with trials of a baseline of 4 s and a fault of 2 s, in which the service falls to `left` per second, while
 /// somebody copies files through the fault phase of the disturbed ones.

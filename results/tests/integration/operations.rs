@@ -1,16 +1,12 @@
 //! Each kind of operation and the share of failures are judged by themselves, and a request counts where it began.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
-
-mod support;
-
 use depbench_results as results;
-
 use results::Analysis;
 use results::*;
-use support::*;
 use vocab::ids::Phase;
 use vocab::units::Span;
+
+use crate::support::*;
 
 /// Three trials of one second per phase, with 900 reads and 100 writes of 1 ms each, unless `change` alters the writes.
 fn trials(change: impl Fn(&mut Interval)) -> Analysis {

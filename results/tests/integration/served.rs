@@ -1,20 +1,15 @@
 //! Tests that unserved requests are counted, and that a fault is measured only while it was active.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
-
-mod support;
-
+use EventKind::{FaultCleared, FaultCommanded, FaultEffective};
+use Phase::{Baseline, Fault};
 use depbench_results as results;
-
 use results::Analysis;
 use results::stats::{BoundVerdict, Ops, Recovery, TrialAnalysis};
 use results::*;
-use support::*;
 use vocab::ids::Phase;
 use vocab::units::Span;
 
-use EventKind::{FaultCleared, FaultCommanded, FaultEffective};
-use Phase::{Baseline, Fault};
+use crate::support::*;
 
 const P99_AT_MOST_TWICE: &str = r#"{"of": "p99", "at_most": "2x"}"#;
 

@@ -1,18 +1,14 @@
 //! The statistics against values computed by hand.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
-
-mod support;
-
 use depbench_results as results;
-
 use proptest::prelude::*;
 use results::Analysis;
 use results::stats::{Ops, Recovery, TrialData};
 use results::*;
-use support::*;
 use vocab::ids::Phase;
 use vocab::units::Span;
+
+use crate::support::*;
 
 fn write_trial(run: &RunDir, number: u32, rates: [usize; 9], validity: Validity) {
     let mut writer = run.trial(setup("etcd", number), wall()).unwrap();

@@ -1,20 +1,16 @@
 //! Tests load programs that report only some values. Missing values are empty in CSV files, and are shown as unknown.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
-
-mod support;
-
 use std::time::Duration;
 
 use depbench_results as results;
-
 use results::Analysis;
 use results::answer::Answer;
 use results::stats::{BoundVerdict, TrialData};
 use results::*;
-use support::*;
 use vocab::ids::Phase;
 use vocab::units::Span;
+
+use crate::support::*;
 
 const P99_AT_MOST_TWICE: &str = r#"{"of": "p99", "at_most": "2x"}"#;
 

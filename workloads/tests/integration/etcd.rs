@@ -1,9 +1,5 @@
 //! Tests the etcd driver and the status query against a real etcd.
 
-#![expect(clippy::unwrap_used, reason = "what fails here fails the test")]
-
-mod support;
-
 use std::fs;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -18,11 +14,12 @@ use depbench_workloads::{
 };
 use history::{Linearizability, StepLimit, check};
 use records::{ErrorKind, OpKind};
-use support::{Running, Server, job, run, run_while, sleep};
 use testenv::reserve_address;
 use vocab::ids::Phase;
 use vocab::time::Monotonic;
 use vocab::units::{Bytes, Share, Span};
+
+use crate::support::{self, Running, Server, job, run, run_while, sleep};
 
 fn start_etcd(data: &Path, more: &[&str]) -> Option<Server> {
     let server = start(data, "http", more)?;

@@ -1,7 +1,5 @@
 //! Tests the driver for the authors' Copilot implementation against mock replicas.
 
-#![expect(clippy::unwrap_used, reason = "what fails here fails the test")]
-
 mod replicas;
 
 use std::num::NonZeroU32;

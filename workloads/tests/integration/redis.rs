@@ -1,9 +1,5 @@
 //! The RESP driver against a real redis-server.
 
-#![expect(clippy::unwrap_used, reason = "what fails here fails the test")]
-
-mod support;
-
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
@@ -14,10 +10,11 @@ use depbench_workloads::{
 };
 use history::{Linearizability, StepLimit, check};
 use records::{ErrorKind, OpKind};
-use support::{Reported, Running, Server, job, run, run_while, sleep, small};
 use testenv::reserve_address;
 use vocab::ids::Phase;
 use vocab::units::{Share, Span};
+
+use crate::support::{Reported, Running, Server, job, run, run_while, sleep, small};
 
 fn start_redis(address: SocketAddr, more: &[&str]) -> Option<Server> {
     let port = address.port().to_string();

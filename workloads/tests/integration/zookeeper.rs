@@ -1,10 +1,5 @@
 //! The ZooKeeper driver and the status against real ensembles.
 
-#![expect(clippy::unwrap_used, reason = "what fails here fails the test")]
-
-#[expect(dead_code, reason = "tests of other drivers use more of it")]
-mod support;
-
 use std::fs;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -16,9 +11,10 @@ use depbench_workloads::{
 };
 use history::{Linearizability, StepLimit, check};
 use records::{ErrorKind, OpKind, Ops};
-use support::{Running, Server, job, run, run_while, sleep};
 use testenv::reserve_address;
 use vocab::units::{Bytes, Share, Span};
+
+use crate::support::{self, Running, Server, job, run, run_while, sleep};
 
 /// The class path, with Debian's ZooKeeper and a logging backend.
 const CLASSES: &str = "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar";

@@ -1,7 +1,5 @@
 //! A node's groups on the real kernel. Needs root and writable cgroups; skipped with a reason otherwise.
 
-#![expect(clippy::unwrap_used, reason = "a test fails where it cannot go on")]
-
 mod adoption;
 mod limits;
 

@@ -1,7 +1,5 @@
 //! A disk of a node's own, on the real kernel. Needs root and loop devices; skipped with a reason otherwise.
 
-#![expect(clippy::unwrap_used, reason = "a test fails where it cannot go on")]
-
 use std::fs;
 use std::io::Write;
 use std::time::{Duration, Instant};

@@ -1,8 +1,6 @@
 //! Tests links between network namespaces on the real kernel. The tests need real root rather than a user namespace,
 //! and are skipped with a reason otherwise.
 
-#![expect(clippy::unwrap_used, reason = "a test fails where it cannot go on")]
-
 use std::net::{IpAddr, UdpSocket};
 use std::os::fd::AsFd;
 use std::time::Duration;

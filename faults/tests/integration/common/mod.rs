@@ -1,6 +1,6 @@
 //! Real nodes for tests: a journal, cgroups with a budget, a server process, everything removed at the end.
-#![expect(dead_code, reason = "each test program uses its part")]
 
+pub(crate) mod network;
 pub(crate) mod support;
 
 use std::os::unix::process::CommandExt;

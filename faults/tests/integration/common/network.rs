@@ -1,5 +1,4 @@
 //! Two nodes in network namespaces, joined by a hub that routes.
-#![allow(dead_code, reason = "each test program uses its part")]
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};

@@ -10,9 +10,9 @@ use results::stats::{BoundVerdict, Starvation, TrialAnalysis};
 use results::{HistoryVerdict, Metric};
 use vocab::ids::Phase;
 
-use crate::executor::SimulatedExecutor;
-use crate::model::{Harm, Model};
-use crate::{FAULT, experiment, seeds, support};
+use super::executor::SimulatedExecutor;
+use super::model::{Harm, Model};
+use super::{FAULT, experiment, seeds, support};
 
 const CLAIM: &str = "trials: 3
 measure: {until: claims, longest: 1m}
@@ -140,7 +140,7 @@ fn draw_as_published(trial: &mut TrialAnalysis, random: &mut SmallRng, left: f64
         return;
     };
     let start = format!("depfast-raft,{},follower,{fault},", labels["replicas"]).replace('"', "");
-    let mut rows = include_str!("../../../results/published/atc22.csv").lines();
+    let mut rows = include_str!("../../../../results/published/atc22.csv").lines();
     let row = rows.find_map(|row| row.strip_prefix(&start)).unwrap();
     let values: Vec<f64> = row.split(',').map(|value| value.parse().unwrap()).collect();
     for phase in &mut trial.phases {

@@ -15,8 +15,8 @@ use trials::plan::PlannedTrial;
 use vocab::ids::{CellId, Phase, TrialId};
 use vocab::time::Wall;
 
-use crate::model::{CAPACITY, Model, STEP, Served};
-use crate::support;
+use super::model::{CAPACITY, Model, STEP, Served};
+use super::support;
 
 /// An analysis without cells, and an uneventful trial. They supply all that the model does not draw.
 static BLANK: LazyLock<(Analysis, TrialAnalysis)> = LazyLock::new(|| {

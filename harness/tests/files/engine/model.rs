@@ -19,7 +19,7 @@ const STRAY_FAILURES: f64 = 5e-5;
 
 /// The speeds of real machines, relative to their mean.
 static TRACES: LazyLock<Vec<Vec<f64>>> = LazyLock::new(|| {
-    let text = include_str!("../../../results/tests/support/traces.txt");
+    let text = include_str!("../../../../results/tests/integration/support/traces.txt");
     let traces = text.split("\n\n").map(|trace| {
         let lines = trace.lines().filter(|line| !line.starts_with('#'));
         let rates: Vec<f64> = lines
@@ -117,7 +117,7 @@ impl Model {
         }
     }
 
-    /// The median throughput ratio of many trials with the phases of [`crate::FAULT`].
+    /// The median throughput ratio of many trials with the phases of [`super::FAULT`].
     pub(crate) fn median_ratio(&self) -> f64 {
         let random = &mut SmallRng::seed_from_u64(self.seed);
         let mut ratios = Vec::from_iter((0..401).map(|first| {

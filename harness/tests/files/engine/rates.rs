@@ -8,9 +8,9 @@ use rand::prelude::*;
 use results::stats::{BoundVerdict, Ratio};
 use results::{Analysis, Metric, OpKind, Ops};
 
-use crate::executor::SimulatedExecutor;
-use crate::model::{Harm, Model};
-use crate::{FAULT, experiment, replayed_seed, seeds};
+use super::executor::SimulatedExecutor;
+use super::model::{Harm, Model};
+use super::{FAULT, experiment, replayed_seed, seeds};
 
 const SEEDS: u64 = 150;
 

@@ -4,9 +4,9 @@ use results::Assertion;
 use results::stats::BoundVerdict;
 use trials::plan::Plan;
 
-use crate::executor::{MIN_FELT_SEVERITY, SimulatedExecutor};
-use crate::model::{CAPACITY, Harm, Model};
-use crate::{FAULT, experiment, seeds};
+use super::executor::{MIN_FELT_SEVERITY, SimulatedExecutor};
+use super::model::{CAPACITY, Harm, Model};
+use super::{FAULT, experiment, seeds};
 
 const MEASURE: &str = "measure: {until: decided}\nexpect: [{of: throughput, at_least: 0.8x}]";
 

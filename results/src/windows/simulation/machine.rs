@@ -11,7 +11,7 @@ const STEPS: usize = 500;
 
 /// The recorded throughputs of real stores, each relative to its mean.
 static TRACES: LazyLock<Vec<Vec<f64>>> = LazyLock::new(|| {
-    let text = include_str!("../../../tests/support/traces.txt");
+    let text = include_str!("../../../tests/integration/support/traces.txt");
     let trace = |block: &str| {
         let words = block.lines().skip(1).flat_map(str::split_whitespace);
         let values: Vec<f64> = words.map(|word| word.parse().unwrap()).collect();

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::ops::Deref;
 
-use crate::results::*;
 use tempfile::TempDir;
 use vocab::ids::{CellId, Phase, TrialId};
 use vocab::time::{TrialTime, Wall};
 use vocab::units::Span;
+
+use super::results::*;
 
 pub(crate) fn environment() -> Environment {
     Environment {

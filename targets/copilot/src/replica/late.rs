@@ -16,7 +16,7 @@
 //!   (`core/decide.rs`). A pilot chooses its path once, so a vote that comes afterwards commits nothing.
 //!
 //! Each decision is therefore one that a pilot which waits for everybody would make if the network held the same votes back
-//! beyond its timer. `tests/explore` has no timers, and takes the regular path after every majority of votes.
+//! beyond its timer. `tests/integration/explore` has no timers, and takes the regular path after every majority of votes.
 //!
 //! Progress needs only a majority, for which the votes of late voters count like all others.
 

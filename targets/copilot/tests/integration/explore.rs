@@ -15,8 +15,6 @@
 //! entries are also explored without this abstraction, and those too large for an exhaustive search are sampled
 //! ([`sample`]).
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 mod accept;
 mod arrivals;
 mod cases;
@@ -46,10 +44,6 @@ use conflict::{Conflict, is_before};
 use propose::FastRound;
 use recover::PrepareRound;
 use steps::Steps;
-
-/// The system's allocator would take 40 % of the run time.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// The bounds of an exploration.
 #[derive(Clone, Copy, Debug)]

@@ -1,6 +1,5 @@
 //! Tests of DepFast-Copilot with real processes, files and sockets, `kill -9` and SIGSTOP.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 #![expect(
     clippy::disallowed_types,
     clippy::disallowed_methods,

@@ -1,14 +1,12 @@
 //! Simulation tests of DepFast-Copilot under random and scripted faults.
 //!
-//! A failing seed is printed, and `DEPFAST_SEED=17 cargo test -p depfast-copilot --test simulation faults` replays it
+//! A failing seed is printed, and `DEPFAST_SEED=17 cargo test -p depfast-copilot --test integration simulation::faults` replays it
 //! exactly. A few hundred seeds run by default, and 2,000 before a release. `DEPFAST_FROM=100000` sets the first one.
 //! This command runs any number of them on all cores, and prints a summary:
 //!
 //! ```text
-//! DEPFAST_SEEDS=2000 cargo test --profile simulation -p depfast-copilot --test simulation faults -- --nocapture
+//! DEPFAST_SEEDS=2000 cargo test --profile simulation -p depfast-copilot --test integration simulation::faults -- --nocapture
 //! ```
-
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod alone;
 mod behind;
@@ -55,10 +53,6 @@ use std::path::Path;
 use testkit::sim::{Life, MISTAKES, check_seeds, marks_in};
 
 use life::live;
-
-/// Simulated runs are short and allocate heavily.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// The default number of seeds, and the number from which rare situations must occur many times.
 const SEEDS: u64 = 400;

@@ -4,10 +4,8 @@
 //! steps are the partial deliveries, view changes, restarts, truncations and replacements that make recoveries doubtful.
 //!
 //! ```text
-//! DEPFAST_FROM=0 DEPFAST_SEEDS=100000 cargo test -p depfast-copilot --test validation random_runs -- --nocapture
+//! DEPFAST_FROM=0 DEPFAST_SEEDS=100000 cargo test -p depfast-copilot --test integration random_runs -- --nocapture
 //! ```
-
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod directed;
 mod group;
@@ -16,9 +14,6 @@ mod rounds;
 
 use depfast_copilot::Mutation;
 use testkit::sim::{check_seeds, first_violation};
-
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 const SEEDS: u64 = 2000;
 

@@ -21,4 +21,5 @@ mod serde_messages;
 mod services;
 mod simulation;
 mod stalls;
+mod stopped_peer;
 mod support;

@@ -1,17 +1,17 @@
 //! A stopped peer costs bounded memory, however much it is sent.
 
-#[path = "../examples/stopped_peer.rs"]
+#[path = "../../examples/stopped_peer.rs"]
 #[expect(dead_code, reason = "the example has a main function as well")]
-mod stopped_peer;
+mod example;
 
 use std::time::Duration;
 
-use stopped_peer::{Limit, Mode, Report};
+use example::{Limit, Mode, Report};
 
 #[test]
 #[ignore = "not a test: the process that the other tests start as their peer"]
 fn peer_process() {
-    stopped_peer::become_peer_if_asked();
+    example::become_peer_if_asked();
 }
 
 fn run(mode: Mode) -> Report {
@@ -20,7 +20,11 @@ fn run(mode: Mode) -> Report {
         time: Duration::from_secs(60),
         offered: 4 * Report::BOUND,
     };
-    let report = stopped_peer::run(mode, limit, &["--exact", "peer_process", "--ignored"]);
+    let report = example::run(
+        mode,
+        limit,
+        &["--exact", "stopped_peer::peer_process", "--ignored"],
+    );
     assert!(report.recovered, "{report:?}");
     assert!(report.is_bounded(), "{report:?}");
     report

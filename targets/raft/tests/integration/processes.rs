@@ -1,6 +1,5 @@
 //! Tests of DepFast-Raft with three processes, real files, real sockets and `kill -9`.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 #![expect(
     clippy::disallowed_types,
     clippy::disallowed_methods,
@@ -9,7 +8,7 @@
 
 mod chaos;
 mod full;
-mod group;
+pub(crate) mod group;
 mod identity;
 mod repair;
 mod slow;

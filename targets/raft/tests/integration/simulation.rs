@@ -3,13 +3,11 @@
 //! A few hundred seeds run by default, and 2,000 before a release. This command runs any number of them on all cores:
 //!
 //! ```text
-//! DEPFAST_SEEDS=2000 cargo test --profile simulation -p depfast-raft --test simulation random -- --nocapture
+//! DEPFAST_SEEDS=2000 cargo test --profile simulation -p depfast-raft --test integration simulation::random -- --nocapture
 //! ```
 //!
 //! It prints a summary, and fails with a list of the seeds that violated an invariant, if any. `DEPFAST_SEED=17`
 //! replays one seed exactly, and `DEPFAST_FROM=100000` sets the first seed.
-
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod cluster;
 mod confirmations;
@@ -36,10 +34,6 @@ use testkit::sim::{Life, MISTAKES, check_seeds, marks_in, outcome};
 
 use cluster::Setup;
 use life::live;
-
-/// Simulated runs are short and allocate heavily.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// How many seeds run by default.
 const SEEDS: u64 = 400;

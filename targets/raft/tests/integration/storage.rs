@@ -1,7 +1,6 @@
 //! Tests of the storage under crashes and damage. Simulated disks cover random failures, and real disks cover the
 //! kernel's behaviour.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 #![expect(
     clippy::disallowed_methods,
     reason = "a test damages files behind the storage's back"

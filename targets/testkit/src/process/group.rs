@@ -117,7 +117,7 @@ impl Group {
         }
         let child = Command::new(program)
             .args([
-                "replica_process",
+                "processes::replica_process",
                 "--exact",
                 "--include-ignored",
                 "--nocapture",

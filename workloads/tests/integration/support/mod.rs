@@ -1,10 +1,5 @@
 //! Test servers, and access to the worker's parsed reports.
 
-#![expect(
-    clippy::unwrap_used,
-    reason = "what fails here fails the test that asked for it"
-)]
-
 use std::io;
 use std::net::{SocketAddr, TcpStream};
 use std::num::NonZeroU32;

@@ -12,7 +12,7 @@ use node::identity::ProcessId;
 use node::journal::{Journal, NodeRef};
 use tempfile::TempDir;
 
-use crate::{eventually, groups, heal, purpose};
+use super::{eventually, groups, heal, purpose};
 
 /// An unrelated process with three threads. In cgroup v1 one thread has its own cgroup, and in v2 the process is alone
 /// in a scope.
@@ -132,7 +132,7 @@ struct Stage {
 
 impl Stage {
     fn new(run: &str) -> Option<Stage> {
-        let hierarchies = crate::hierarchies()?;
+        let hierarchies = super::hierarchies()?;
         if Command::new("python3").arg("-V").output().is_err() {
             println!("skipped: no python3");
             return None;

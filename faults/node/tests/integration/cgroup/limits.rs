@@ -11,7 +11,7 @@ use node::cgroup::{
 use node::journal::{self, Journal, NodeRef};
 use tempfile::TempDir;
 
-use crate::{groups, heal, hierarchies, purpose};
+use super::{groups, heal, hierarchies, purpose};
 
 const SERVER: Scope = Scope::Child(Child::Server);
 const SPIN: &str = "while :; do :; done";

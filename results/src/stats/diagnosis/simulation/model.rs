@@ -19,7 +19,7 @@ use crate::record::{
 use crate::stats::fault_activity::{CountedIntervals, FaultActivity};
 use crate::stats::{CellAnalysis, TimeSlot, TrialAnalysis, TrialData};
 
-const TRACES: &str = include_str!("../../../../tests/support/traces.txt");
+const TRACES: &str = include_str!("../../../../tests/integration/support/traces.txt");
 const CLIENTS: u32 = 8;
 const SAMPLES_PER_SECOND: u64 = 10;
 

@@ -1,6 +1,6 @@
 //! kill -9 and SIGSTOP at random, each role in turn, under load, with every client's history checked.
 //!
-//! `DEPFAST_CHAOS_SECONDS=300 cargo test -p depfast-copilot --test processes chaos -- --nocapture` goes on for minutes;
+//! `DEPFAST_CHAOS_SECONDS=300 cargo test -p depfast-copilot --test integration processes::chaos -- --nocapture` goes on for minutes;
 //! `DEPFAST_SEED=7` chooses the same victims and moments again.
 
 use std::thread;
@@ -11,7 +11,7 @@ use depfast_copilot::Durability;
 use testkit::number;
 use testkit::process::under_load;
 
-use crate::{LOAD, start};
+use super::{LOAD, start};
 
 const ROLES: [&str; 3] = ["pilot", "copilot", "follower"];
 

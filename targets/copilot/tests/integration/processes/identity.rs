@@ -5,7 +5,7 @@ use testkit::process::increment;
 
 #[test]
 fn swapped_addresses_stop_nobody() {
-    let mut group = crate::start(5, Durability::Fsync);
+    let mut group = super::start(5, Durability::Fsync);
     group.retry_until_served(&[4], &["SET", "k", "v"]);
     group.kill(4);
     group.members.swap(0, 1);

@@ -2,7 +2,7 @@
 
 use testkit::process::{Release, increment};
 
-use crate::LOAD;
+use super::LOAD;
 
 fn release(version: &str) -> Option<Release> {
     Release::find(version, "depfast-copilot")

@@ -10,7 +10,7 @@ use depfast_copilot::message::{PREPARE, Prepare, SNAPSHOT, SnapshotPiece, Snapsh
 use depfast_copilot::wire::Wire;
 use testkit::reply::command;
 
-use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
+use super::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
 
 /// Sends writes continuously, whether or not they are answered.
 fn write_forever(scene: &Scene, stream: Stream) {

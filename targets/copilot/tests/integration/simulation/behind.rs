@@ -8,8 +8,8 @@ use depfast_copilot::core::{Index, PilotRole};
 use depfast_copilot::{Durability, ReplicaId};
 use testkit::reply::command;
 
-use crate::cluster::{Memory, Setup, describe, is_healed};
-use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, delayed, millis};
+use super::cluster::{Memory, Setup, describe, is_healed};
+use super::scene::{COPILOT, FOLLOWER, PILOT, Scene, delayed, millis};
 
 /// Makes one pilot propose commands, each in an entry of its own.
 fn propose(scene: &Scene, stream: &Stream, numbers: Range<u64>) {

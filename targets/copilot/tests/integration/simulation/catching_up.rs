@@ -8,8 +8,8 @@ use depfast_copilot::config::Sizes;
 use depfast_copilot::{Durability, ReplicaId};
 use kv::ReplicaRole;
 
-use crate::cluster::{Memory, Setup};
-use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, flushing_in, millis};
+use super::cluster::{Memory, Setup};
+use super::scene::{COPILOT, FOLLOWER, PILOT, Scene, flushing_in, millis};
 
 /// Each key is one piece of a snapshot.
 const KEYS: usize = 300;

@@ -15,7 +15,7 @@ use depfast_copilot::{
 use kv::{Replica, ReplicaStatus};
 use testkit::sim::client_address;
 
-use crate::replacement::LostDisks;
+use super::replacement::LostDisks;
 
 pub(crate) type Cluster = testkit::sim::SimCluster<Setup>;
 

@@ -6,9 +6,9 @@ use depfast::sim::Link;
 use depfast_copilot::core::{Ballot, Index, PilotRole};
 use depfast_copilot::{Durability, ReplicaId};
 
-use crate::cluster::{Memory, Setup};
-use crate::moments::PILOTS;
-use crate::scene::{COPILOT, PILOT, Scene, millis};
+use super::cluster::{Memory, Setup};
+use super::moments::PILOTS;
+use super::scene::{COPILOT, PILOT, Scene, millis};
 
 /// The recovery ballots that any replica has promised, for each entry.
 type Attempts = BTreeMap<Index, BTreeSet<Ballot>>;

@@ -9,7 +9,7 @@ use depfast_copilot::core::{Index, PerPilot, Record, ViewState};
 use depfast_copilot::roster::Roster;
 use kv::wal::FIRST;
 
-use crate::model::Model;
+use super::model::Model;
 
 /// The flushed part of one replica's log.
 pub(crate) struct DurableLog {

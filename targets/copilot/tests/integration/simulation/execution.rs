@@ -3,8 +3,8 @@
 use depfast_copilot::core::{Acceptor, Index, PilotRole};
 use depfast_copilot::machine::StateMachine;
 
-use crate::order::Decisions;
-use crate::quorums::Evidence;
+use super::order::Decisions;
+use super::quorums::Evidence;
 
 /// A replica passes over an entry only on a cycle, or if that entry can hold nothing but executed commands.
 pub(crate) fn check(

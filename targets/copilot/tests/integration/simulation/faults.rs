@@ -5,7 +5,7 @@ use depfast::sim::DiskFault;
 use depfast_copilot::Durability;
 use testkit::sim::{FaultOptions, Moments, RandomFaults};
 
-use crate::cluster::Setup;
+use super::cluster::Setup;
 
 /// The moments of the protocol at which faults are aimed.
 pub(crate) const MOMENTS: &[Moments] = &[
@@ -51,7 +51,7 @@ pub(crate) fn options(setup: &Setup, rng: &mut Rng) -> FaultOptions<Setup> {
         own: if restarts && rng.chance(0.3) {
             vec![RandomFaults::make_mistake; 3]
         } else if restarts {
-            vec![crate::replacement::lose_disk]
+            vec![super::replacement::lose_disk]
         } else {
             Vec::new()
         },

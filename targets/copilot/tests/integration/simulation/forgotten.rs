@@ -5,9 +5,9 @@ use std::time::Duration;
 use depfast_copilot::core::{Acceptor, Index, PilotRole, Rejection};
 use depfast_copilot::{Durability, ReplicaId};
 
-use crate::cluster::Memory;
-use crate::invariants::Invariants;
-use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
+use super::cluster::Memory;
+use super::invariants::Invariants;
+use super::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
 
 /// Returns the entry that blocks the execution of the copilot's log on the copilot.
 fn blocked(scene: &Scene) -> Option<Index> {

@@ -6,12 +6,12 @@ use std::rc::Rc;
 use depfast_copilot::core::{Acceptor, Index, PerPilot, PilotRole, View};
 use depfast_copilot::{Copilot, ReplicaId};
 
-use crate::cluster::{Cluster, Setup};
-use crate::entries::{Entries, Replicas};
-use crate::kept::Kept;
-use crate::order::{Decisions, Order};
-use crate::recoveries;
-use crate::states::States;
+use super::cluster::{Cluster, Setup};
+use super::entries::{Entries, Replicas};
+use super::kept::Kept;
+use super::order::{Decisions, Order};
+use super::recoveries;
+use super::states::States;
 
 /// The start count that stands for a crashed replica. A running replica's count is at least one.
 const CRASHED: usize = 0;

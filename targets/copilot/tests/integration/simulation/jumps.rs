@@ -2,9 +2,9 @@
 
 use depfast_copilot::Durability;
 
-use crate::cluster::Memory;
-use crate::pairs::{CLIENTS, Pair};
-use crate::scene::{COPILOT, PILOT, Scene, delayed, millis};
+use super::cluster::Memory;
+use super::pairs::{CLIENTS, Pair};
+use super::scene::{COPILOT, PILOT, Scene, delayed, millis};
 
 const SESSIONS: u64 = 6;
 const JUMPS: u64 = 5;

@@ -8,8 +8,8 @@ use depfast::Rng;
 use depfast_copilot::{Durability, ReplicaId, Timing};
 use testkit::sim::pick;
 
-use crate::cluster::{Memory, Setup};
-use crate::scene::{COPILOT, PILOT, Scene, millis};
+use super::cluster::{Memory, Setup};
+use super::scene::{COPILOT, PILOT, Scene, millis};
 
 const SEEDS: u64 = 4;
 

@@ -12,14 +12,14 @@ use testkit::sim::pipelines::pipeline_forever;
 use testkit::sim::sessions::{self, read_counter};
 use testkit::sim::{Client, ClientOptions, Counts, History, Life, RandomFaults, pick};
 
-use crate::cluster::{
+use super::cluster::{
     Cluster, Memory, Setup, describe, is_healed, is_healed_up_to_gap, knows_successor,
 };
-use crate::faults;
-use crate::invariants::Invariants;
-use crate::memory::retained;
-use crate::messages::check_messages;
-use crate::waits::Waits;
+use super::faults;
+use super::invariants::Invariants;
+use super::memory::retained;
+use super::messages::check_messages;
+use super::waits::Waits;
 
 const KEYS: u64 = 3;
 const FAULT_DURATION: Duration = Duration::from_millis(2000);

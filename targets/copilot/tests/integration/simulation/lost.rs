@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene};
+use super::scene::{COPILOT, FOLLOWER, PILOT, Scene};
 
 /// A pilot that is cut off loses its role and its pending commands. It still answers them, so that a connection whose
 /// client is gone can end. A client that is still connected retries.

@@ -8,8 +8,8 @@ use depfast_copilot::core::{Entry, PilotRole};
 use depfast_copilot::{Copilot, Durability, ReplicaId};
 use testkit::sim::ask;
 
-use crate::cluster::{Memory, Setup, describe, is_healed};
-use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, flushing_in, millis};
+use super::cluster::{Memory, Setup, describe, is_healed};
+use super::scene::{COPILOT, FOLLOWER, PILOT, Scene, flushing_in, millis};
 
 const LIMIT: usize = 64 << 10;
 const WRITES: usize = 200;

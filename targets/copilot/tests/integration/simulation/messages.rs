@@ -20,12 +20,12 @@ use depfast_copilot::message::{
 use depfast_copilot::roster::Envelope;
 use depfast_copilot::{Durability, FastQuorum, ReplicaId};
 
-use crate::cluster::Cluster;
-use crate::durable::{DurableLog, header};
-use crate::execution;
-use crate::order::Decisions;
-use crate::quorums::{Evidence, Place};
-use crate::replacement::LostDisks;
+use super::cluster::Cluster;
+use super::durable::{DurableLog, header};
+use super::execution;
+use super::order::Decisions;
+use super::quorums::{Evidence, Place};
+use super::replacement::LostDisks;
 
 pub(crate) struct MessageRules {
     sim: Sim,

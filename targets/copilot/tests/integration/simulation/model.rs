@@ -10,7 +10,7 @@ use depfast_copilot::core::{
     ViewState, Vote,
 };
 
-use crate::scene::{COPILOT, PILOT};
+use super::scene::{COPILOT, PILOT};
 
 pub(crate) struct Model {
     pub(crate) id: ReplicaId,

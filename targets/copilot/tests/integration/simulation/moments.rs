@@ -5,7 +5,7 @@ use std::time::Duration;
 use depfast_copilot::ReplicaId;
 use depfast_copilot::core::{Acceptor, Entry, Index, PilotRole};
 
-use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, delayed, millis};
+use super::scene::{COPILOT, FOLLOWER, PILOT, Scene, delayed, millis};
 
 /// A moment in the life of an entry, seen from its pilot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,10 +7,10 @@ use depfast_copilot::core::PilotRole;
 use depfast_copilot::{Durability, Mutation, ReplicaId};
 use testkit::sim::outcome;
 
-use crate::cluster::{Memory, Setup};
-use crate::invariants::Invariants;
-use crate::life::live;
-use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, flushing_in, millis};
+use super::cluster::{Memory, Setup};
+use super::invariants::Invariants;
+use super::life::live;
+use super::scene::{COPILOT, FOLLOWER, PILOT, Scene, flushing_in, millis};
 
 /// Checks that one of the first seeds detects `mutation`, with a message that contains `what`.
 fn expect_caught(mutation: Mutation, what: &str) {

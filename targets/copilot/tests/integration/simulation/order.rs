@@ -8,7 +8,7 @@ use depfast_copilot::core::{Choice, Index, PerPilot, PilotRole};
 use depfast_copilot::machine::{STAMPED, StateMachine};
 use kv::{Op, SessionId};
 
-use crate::cluster::Setup;
+use super::cluster::Setup;
 
 pub(crate) type Decisions = PerPilot<BTreeMap<Index, Choice>>;
 

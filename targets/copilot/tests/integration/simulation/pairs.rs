@@ -11,7 +11,7 @@ use resp::{Reply, parse_reply};
 use testkit::reply::command;
 use testkit::sim::client_address;
 
-use crate::scene::{COPILOT, PILOT, Scene};
+use super::scene::{COPILOT, PILOT, Scene};
 
 /// The node on which the clients run.
 pub(crate) const CLIENTS: NodeId = NodeId(900);

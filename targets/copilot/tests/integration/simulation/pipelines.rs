@@ -6,7 +6,7 @@ use std::rc::Rc;
 use bytes::BytesMut;
 use testkit::sim::pipelines::next_reply;
 
-use crate::scene::{FOLLOWER, Scene, millis};
+use super::scene::{FOLLOWER, Scene, millis};
 
 #[test]
 fn commands_may_be_pipelined_after_the_opening_of_their_session() {

@@ -7,8 +7,8 @@ use depfast_copilot::core::{PilotRole, Vote};
 use depfast_copilot::{Durability, Mutation};
 use testkit::sim::outcome;
 
-use crate::cluster::{Memory, Setup};
-use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, flushing_in, millis};
+use super::cluster::{Memory, Setup};
+use super::scene::{COPILOT, FOLLOWER, PILOT, Scene, flushing_in, millis};
 
 /// The follower misses a write, succeeds the pilot and restarts twice. Fails if the write is lost; otherwise says whether the
 /// follower has put a placeholder on its entry, which needs the follower to lose its first flush as pilot.

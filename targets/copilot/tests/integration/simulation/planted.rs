@@ -6,8 +6,8 @@ use depfast::handshake::Check;
 use depfast_copilot::Mutation;
 use testkit::sim::first_violation;
 
-use crate::cluster::Setup;
-use crate::life::{live, live_with};
+use super::cluster::Setup;
+use super::life::{live, live_with};
 
 /// The search ends at the first seed that finds the violation, which is far earlier.
 const SEEDS: u64 = 100_000;

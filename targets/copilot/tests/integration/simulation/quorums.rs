@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use depfast_copilot::ReplicaId;
 use depfast_copilot::core::{Ballot, Choice, Index, PilotRole, PrepareReport, View};
 
-use crate::durable::DurableLog;
-use crate::model::ModelLog;
-use crate::recoveries::{safe_choice, subsets};
+use super::durable::DurableLog;
+use super::model::ModelLog;
+use super::recoveries::{safe_choice, subsets};
 
 pub(crate) type Place = (PilotRole, Index);
 type Indexes = BTreeMap<ReplicaId, Index>;

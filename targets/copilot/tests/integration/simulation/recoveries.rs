@@ -8,8 +8,8 @@ use depfast_copilot::core::{
 };
 use depfast_copilot::{Mutation, ReplicaId};
 
-use crate::entries::Replicas;
-use crate::order::Decisions;
+use super::entries::Replicas;
+use super::order::Decisions;
 
 /// Tries the recovery of each decided entry with every majority that does not know the decision. Returns how many entries
 /// had such a majority.

@@ -10,8 +10,8 @@ use depfast_copilot::{Copilot, Durability, ReplicaId};
 use kv::ReplicaRole;
 use testkit::sim::RandomFaults;
 
-use crate::cluster::{Cluster, Memory, Setup, describe, is_healed};
-use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
+use super::cluster::{Cluster, Memory, Setup, describe, is_healed};
+use super::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Stage {

@@ -8,8 +8,8 @@ use depfast_copilot::core::PilotRole;
 use depfast_copilot::machine::StateMachine;
 use testkit::sim::ask;
 
-use crate::pairs::Pair;
-use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, delayed, flushing_in, millis};
+use super::pairs::Pair;
+use super::scene::{COPILOT, FOLLOWER, PILOT, Scene, delayed, flushing_in, millis};
 
 const SECOND: Duration = Duration::from_secs(1);
 

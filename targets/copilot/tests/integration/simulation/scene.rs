@@ -14,8 +14,8 @@ use depfast_copilot::{Copilot, Durability, ReplicaId};
 use kv::Replica;
 use testkit::sim::ask;
 
-use crate::cluster::{Cluster, Memory, Setup};
-use crate::invariants::Invariants;
+use super::cluster::{Cluster, Memory, Setup};
+use super::invariants::Invariants;
 
 pub(crate) const PILOT: ReplicaId = ReplicaId(1);
 pub(crate) const COPILOT: ReplicaId = ReplicaId(2);

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use depfast::sim::CpuSpeed;
 
-use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
+use super::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
 
 /// Slows the follower's CPU until it makes almost no progress.
 fn starve(scene: &Scene) {

@@ -6,8 +6,8 @@ use depfast::sim::DiskFault;
 use depfast_copilot::core::{PilotRole, ViewState};
 use depfast_copilot::{Copilot, Durability, ReplicaId};
 
-use crate::cluster::Memory;
-use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, flushing_in, millis};
+use super::cluster::Memory;
+use super::scene::{COPILOT, FOLLOWER, PILOT, Scene, flushing_in, millis};
 
 /// A change that a replica has made and not flushed.
 #[derive(Clone, Copy, Debug)]

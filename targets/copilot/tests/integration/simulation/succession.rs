@@ -5,8 +5,8 @@ use std::time::Duration;
 use depfast_copilot::Durability;
 use kv::{Replica, ReplicaRole};
 
-use crate::cluster::{Memory, describe};
-use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
+use super::cluster::{Memory, describe};
+use super::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
 
 /// Each role goes to another follower, though the three that are left are the barest majority.
 #[test]

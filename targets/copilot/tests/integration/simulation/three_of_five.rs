@@ -1,4 +1,4 @@
-//! Whole replicas with a fast quorum of three of five. `tests/validation` tries far more orders of events on their core.
+//! Whole replicas with a fast quorum of three of five. `tests/integration/validation` tries far more orders of events on their core.
 
 use std::time::Duration;
 
@@ -9,12 +9,12 @@ use depfast_copilot::roster::QuorumMismatch;
 use depfast_copilot::{Durability, FastQuorum, ReplicaId};
 use testkit::sim::{Life, check_seeds, pick};
 
-use crate::cluster::{Cluster, Memory, Setup, describe, is_healed, is_healed_up_to_gap};
-use crate::invariants::Invariants;
-use crate::life::live_with;
-use crate::messages::check_messages;
-use crate::replacement::{Stage, lose};
-use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
+use super::cluster::{Cluster, Memory, Setup, describe, is_healed, is_healed_up_to_gap};
+use super::invariants::Invariants;
+use super::life::live_with;
+use super::messages::check_messages;
+use super::replacement::{Stage, lose};
+use super::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
 
 const LAST: ReplicaId = ReplicaId(5);
 const MISMATCHES: [(FastQuorum, FastQuorum); 2] = [

@@ -13,9 +13,9 @@ use resp::{Reply, parse_reply};
 use testkit::reply::command;
 use testkit::sim::{ask, client_address};
 
-use crate::cluster::{Memory, Setup};
-use crate::pairs::{CLIENTS, Pair};
-use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
+use super::cluster::{Memory, Setup};
+use super::pairs::{CLIENTS, Pair};
+use super::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
 
 const SEEDS: u64 = 3;
 /// The delays of a fast network, in microseconds.

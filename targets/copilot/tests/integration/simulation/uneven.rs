@@ -7,8 +7,8 @@ use std::time::Duration;
 use depfast_copilot::ReplicaId;
 use depfast_copilot::core::{Index, PilotRole};
 
-use crate::pairs::{CLIENTS, Pair};
-use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, delayed, flushing_in, millis};
+use super::pairs::{CLIENTS, Pair};
+use super::scene::{COPILOT, FOLLOWER, PILOT, Scene, delayed, flushing_in, millis};
 
 const SESSIONS: u64 = 6;
 

@@ -7,7 +7,7 @@ use depfast::Instant;
 use depfast_copilot::ReplicaId;
 use depfast_copilot::core::{Index, PilotRole};
 
-use crate::cluster::{Cluster, describe, has_both_pilots};
+use super::cluster::{Cluster, describe, has_both_pilots};
 
 /// This is longer than it takes to learn a lost decision, which is one and a half heartbeat intervals.
 const LIMIT: Duration = Duration::from_millis(200);

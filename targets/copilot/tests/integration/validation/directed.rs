@@ -5,7 +5,7 @@ use depfast_copilot::core::PilotRole::{Copilot, Pilot};
 use depfast_copilot::core::{Index, View};
 use testkit::sim::outcome;
 
-use crate::group::{Group, Place};
+use super::group::{Group, Place};
 
 const FIRST: Place = (Pilot, Index(1));
 

@@ -8,7 +8,7 @@ use depfast_copilot::core::{
 };
 use testkit::sim::Counts;
 
-use crate::rounds::Round;
+use super::rounds::Round;
 
 pub(crate) type Place = (PilotRole, Index);
 

@@ -5,7 +5,7 @@ use depfast_copilot::Mutation;
 use depfast_copilot::core::{Index, PerPilot, PilotRole};
 use testkit::sim::{Life, pick};
 
-use crate::group::{ALL, Group, Place};
+use super::group::{ALL, Group, Place};
 
 type Step = fn(&mut Group, &mut Rng) -> Option<()>;
 

@@ -6,7 +6,7 @@ use depfast_copilot::core::{
     Resolution, View, Vote, choose, doubt, final_dependency,
 };
 
-use crate::group::{Group, Place, id};
+use super::group::{Group, Place, id};
 
 /// A request and its answers.
 #[derive(Clone)]

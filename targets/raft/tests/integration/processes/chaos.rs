@@ -1,6 +1,6 @@
 //! kill -9 at random under load, with every client's history checked.
 //!
-//! `DEPFAST_CHAOS_SECONDS=300 cargo test -p depfast-raft --test processes chaos -- --nocapture` goes on for minutes.
+//! `DEPFAST_CHAOS_SECONDS=300 cargo test -p depfast-raft --test integration processes::chaos -- --nocapture` goes on for minutes.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -9,8 +9,8 @@ use depfast::Rng;
 use testkit::number;
 use testkit::process::{TestLoad, under_load};
 
-use crate::QUICK;
-use crate::group::start_with;
+use super::QUICK;
+use super::group::start_with;
 
 const LOAD: TestLoad = TestLoad {
     pause: Duration::ZERO,

@@ -7,10 +7,9 @@ use std::process::{Command, Output};
 
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sched::{CloneFlags, unshare};
-
 use testkit::process::{Group, pause};
 
-use crate::{QUICK, ask_leader, expect_all, write};
+use super::{QUICK, ask_leader, expect_all, write};
 
 const DISK_BYTES: u64 = 24 << 20;
 /// The limit on retries, which is far more than any step needs.

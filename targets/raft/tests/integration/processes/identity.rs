@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use testkit::process::{DEFAULTS, Group, increment};
 
-use crate::group::JOINS;
+use super::group::JOINS;
 
 /// Starts three replicas that have all executed the first increment.
 fn start() -> Group {

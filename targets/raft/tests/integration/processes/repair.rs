@@ -12,7 +12,7 @@ use depfast_raft::{Config, MemberEndpoints, ReplicaId, ServeError, run};
 use testenv::reserve_address;
 use testkit::process::{Group, pause};
 
-use crate::{QUICK, expect_all, write};
+use super::{QUICK, expect_all, write};
 
 /// Starts three replicas, and waits until each has a snapshot and an identity. Also returns the parent of their directories.
 fn established_group() -> (Group, PathBuf) {

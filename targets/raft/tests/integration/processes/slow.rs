@@ -10,8 +10,8 @@ use std::time::Duration;
 use depfast_raft::Durability;
 use testkit::process::{Client, Group, pause};
 
-use crate::group::{Options, STEADY, start_with};
-use crate::{ask_leader, expect_all, write};
+use super::group::{Options, STEADY, start_with};
+use super::{ask_leader, expect_all, write};
 
 /// Options with durable logs and a timeout so long that only the test's own faults make a follower miss its leader.
 pub(crate) const LONG_TIMEOUT: Options = Options {

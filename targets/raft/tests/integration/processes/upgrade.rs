@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use testkit::process::{DEFAULTS, Group, Release, TestLoad, increment, pause};
 
-use crate::group::JOINS;
+use super::group::JOINS;
 
 const LOAD: TestLoad = TestLoad {
     pause: Duration::from_millis(5),

@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use crate::group::start;
+use crate::processes::group::start;
 
 const SCRIPT: &str = include_str!("cluster.py");
 const LIBRARY: &str = "redis==8.1.0";

@@ -4,7 +4,7 @@ use redis::cluster::{ClusterClient, ClusterConnection};
 use redis::{Commands, RedisResult};
 use testkit::process::pause;
 
-use crate::group::start;
+use crate::processes::group::start;
 
 #[test]
 fn the_rust_library_finds_the_leader_and_the_next_one() {

@@ -2,7 +2,7 @@
 
 use testkit::process::{Client, Group, pause};
 
-use crate::group::start;
+use crate::processes::group::start;
 
 const SESSION: &str = "8301947521";
 

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use testkit::process::pause;
 
-use crate::group::start;
+use crate::processes::group::start;
 
 /// Returns a program's output, or `None` if it is not installed.
 fn run(program: &str, args: &[&str]) -> Option<String> {

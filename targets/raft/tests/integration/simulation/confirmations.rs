@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use depfast::Instant;
 use depfast_raft::{ReplicaId, Term};
 
-use crate::cluster::ELECTION_TIMEOUT;
+use super::cluster::ELECTION_TIMEOUT;
 
 /// For each follower and term, when it has answered an append, and when the latest append that it had answered by then was sent.
 #[derive(Default)]

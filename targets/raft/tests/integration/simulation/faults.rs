@@ -6,7 +6,7 @@ use depfast::sim::{ClockSkew, DiskFault, DiskSpeed, Link};
 use depfast_raft::ReplicaId;
 use testkit::sim::{FaultOptions, Moments, OwnFault, RandomFaults, any_magnitude, pick};
 
-use crate::cluster::{Cluster, ELECTION_TIMEOUT, Setup, change_members};
+use super::cluster::{Cluster, ELECTION_TIMEOUT, Setup, change_members};
 
 /// The moments of the protocol at which faults are aimed.
 pub(crate) const MOMENTS: &[Moments] = &[

@@ -10,8 +10,8 @@ use depfast_raft::{LogIndex, Raft, ReplicaId, Term};
 use kv::{Replica, ReplicaRole};
 use testkit::sim::value_of;
 
-use crate::cluster::Cluster;
-use crate::groups::{Group, Groups};
+use super::cluster::Cluster;
+use super::groups::{Group, Groups};
 
 /// The checksum of an entry, if any replica had it in memory. Keeping only checksums saves memory.
 type Content = Option<u32>;

@@ -13,9 +13,9 @@ use testkit::sim::pipelines::pipeline_forever;
 use testkit::sim::sessions;
 use testkit::sim::{Client, ClientOptions, Counts, History, Life, RandomFaults, pick};
 
-use crate::cluster::{CLIENTS, Cluster, Setup, is_healed};
-use crate::faults;
-use crate::observer::Observer;
+use super::cluster::{CLIENTS, Cluster, Setup, is_healed};
+use super::faults;
+use super::observer::Observer;
 
 const FAULT_DURATION: Duration = Duration::from_millis(2500);
 const SLICE: Duration = Duration::from_millis(50);

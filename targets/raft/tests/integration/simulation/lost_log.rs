@@ -5,9 +5,9 @@ use std::time::Duration;
 use depfast_raft::ReplicaId;
 use kv::Replica;
 
-use crate::cluster::{Setup, change_members, is_healed};
-use crate::faults::shelf;
-use crate::scene::Scene;
+use super::cluster::{Setup, change_members, is_healed};
+use super::faults::shelf;
+use super::scene::Scene;
 
 const SECOND: Duration = Duration::from_secs(1);
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 use depfast::sim::{DiskSpeed, Link};
 use depfast_raft::ReplicaId;
 
-use crate::cluster::{Setup, is_healed};
-use crate::scene::Scene;
+use super::cluster::{Setup, is_healed};
+use super::scene::Scene;
 
 const LIMIT: u64 = 1 << 10;
 

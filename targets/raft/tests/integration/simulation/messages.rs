@@ -14,11 +14,11 @@ use depfast_raft::message::{
 use depfast_raft::storage::Record;
 use depfast_raft::{LogIndex, ReplicaId, Term};
 
-use crate::cluster::Cluster;
-use crate::confirmations::Confirmations;
-use crate::durable::DurableLog;
-use crate::faults::shelf;
-use crate::groups::{EntryId, Group, is_majority};
+use super::cluster::Cluster;
+use super::confirmations::Confirmations;
+use super::durable::DurableLog;
+use super::faults::shelf;
+use super::groups::{EntryId, Group, is_majority};
 
 /// The caller, the replica that it has called, and the number of the call.
 type Call = (ReplicaId, ReplicaId, u64);

@@ -6,8 +6,8 @@ use depfast::detect::CpuTimes;
 use depfast::sim::{DiskFault, DiskSpeed, Link, Sim};
 use depfast_raft::ReplicaId;
 
-use crate::cluster::Setup;
-use crate::scene::Scene;
+use super::cluster::Setup;
+use super::scene::Scene;
 
 const SECOND: Duration = Duration::from_secs(1);
 

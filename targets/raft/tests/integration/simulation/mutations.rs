@@ -7,9 +7,9 @@ use depfast_raft::{Mutation, Reads};
 use kv::Replica;
 use testkit::sim::{Client, History, outcome};
 
-use crate::cluster::{CLIENTS, Cluster, Setup, is_healed};
-use crate::life::{live, outlived};
-use crate::scene::{MOMENT, Scene};
+use super::cluster::{CLIENTS, Cluster, Setup, is_healed};
+use super::life::{live, outlived};
+use super::scene::{MOMENT, Scene};
 
 /// A leader is cut off from its peers but not from clients, which write to its successor and then read from the old
 /// leader.

@@ -8,10 +8,10 @@ use std::time::Duration;
 use depfast_raft::{Raft, ReplicaId};
 use testkit::sim::Life;
 
-use crate::cluster::Cluster;
-use crate::invariants::Invariants;
-use crate::messages::{MessageRules, check_messages};
-use crate::steps::{State, StepRules};
+use super::cluster::Cluster;
+use super::invariants::Invariants;
+use super::messages::{MessageRules, check_messages};
+use super::steps::{State, StepRules};
 
 pub(crate) struct Observer<'a> {
     cluster: &'a Cluster,

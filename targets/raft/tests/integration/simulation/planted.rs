@@ -6,8 +6,8 @@ use depfast::handshake::Check;
 use depfast_raft::Mutation;
 use testkit::sim::{Life, first_violation};
 
-use crate::cluster::Setup;
-use crate::life::live;
+use super::cluster::Setup;
+use super::life::live;
 
 /// The search ends at the first seed that finds the violation, which is far earlier.
 const SEEDS: u64 = 20_000;

@@ -6,8 +6,8 @@ use depfast::sim::{DiskFault, Link};
 use depfast_raft::ReplicaId;
 use kv::Replica;
 
-use crate::cluster::{Setup, change_members, is_healed, is_member};
-use crate::scene::Scene;
+use super::cluster::{Setup, change_members, is_healed, is_member};
+use super::scene::Scene;
 
 const SECOND: Duration = Duration::from_secs(1);
 

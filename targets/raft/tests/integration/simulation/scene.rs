@@ -9,8 +9,8 @@ use depfast_raft::ReplicaId;
 use testkit::expect_linearizable;
 use testkit::sim::{Client, History, SimOutcome};
 
-use crate::cluster::{CLIENTS, Cluster, Setup};
-use crate::invariants::Invariants;
+use super::cluster::{CLIENTS, Cluster, Setup};
+use super::invariants::Invariants;
 
 pub(crate) const MOMENT: Duration = Duration::from_millis(1);
 

@@ -9,8 +9,8 @@ use depfast::sim::DiskSpeed;
 use depfast_raft::{Reads, ReplicaId};
 use testkit::sim::{ask, client_address};
 
-use crate::cluster::{ELECTION_TIMEOUT, Setup, is_healed};
-use crate::scene::Scene;
+use super::cluster::{ELECTION_TIMEOUT, Setup, is_healed};
+use super::scene::Scene;
 
 const LIMIT: u64 = 1 << 10;
 const STALL: Range<Duration> = Duration::from_secs(15)..Duration::from_secs(16);

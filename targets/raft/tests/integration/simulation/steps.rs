@@ -10,9 +10,9 @@ use depfast_raft::{LogIndex, Raft, ReplicaId, Term};
 use kv::{Replica, ReplicaRole};
 use testkit::sim::Life;
 
-use crate::groups::{EntryId, Group, is_majority, members_of};
-use crate::invariants::Invariants;
-use crate::messages::{MessageRules, raise};
+use super::groups::{EntryId, Group, is_majority, members_of};
+use super::invariants::Invariants;
+use super::messages::{MessageRules, raise};
 
 /// The part of a replica's state that the rules check.
 #[derive(Clone, Copy, PartialEq, Eq)]

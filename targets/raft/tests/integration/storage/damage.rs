@@ -14,7 +14,7 @@ use depfast_raft::storage::{Damage, DamageKind, HardState, Wal, WalOptions};
 use depfast_raft::{LogIndex, Term};
 use kv::wal::Sidecar;
 
-use crate::model::{StoredLog, batch};
+use super::model::{StoredLog, batch};
 
 /// Where the frames of a segment begin.
 const FIRST: u64 = 4096;

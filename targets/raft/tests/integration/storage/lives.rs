@@ -3,7 +3,7 @@
 //! Recovery must return the state after a prefix of the appended records that includes all durable ones. Between some
 //! lives a bit of the log is flipped. The log must then be rejected, or lack only its very last frame.
 //!
-//! A failing seed is printed, and `DEPFAST_SEED=17 cargo test -p depfast-raft --test storage lives` replays it.
+//! A failing seed is printed, and `DEPFAST_SEED=17 cargo test -p depfast-raft --test integration storage::lives` replays it.
 //! `DEPFAST_SEEDS=10000` sets the number of seeds.
 
 use std::cell::RefCell;
@@ -20,7 +20,7 @@ use depfast_raft::storage::{
 use depfast_raft::{Durability, LogIndex, ReplicaId, Term};
 use testkit::number;
 
-use crate::model::{Entry, StoredLog, batch};
+use super::model::{Entry, StoredLog, batch};
 
 const NODE: NodeId = NodeId(1);
 const LIVES: usize = 6;

@@ -14,7 +14,7 @@ use depfast_raft::storage::{HardState, SnapshotMeta, Snapshots, Wal, WalOptions}
 use depfast_raft::{Durability, LogIndex, Term};
 use kv::{Query, Restoring};
 
-use crate::model::{StoredLog, batch};
+use super::model::{StoredLog, batch};
 
 /// A log of two segments. The first holds a vote and a batch, each in a frame, and a seal; the second repeats the vote
 /// for another batch, and ends in a frame that proves that.

@@ -16,7 +16,7 @@ use depfast_raft::storage::{
 use depfast_raft::{Config, Durability, LogIndex, MemberEndpoints, Term};
 use testkit::reply::command;
 
-use crate::model::{StoredLog, batch};
+use super::model::{StoredLog, batch};
 
 const NODE: NodeId = NodeId(1);
 const SEGMENT: u64 = 32 << 10;

@@ -1,0 +1,19 @@
+//! Tests of the files and statistics of made-up runs, whose numbers are known.
+
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod answer;
+mod comparisons;
+mod crashes;
+mod diagnosis;
+mod estimates;
+mod files;
+mod hostile;
+mod interference;
+mod operations;
+mod served;
+mod statistics;
+mod support;
+mod unreported;
+
+use depbench_results as results;
