@@ -68,7 +68,12 @@ impl RunReport {
 
     /// The answer and the table, for standard output.
     pub fn text(&self) -> String {
-        let (answer, columns) = (Answer::of(&self.analysis), terminal::columns());
+        self.text_within(terminal::columns())
+    }
+
+    /// The answer and the table, for a terminal of this width, or with unbroken lines if there is none.
+    pub fn text_within(&self, columns: Option<usize>) -> String {
+        let answer = Answer::of(&self.analysis);
         let table = table::text(&self.analysis) + &answer.baseline_table(columns);
         answer.for_terminal(&table, columns)
     }

@@ -1,0 +1,13 @@
+name: explain-late-flush
+cluster: {local: {servers: 3, budget: none, pin: none, disk: shared}}
+targets:
+  - command:
+      name: planted
+      driver: redis
+      port: 7000
+      durability: fsync
+      lists: {others: {each: "{address}", between: ",", of: others}}
+      env: {WAIT: majority, ROUNDS: "1", SYNC: late}
+      leader: {text: "{name}", is: s1}
+      group: {text: any}
+      start: [python3, "{folder}/../../clusters/explain/store.py", "{address}", "{index}", "{others}", "{data}"]

@@ -1,0 +1,17 @@
+# Irreplaceable: the records come from a busy machine, and show a missed cause that other runs of this experiment name.
+name: flaw-no-spare-member
+cluster: {local: {servers: 3, disk: shared}}
+targets:
+  - command:
+      name: store
+      driver: redis
+      port: 7000
+      durability: memory
+      lists: {others: {each: "{address}", between: ",", of: others}}
+      env: {FLAW: no-spare-member}
+      leader: {text: "{name}", is: s1}
+      group: {text: any}
+      start: [python3, "{folder}/../../clusters/explain/flawed.py", "{address}", "{index}", "{others}", "{data}"]
+workload: {clients: 4, connections: 4}
+phases: {warmup: 1s, baseline: 3s, fault: 7s}
+faults: [{name: slow, type: {cpu.quota: {share: 4%}}, on: {node: s2}}]

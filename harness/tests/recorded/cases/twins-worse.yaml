@@ -1,0 +1,16 @@
+name: twins-worse
+cluster: {local: {servers: 1, disk: shared}}
+targets:
+  - command:
+      name: timed
+      driver: redis
+      port: 7000
+      durability: memory
+      leader: {text: "{name}", is: s1}
+      group: {text: any}
+      start: [python3, "{folder}/timed.py", "{address}"]
+workload: {clients: 8, connections: 8}
+phases: {warmup: 0s, baseline: 2s}
+compare:
+  candidate: {targets.timed.start: [python3, "{folder}/timed.py", "{address}", --takes=50]}
+measure: {until: decided, longest: 2m}

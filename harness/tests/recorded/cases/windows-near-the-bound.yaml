@@ -1,0 +1,17 @@
+name: windows-near-the-bound
+cluster: {local: {servers: 1, budget: none, pin: none, disk: shared}}
+targets:
+  - command:
+      name: timed
+      driver: redis
+      port: 7000
+      durability: memory
+      leader: {text: "{name}", is: s1}
+      group: {text: any}
+      start: [python3, "{folder}/timed.py", "{address}", --adds=10]
+workload: {clients: 8, connections: 8}
+phases: {warmup: 1s, baseline: 2s, paired: {on: 700ms, off: 700ms, washout: 200ms, hold: 8s}}
+faults: [{name: illness, type: {process.pause: {for: 1ms, period: 100ms}}, on: {node: s1}}]
+expect:
+  - {of: throughput, at_least: 0.72x}
+  - {of: throughput, at_least: 0.88x}

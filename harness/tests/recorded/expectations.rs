@@ -1,0 +1,114 @@
+//! Bounds that are judged by whole trials, on a store whose requests normally take 40 ms.
+
+use results::stats::BoundVerdict::{Inside, Outside, Undecided};
+use results::stats::Recovery;
+use trials::run::RunVerdict;
+
+use crate::support::{Run, assert_within, known_wrong};
+
+/// The fault changes no service time, so every ratio is 1.
+#[test]
+fn a_harmless_fault_keeps_every_bound() {
+    let run = Run::judge("harmless");
+    assert_eq!(run.verdict, RunVerdict::Pass);
+    assert_eq!(run.bounds(), [Inside; 4]);
+    assert_within(run.ratio(0), 0.97..1.03);
+    assert_eq!(run.causes(), []);
+    assert_eq!(run.symptoms(), []);
+    run.assert_snapshots();
+}
+
+/// Requests take 80 ms during the fault and 40 ms afterwards, and none fails.
+///
+/// The snapshot says that one trial did not return to normal, which is the wrong answer that the next test marks.
+#[test]
+fn half_the_throughput_breaks_a_bound_until_the_recovery() {
+    let run = Run::judge("recovers");
+    assert_eq!(run.verdict, RunVerdict::Fail);
+    assert_eq!(run.bounds(), [Outside, Outside, Inside, Inside]);
+    assert_within(run.ratio(0), 0.47..0.54);
+    assert_within(run.ratio(1), 1.9..2.1);
+    assert_within(run.ratio(3), 0.95..1.03);
+    assert_eq!(run.symptoms(), []);
+    run.assert_snapshots();
+}
+
+/// This is the same store on an overloaded machine. It still recovers within 150 ms, and the dips after that come from the
+/// machine.
+#[test]
+fn known_wrong_a_busy_machine_is_taken_for_a_store_that_does_not_recover() {
+    let run = Run::judge("halved");
+    assert_eq!(run.verdict, RunVerdict::Fail);
+    assert_eq!(run.bounds()[..3], [Outside, Outside, Inside]);
+    assert_ne!(run.bounds()[3], Outside);
+    assert_eq!(run.symptoms(), []);
+    let mut recoveries = run.cell().trials.iter().map(|trial| trial.effects.recovery);
+    let blames_the_store = recoveries.any(|found| matches!(found, Recovery::NotWithin(_)));
+    known_wrong(&blames_the_store, &false);
+    run.assert_snapshots();
+}
+
+/// The true ratio is 1 and so is the bound, which no number of trials can decide.
+#[test]
+fn a_ratio_on_its_bound_is_undecided() {
+    let run = Run::judge("on-the-bound");
+    assert_eq!(run.verdict, RunVerdict::Undecided);
+    assert_eq!(run.bounds(), [Undecided]);
+    assert_within(run.ratio(0), 0.97..1.03);
+    run.assert_snapshots();
+}
+
+/// Requests take 50 ms, which leaves 0.8 of the throughput. The bounds are 0.75 and 0.85. One disturbed trial of six may leave
+/// the second undecided, but it must not hold.
+#[test]
+fn bounds_near_the_ratio_are_not_misjudged() {
+    let run = Run::judge("near-the-bound");
+    assert_ne!(run.verdict, RunVerdict::Pass);
+    assert_eq!(run.bounds()[0], Inside);
+    assert_ne!(run.bounds()[1], Inside);
+    assert_within(run.ratio(0), 0.78..0.83);
+    run.assert_snapshots();
+}
+
+/// One request in twenty takes 200 ms, so the median stays and the p99 is five times as high, or less as far as the machine
+/// adds to the p99 of the baseline.
+#[test]
+fn a_slow_tail_shows_only_in_the_p99() {
+    let run = Run::judge("slow-tail");
+    assert_eq!(run.verdict, RunVerdict::Fail);
+    assert_eq!(run.bounds(), [Inside, Outside, Inside]);
+    assert_within(run.ratio(0), 0.97..1.03);
+    assert_within(run.ratio(1), 3.5..5.2);
+    run.assert_snapshots();
+}
+
+/// The fault is harmless, but it meets only 240 requests, which could all miss the slowest hundredth.
+#[test]
+fn too_few_requests_cannot_prove_a_p99() {
+    let run = Run::judge("few-requests");
+    assert_eq!(run.verdict, RunVerdict::Undecided);
+    assert_eq!(run.bounds(), [Inside, Undecided]);
+    run.assert_snapshots();
+}
+
+/// Every tenth request fails after the usual time, which lies between the bounds of 5 % and 15 %.
+#[test]
+fn failed_requests_are_judged_by_their_share() {
+    let run = Run::judge("failing-requests");
+    assert_eq!(run.verdict, RunVerdict::Fail);
+    assert_eq!(run.bounds(), [Inside, Outside, Inside]);
+    assert_within(run.ratio(0), 0.87..0.93);
+    assert_within(run.ratio(1), 0.09..0.11);
+    run.assert_snapshots();
+}
+
+/// Reads take three times as long, but they are a tenth of the load, so the median of all requests stays.
+#[test]
+fn fast_writes_do_not_hide_slow_reads() {
+    let run = Run::judge("slow-reads");
+    assert_eq!(run.verdict, RunVerdict::Fail);
+    assert_eq!(run.bounds(), [Inside, Outside]);
+    assert_within(run.ratio(0), 0.97..1.03);
+    assert_within(run.ratio(1), 2.8..3.1);
+    run.assert_snapshots();
+}
