@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes copilot-crashed.tar.gz: the data of copilot.tar.gz after a later release has run on it and was killed three times.
+# Makes copilot-crashed.tar.gz: the data of the first release after a later release has run on it and was killed three times.
 # Its logs then have what that release writes when a pilot restarts. The one beside this script is of commit 44e8c45.
 #   crash-copilot.sh PROGRAM
 # It takes ten seconds, and uses ports 27101 to 27203 of this machine.
@@ -9,7 +9,7 @@ here=$(realpath "$(dirname "$0")")
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
-tar -xzf "$here/copilot.tar.gz"
+tar -xzf "$here/0.1.0-8f1b0fe/copilot.tar.gz"
 
 members=()
 for id in 1 2 3; do
