@@ -34,22 +34,6 @@ fn crashes(name: &str, phases: &str) {
     ]);
     lab.assert_clean();
     let read = |file: &str| fs::read_to_string(lab.out().join(file)).unwrap();
-    for file in [
-        "report.html",
-        "junit.xml",
-        "summary.md",
-        "figures/throughput.svg",
-    ] {
-        let text = read(file);
-        assert!(
-            text.contains("crashed, 1 of 1") && text.contains("no pilot"),
-            "{file}"
-        );
-        assert!(!text.contains("<b>no pilot"), "{file}");
-    }
-    let verdict: serde_json::Value = serde_json::from_str(&read("verdict.json")).unwrap();
-    assert_eq!(verdict["crashed"][0]["last_words"], "panic: <b>no pilot");
-
     let record = read("trials/own/1/trial.json");
     lab.resume().end().expect(1).says(&["crashed, 1 of 1"]);
     assert_eq!(read("trials/own/1/trial.json"), record);

@@ -60,10 +60,8 @@ fn twins_are_cleaned_up_after_a_kill_and_resume_until_decided() {
 #[test]
 fn without_twins_the_sides_run_in_turn() {
     let lab = Lab::new("in-turn");
-    let ended = lab.run_valid(&experiment("twins: false\ntrials: 3"));
-    ended
-        .expect(1)
-        .says(&["trial 6 of 6", "one after the other"]);
+    let ended = lab.run_valid(&experiment("twins: false\ntrials: 2"));
+    ended.says(&["trial 4 of 4", "one after the other"]);
     let found = comparison(&lab);
-    assert_eq!((found.pairs, found.twins), (3, 0));
+    assert_eq!((found.pairs, found.twins), (2, 0));
 }

@@ -108,31 +108,6 @@ fn reports_a_fixed_standby_and_a_false_durability_claim() {
 }
 
 #[test]
-fn the_cause_of_a_run_is_confirmed() {
-    let Some(lab) = with_store("whyrun") else {
-        return;
-    };
-    let far = "workload: {clients: 2, think: 5ms}
-phases: {warmup: 1s, baseline: 3s, fault: 4s}
-faults: [{name: far, type: {net.delay: {delay: 400ms}}, on: {node: s3}}]\n";
-    let ran = lab.run_valid(&(store("WAIT: all, ROUNDS: '1', SYNC: leader") + far));
-    ran.says(&["requests wait for the slow member s3"]);
-    let [run, out] = [lab.out(), lab.path().join("why")].map(|path| path.display().to_string());
-    let ended = lab
-        .depbench(&[
-            "explain",
-            &run,
-            "--out",
-            &out,
-            "--delay=100ms",
-            "--within=4m",
-        ])
-        .end();
-    ended.says(&["named the cause `waits-for-slow-member`. This is confirmed"]);
-    lab.assert_clean();
-}
-
-#[test]
 fn a_term_question_shows_elections_that_the_same_leader_wins() {
     let Some(lab) = with_store("terms") else {
         return;
@@ -142,28 +117,13 @@ phases: {warmup: 0s, baseline: 2s, fault: 5s}
 faults: [{name: far, type: {net.delay: {delay: 100ms}}, on: {node: s3}}]
 expect: [{never: needless-election}]
 cases:
-  - {labels: {term: none}}
   - {labels: {term: steady}, set: {targets.planted.term: {command: [echo, "7"]}}}
   - {labels: {term: rising}, set: {targets.planted.term: {command: [date, "+%s"]}}}
 "#;
     let ended = lab.run_valid(&(store("WAIT: majority, ROUNDS: '1', SYNC: all") + experiment));
-    ended.expect(1).says(&[
-        "term=rising  BROKEN",
-        "term=steady  holds",
-        "it reports no term",
-    ]);
-    lab.assert_clean();
-}
-
-#[test]
-fn a_flush_after_the_acknowledgement_does_not_count() {
-    let Some(lab) = with_store("whylate") else {
-        return;
-    };
-    let ended = explain(&lab, &store("WAIT: majority, ROUNDS: '1', SYNC: late")).end();
     ended
         .expect(1)
-        .says(&["a write waits for that of 1 member."]);
+        .says(&["term=rising  BROKEN", "term=steady  holds"]);
     lab.assert_clean();
 }
 

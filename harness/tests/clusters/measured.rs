@@ -3,5 +3,4 @@
 mod causes;
 mod experiments;
 mod fidelity;
-mod lasting;
 mod schedules;

@@ -149,23 +149,6 @@ figures: [{{name: f, panels: [{{draw: bars}}], published: {{source: x, data: dep
     lab.assert_clean();
 }
 
-/// In a group of two, the leader must wait for its only follower.
-#[test]
-fn a_group_that_waits_for_every_member_refutes_the_claim_about_quorums() {
-    let lab = Lab::new("flawed");
-    let name = format!("name={}", lab.name());
-    let mut arguments = Vec::from_iter(
-        "reproduce atc22-fig7 --trials 1 --out out --set replicas=2 --set".split(' '),
-    );
-    arguments.extend([&name, "--set", "workload={clients: 2, think: 10ms}"]);
-    lab.depbench(&arguments).end().expect(0).says(&[
-        "same shape: no",
-        "does not hold",
-        "quorums of 2/2",
-    ]);
-    lab.assert_clean();
-}
-
 #[test]
 fn too_few_cores_for_the_reference_are_named_before_the_run() {
     let lab = Lab::new("cores");

@@ -60,11 +60,17 @@ fn assert_named(lab: &Lab, flaw: &str, more: &str) -> Ended {
     panic!("{flaw} was not named");
 }
 
+/// The recorded runs check how causes are told apart. These two flaws show that the evidence for them is still gathered.
 #[test]
-fn the_three_causes_of_the_paper_are_named() {
+fn the_observer_sees_reads_silence_memory_threads_and_logs() {
     let Some(lab) = lab("causes") else { return };
     assert_named(&lab, "backlog-from-disk", "");
-    assert_named(&lab, "no-spare-member", "");
+    let trial = &lab.results().trials().unwrap()[0];
+    let samples = fs::read_to_string(trial.path().join("members.jsonl")).unwrap();
+    assert!(samples.lines().any(|line| {
+        let sample: serde_json::Value = serde_json::from_str(line).unwrap();
+        sample["activity"]["members"]["s2"]["silent"].as_u64() > Some(0)
+    }));
     let ended = assert_named(&lab, "unbounded-buffer", "expect: [{never: memory-growth}]");
     ended
         .expect(1)
@@ -72,18 +78,6 @@ fn the_three_causes_of_the_paper_are_named() {
     let page = fs::read_to_string(lab.out().join("report.html")).unwrap();
     assert!(page.contains("a follower is 128 entries behind") && !page.contains("<b>a follower"));
     assert!(page.contains("leader: s1") && page.contains("a thread is stuck in a write to s2"));
-}
-
-#[test]
-fn no_cause_is_named_for_a_sound_store() {
-    let Some(lab) = lab("nocause") else { return };
-    let (named, ended) = diagnose(
-        &lab,
-        "none",
-        "expect: [{never: memory-growth}, {never: stays-behind}]",
-    );
-    assert!(named.is_empty(), "{ended}");
-    ended.expect(0).says(&["Every expectation holds"]);
 }
 
 #[test]

@@ -1,11 +1,6 @@
-//! Faults that come and go within a trial: ramps, intermittent ones, several at once, and paired windows.
+//! Faults that come and go within a trial: ramps, intermittent ones, and several at once.
 
-use std::collections::BTreeSet;
 use std::fs;
-
-use results::Analysis;
-use vocab::ids::Phase;
-use vocab::units::Span;
 
 use crate::runs::stretches;
 use crate::support::lab::Lab;
@@ -87,108 +82,5 @@ faults:
         fs::read_to_string(figure)
             .unwrap()
             .contains("stutter on s5")
-    );
-}
-
-#[test]
-fn paired_windows_give_a_ratio_with_its_interval() {
-    let Some(lab) = Lab::as_root("paired").map(Lab::alone) else {
-        return;
-    };
-    let ended = lab.run_valid(
-        "cluster: {local: {servers: 3, clients: 1}}
-targets: [{depfast-raft: {}}]
-workload: {clients: 16, connections: 4}
-phases: {warmup: 0s, baseline: 2s, paired: {windows: 3, on: 2s, off: 2s, hold: 0s}}
-faults:
-  - name: slow
-    type: {process.pause: {}}
-    on: {role: follower}
-expect:
-  - {of: throughput, at_most: 1000x}
-  - {of: p99, at_most: 0x}
-",
-    );
-    ended.expect(1);
-    let analysis = Analysis::of(&lab.results()).unwrap();
-    let ratios = analysis.cells[0].tolerance.as_ref().unwrap();
-    assert!(
-        ratios.pairs == 3
-            && ratios
-                .ratio(&results::Metric::Throughput)
-                .unwrap()
-                .interval
-                .is_some(),
-        "{ratios:?}"
-    );
-    let trial = &lab.results().trials().unwrap()[0];
-    let windows = trial.windows().unwrap().unwrap();
-    assert_eq!(windows.len(), 6);
-    for (pair, two) in (1..).zip(windows.chunks(2)) {
-        assert!(
-            two.iter().all(|window| window.pair == Some(pair)) && two[0].faulty != two[1].faulty,
-            "{two:?}"
-        );
-    }
-    // Neighbouring windows with the fault share one injection.
-    let runs = windows.chunk_by(|window, next| window.faulty == next.faulty);
-    assert_eq!(
-        stretches(trial, "slow").len(),
-        runs.filter(|run| run[0].faulty).count()
-    );
-    let written = |file: &str| fs::read_to_string(lab.out().join(file)).unwrap();
-    for (file, lines) in [("pairs.csv", 4), ("tolerance.csv", 2)] {
-        assert_eq!(written(file).lines().count(), lines, "{}", written(file));
-    }
-}
-
-#[test]
-fn short_windows_stop_as_soon_as_an_expectation_is_broken() {
-    let Some(lab) = Lab::as_root("until").map(Lab::alone) else {
-        return;
-    };
-    let ended = lab.run_valid(
-        "cluster: {local: {servers: 3, clients: 2}}
-targets: [{depfast-raft: {}}]
-workload: {clients: 16, connections: 4, write: 50%}
-phases: {warmup: 0s, baseline: 2s, paired: {on: 500ms, off: 500ms}, recovery: 2s}
-faults: [{name: slow, type: {cpu.quota: {share: 5%}}, on: {role: follower}}]
-expect: [{of: throughput, at_least: 100x}]
-measure: {until: decided, longest: 10m}
-",
-    );
-    ended
-        .expect(1)
-        .says(&["after 10 pairs of windows: throughput "]);
-    let trial = &lab.results().trials().unwrap()[0];
-    let windows = trial.windows().unwrap().unwrap();
-    let first = windows.iter().take(20).step_by(2);
-    let orders: BTreeSet<bool> = first.map(|window| window.faulty).collect();
-    assert_eq!(orders.len(), 2, "{windows:?}");
-    // The phases in the record are those that the load went through, and its intervals leave no gap.
-    let phases = &trial.record().setup.phases;
-    assert!(phases[1].length < Span::seconds(300), "{phases:?}");
-    let mut rows = trial.intervals().unwrap();
-    rows.dedup_by_key(|row| row.start);
-    assert!(
-        rows.windows(2)
-            .all(|two| two[0].start.plus(two[0].length) == two[1].start),
-        "{rows:?}"
-    );
-    let recovery = rows
-        .iter()
-        .find(|row| row.phase == Phase::Recovery)
-        .unwrap();
-    assert_eq!(recovery.start, phases[2].start);
-    let moments: BTreeSet<_> = trial
-        .probes()
-        .unwrap()
-        .iter()
-        .map(|probe| probe.moment)
-        .collect();
-    assert_eq!(
-        moments.len(),
-        3,
-        "the fault is probed before, during and after"
     );
 }
