@@ -13,6 +13,8 @@ enum Offer {
     OptionWithValue(String),
     /// An option and one of its enumerated values. The option is empty for a positional argument.
     Value(String, String),
+    /// An option and its default value.
+    Default(String, String),
 }
 
 fn offers(help: &str) -> BTreeSet<Offer> {
@@ -42,6 +44,10 @@ fn offers(help: &str) -> BTreeSet<Offer> {
         }
         let values = enumerated_values(description).into_iter();
         offers.extend(values.map(|value| Offer::Value(option.to_owned(), value)));
+        if let Some((_, rest)) = words(description).join(" ").split_once("[default: ") {
+            let value = rest.split_once(']').unwrap().0;
+            offers.insert(Offer::Default(option.to_owned(), value.to_owned()));
+        }
     }
     offers
 }
@@ -67,15 +73,18 @@ fn is_parsed(lab: &Lab, command: &str, offer: &Offer) -> bool {
         Offer::Switch(name) => run(&format!("{name} --help")).status.success(),
         Offer::OptionWithValue(name) => run(name).err.contains("a value is required"),
         Offer::Value(name, value) => run(&format!("{name} {value} --help")).status.success(),
+        Offer::Default(..) => false,
     }
 }
 
 #[test]
 fn every_command_keeps_its_options_and_their_values() {
     let mut commands = BTreeMap::<String, BTreeSet<Offer>>::new();
-    for release in Release::all() {
+    for (age, release) in Release::all().into_iter().enumerate() {
         for file in names(&release.path("help")) {
-            let offers = offers(&release.read(&format!("help/{file}")));
+            let mut offers = offers(&release.read(&format!("help/{file}")));
+            // The releases disagree about some defaults of the benchmarks, so those of the latest count.
+            offers.retain(|offer| age == 0 || !matches!(offer, Offer::Default(..)));
             assert!(!offers.is_empty(), "{}: {file}", release.name);
             // `depbench.bench.load.txt` is about `depbench bench load`.
             let verbs = file.trim_start_matches("depbench").trim_end_matches(".txt");

@@ -19,6 +19,13 @@ impl Release {
         let mut names = names(&fixture(""));
         names.retain(|name| fixture(name).is_dir());
         assert!(!names.is_empty(), "no release is pinned");
+        names.sort_by_key(|name| {
+            Vec::from_iter(
+                name.split(['.', '-'])
+                    .take(3)
+                    .map(|part| part.parse::<u32>().unwrap()),
+            )
+        });
         names
             .into_iter()
             .rev()
