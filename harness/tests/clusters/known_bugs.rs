@@ -3,8 +3,9 @@
 use results::stats::{BoundVerdict, CellAnalysis, Symptom};
 use results::{Absence, Analysis};
 
-use crate::support::lab::{LIGHT, Lab, MAX_ATTEMPTS, report_repeat};
+use crate::support::lab::{LIGHT, Lab};
 use crate::support::needs_program;
+use crate::support::repeat::{MAX_ATTEMPTS, report_repeat};
 
 fn never(never: Symptom, cell: &CellAnalysis) -> BoundVerdict {
     let expectation = Absence {
@@ -38,7 +39,7 @@ fn fails_only_where_affected(test: &str, program: &str, file: &str, symptom: Sym
             return;
         }
         println!("{ended}");
-        report_repeat("a verdict was inconclusive");
+        report_repeat(&lab.out(), "a verdict was inconclusive");
     }
     panic!("{MAX_ATTEMPTS} runs were inconclusive");
 }

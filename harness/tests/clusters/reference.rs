@@ -28,17 +28,9 @@ workload: {{clients: 8, connections: 4, write: 50%, sample_keys: 20, keys: {{uni
 phases: {{warmup: 1s, baseline: 3s}}
 "
         );
-        let run = || {
-            lab.run_valid(&experiment);
-            lab.results().trials().unwrap()[0].record().clone()
-        };
-        let mut record = run();
-        // Copilot's executor steps over uncommitted entries, so on rare occasions the pilots disagree about the order of two writes.
-        if protocol.ends_with("copilot")
-            && matches!(record.history, Some(HistoryVerdict::Violated { .. }))
-        {
-            record = run();
-        }
+        lab.run_valid(&experiment);
+        let record = lab.results().trials().unwrap()[0].record().clone();
+        // The two Copilots fail here on rare occasions, probably because their executor steps over uncommitted entries.
         let Some(HistoryVerdict::Linearizable { operations }) = record.history else {
             panic!("{protocol}: {record:?}");
         };

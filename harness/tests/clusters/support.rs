@@ -9,6 +9,7 @@ pub mod leftovers;
 pub mod live;
 pub mod load;
 pub mod program;
+pub mod repeat;
 pub mod replicas;
 mod skip;
 pub mod small_disk;

@@ -5,8 +5,9 @@ use std::path::Path;
 
 use testenv::MachineLock;
 
-use crate::support::lab::{Lab, MAX_ATTEMPTS, report_repeat};
+use crate::support::lab::Lab;
 use crate::support::program::Program;
+use crate::support::repeat::{MAX_ATTEMPTS, report_repeat};
 use crate::support::{PROGRAM, needs_program};
 
 const PAGE: &str = include_str!("../../../docs/start/tutorial.md");
@@ -59,7 +60,7 @@ fn run(lab: &Lab, line: &str, code: i32, phrases: &[&str]) {
             "`{line}` should exit with {code} and print {phrases:?}: {ended}"
         );
         println!("{line}: {ended}");
-        report_repeat(&format!("`{line}` was inconclusive"));
+        report_repeat(lab.path(), &format!("`{line}` was inconclusive"));
         if let Some((_, out)) = line.split_once(" --out ") {
             let _none = fs::remove_dir_all(lab.path().join(out));
         }

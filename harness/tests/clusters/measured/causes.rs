@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use crate::support::lab::{Lab, MAX_ATTEMPTS, report_repeat};
+use crate::support::lab::Lab;
 use crate::support::needs_program;
 use crate::support::program::Ended;
+use crate::support::repeat::{MAX_ATTEMPTS, report_repeat};
 
 const EXPERIMENT: &str = include_str!("../explain/flaws.yaml");
 
@@ -55,7 +56,7 @@ fn assert_named(lab: &Lab, flaw: &str, more: &str) -> Ended {
             return ended;
         }
         println!("{ended}");
-        report_repeat(&format!("the cause of {flaw} was unknown"));
+        report_repeat(&lab.out(), &format!("the cause of {flaw} was unknown"));
     }
     panic!("{flaw} was not named");
 }

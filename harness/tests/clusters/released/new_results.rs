@@ -12,7 +12,8 @@ use vocab::time::Wall;
 
 use super::fixtures::{Release, files, json, names, read, words};
 use super::formats::Formats;
-use crate::support::lab::{Lab, MAX_ATTEMPTS, report_repeat};
+use crate::support::lab::Lab;
+use crate::support::repeat::{MAX_ATTEMPTS, report_repeat};
 use crate::support::{Missing, skip};
 
 /// Returns the formats of what runs have recorded, with the files of all their trials merged by name.
@@ -150,7 +151,7 @@ fn an_explanation_has_the_same_files_and_keys() {
             return skip("the files of explain", Missing::Setup(&reason));
         }
         assert!(attempt < MAX_ATTEMPTS, "{ended}");
-        report_repeat(&reason);
+        report_repeat(&lab.out(), &reason);
         fs::remove_dir_all(lab.out()).unwrap();
     }
     let today = Formats::of_folder(&lab.out());

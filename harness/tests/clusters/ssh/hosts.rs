@@ -9,9 +9,9 @@ use std::sync::OnceLock;
 use results::RunDir;
 use tempfile::TempDir;
 
-use crate::support::lab::{MAX_ATTEMPTS, report_repeat};
 use crate::support::leftovers::{pids, texts};
 use crate::support::program::{Ended, Program};
+use crate::support::repeat::{MAX_ATTEMPTS, report_repeat};
 use crate::support::{
     PROGRAM, install_program, needs_program, needs_root, wait_until, wait_until_none,
 };
@@ -150,7 +150,7 @@ impl Hosts {
             }
             assert_eq!(ended.status.code(), Some(2), "{ended}");
             println!("{ended}");
-            report_repeat("the run was inconclusive");
+            report_repeat(&out, "the run was inconclusive");
             left -= 1;
             assert!(left > 0, "{MAX_ATTEMPTS} runs were invalid");
             fs::remove_dir_all(&out).unwrap();

@@ -9,9 +9,9 @@ use std::path::Path;
 use results::RunDir;
 use trials::run::RunReport;
 
-use super::lab::{MAX_ATTEMPTS, report_repeat};
 use super::needs_program;
 use super::program::Ended;
+use super::repeat::{MAX_ATTEMPTS, report_repeat};
 
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../experiments");
 
@@ -186,7 +186,7 @@ impl Testbed<'_> {
                 return ended;
             }
             println!("{ended}");
-            report_repeat("the run was inconclusive");
+            report_repeat(&self.dir.join("out"), "the run was inconclusive");
             fs::remove_dir_all(self.dir.join("out")).unwrap();
         }
         panic!("{arguments:?} was inconclusive {MAX_ATTEMPTS} times");

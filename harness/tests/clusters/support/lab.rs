@@ -11,10 +11,8 @@ use testenv::MachineLock;
 
 use super::leftovers::{self, Leftovers};
 use super::program::{Ended, Program};
+use super::repeat::{MAX_ATTEMPTS, report_repeat};
 use super::{NOBODY, PROGRAM, install_program, needs_root, wait_until_none};
-
-/// How often an inconclusive experiment is run before its test fails. A wrong verdict is never repeated.
-pub const MAX_ATTEMPTS: usize = 3;
 
 /// A load that leaves most of a CPU to the tests beside it.
 pub const LIGHT: &str = "workload: {clients: 8, connections: 4, mode: {open: {rate: 200/s}}}\n";
@@ -25,11 +23,6 @@ targets: [{depfast-raft: {durability: memory}}]
 workload: {clients: 8, connections: 4, mode: {open: {rate: 200/s}}}
 phases: {warmup: 0s, baseline: 1s}
 ";
-
-/// Reports that an inconclusive run is repeated, in the form that `scripts/test.sh` lists in its summary.
-pub fn report_repeat(reason: &str) {
-    println!("repeated: {reason}");
-}
 
 /// A test's experiment, with its working directory, its results, and checks for leftovers.
 pub struct Lab {
@@ -150,7 +143,7 @@ impl Lab {
             if reasons.is_empty() {
                 return done;
             }
-            report_repeat(&reasons.join("; "));
+            report_repeat(self.path(), &reasons.join("; "));
             left -= 1;
             assert!(left > 0, "{MAX_ATTEMPTS} runs were invalid: {reasons:#?}");
         }
