@@ -44,13 +44,23 @@ fn encode(pixels: &Pixmap) -> Result<Vec<u8>, EncodingError> {
         yppu: PER_METRE,
         unit: Unit::Meter,
     }));
-    // Use arrays, because with slices a debug build would check the bounds and alignment of each of millions of pixels.
-    let (pixels, _) = pixels.data().as_chunks();
-    let colours: Vec<_> = pixels.iter().map(|&[r, g, b, _]| [r, g, b]).collect();
+    let colours = without_alpha(pixels.data().as_chunks().0);
     let mut writer = encoder.write_header()?;
     writer.write_image_data(colours.as_flattened())?;
     writer.finish()?;
     Ok(file)
+}
+
+/// An unoptimised build makes several calls for each step of an iterator, which is too slow for millions of pixels.
+fn without_alpha(pixels: &[[u8; 4]]) -> Box<[[u8; 3]]> {
+    let mut colours = vec![[0; 3]; pixels.len()].into_boxed_slice();
+    let mut index = 0;
+    while index < pixels.len() {
+        let pixel = &pixels[index];
+        colours[index] = [pixel[0], pixel[1], pixel[2]];
+        index += 1;
+    }
+    colours
 }
 
 fn draw(pixels: &mut Pixmap, item: &Item) {
