@@ -50,7 +50,7 @@ fn leaving_out_any_rule_is_detected() {
         Mutation::SeeAcrossGaps,
         Mutation::ForgetPredecessorProposals,
     ] {
-        let found = first_violation(100_000, |seed| Ok(random::run(seed, Some(mutation))));
+        let found = first_violation(0, 100_000, |seed| Ok(random::run(seed, Some(mutation))));
         let (seed, violation) = found.unwrap_or_else(|| panic!("{mutation:?} is not found"));
         println!("{mutation:?} is found by seed {seed}: {violation:.100}");
         random::run(seed, None);

@@ -53,14 +53,15 @@ pub fn check_seeds(count: u64, live: impl Fn(u64) -> Result<Life, String> + Sync
     total
 }
 
-/// The first seed with which `live` finds a violation, and that violation. It tries `count` seeds at most.
+/// The first seed from `first` on with which `live` finds a violation, and that violation. It tries `count` seeds at most.
 ///
-/// `DEPFAST_FROM` sets the first seed, and `DEPFAST_SEEDS` another count.
+/// `DEPFAST_FROM` sets another first seed, and `DEPFAST_SEEDS` another count.
 pub fn first_violation(
+    first: u64,
     count: u64,
     live: impl Fn(u64) -> Result<Life, String> + Sync,
 ) -> Option<(u64, String)> {
-    let first = number("DEPFAST_FROM").unwrap_or(0);
+    let first = number("DEPFAST_FROM").unwrap_or(first);
     let end = first + number("DEPFAST_SEEDS").unwrap_or(count);
     let (next, found) = (AtomicU64::new(first), Mutex::new(Vec::new()));
     // Seeds are started in order and always run to the end, so the lowest failing seed that is found is the first one.

@@ -12,8 +12,18 @@ use super::life::{live, live_with};
 /// The search ends at the first seed that finds the violation, which is far earlier.
 const SEEDS: u64 = 100_000;
 
+/// A long search starts where it is known to succeed. If a change gives that seed another meaning, the search simply goes on.
+fn first_seed(mutation: Mutation) -> u64 {
+    match mutation {
+        Mutation::CountPlaceholders => 2248,
+        _ => 0,
+    }
+}
+
 fn expect_found(mutation: Mutation) {
-    let found = first_violation(SEEDS, |seed| live(seed, Some(mutation)));
+    let found = first_violation(first_seed(mutation), SEEDS, |seed| {
+        live(seed, Some(mutation))
+    });
     let (seed, violation) = found.expect("random lives find the violation");
     println!("{mutation:?} is found by seed {seed}: {violation:.200}");
     live(seed, None).expect("the seed passes without the violation");
@@ -73,7 +83,7 @@ fn leaving_out_any_check_of_the_handshake() {
                 ..setup
             })
         };
-        let found = first_violation(SEEDS, |seed| life(seed, Some(check)));
+        let found = first_violation(0, SEEDS, |seed| life(seed, Some(check)));
         let (seed, violation) = found.expect("random lives find the violation");
         println!("{check:?} is found by seed {seed}: {violation:.200}");
         life(seed, None).expect("the seed passes with the check");

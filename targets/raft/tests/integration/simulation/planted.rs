@@ -12,13 +12,23 @@ use super::life::live;
 /// The search ends at the first seed that finds the violation, which is far earlier.
 const SEEDS: u64 = 20_000;
 
+/// A long search starts where it is known to succeed. If a change gives that seed another meaning, the search simply goes on.
+fn first_seed(mutation: Mutation) -> u64 {
+    match mutation {
+        Mutation::RepeatVote => 950,
+        Mutation::TermBehindSnapshot => 574,
+        Mutation::CompactBeforeInstall => 302,
+        _ => 0,
+    }
+}
+
 fn expect_found(mutation: Mutation) {
     expect_found_among(mutation, |_| true);
 }
 
 /// Saves time by leaving out the seeds whose limits make the violation unlikely.
 fn expect_found_among(mutation: Mutation, is_tried: fn(&Setup) -> bool) {
-    let found = first_violation(SEEDS, |seed| {
+    let found = first_violation(first_seed(mutation), SEEDS, |seed| {
         let mutation = Some(mutation);
         let setup = Setup {
             mutation,
@@ -102,7 +112,7 @@ fn leaving_out_any_check_of_the_handshake() {
                 false,
             )
         };
-        let found = first_violation(SEEDS, |seed| life(seed, Some(check)));
+        let found = first_violation(0, SEEDS, |seed| life(seed, Some(check)));
         let (seed, violation) = found.expect("random lives find the violation");
         println!("{check:?} is found by seed {seed}: {violation:.200}");
         life(seed, None).expect("the seed passes with the check");
