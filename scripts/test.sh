@@ -13,12 +13,13 @@ Usage:
   scripts/test.sh --rest       Does the same for every group except quick.
   scripts/test.sh GROUP...     Does the same for some of these groups: ${all_groups[*]}.
   scripts/test.sh --install    Only installs what the tests need.
-  scripts/test.sh ARGUMENT...  Passes the arguments to cargo nextest run, as in: -p depfast-raft --test integration simulation::random
+  scripts/test.sh ARGUMENT...  Passes the arguments to cargo nextest run, as in: --test recorded
 END
 }
 
 outcomes=$(mktemp)
-trap 'rm -f "$outcomes"' EXIT
+background=
+trap '[ -z "$background" ] || { kill "$background" 2>/dev/null || true; wait; }; rm -f "$outcomes"' EXIT
 # nextest handles these signals and exits normally, so the next profile would start otherwise.
 trap 'exit 130' INT
 trap 'exit 143' TERM
@@ -28,14 +29,34 @@ nextest() { cargo-nextest nextest "$@"; }
 
 record() { printf '%s\t%s\t%s\n' "$@" >>"$outcomes"; } # outcome, test, reason
 
-run_profile() { # profile, nextest's arguments
-    local report=target/nextest/$1/junit.xml status=0
-    rm -f "$report"
-    nextest run --locked --profile "$@" || status=$?
+record_profile() { # profile, nextest's exit code
+    local report=target/nextest/$1/junit.xml
     # Without a report the build or the arguments were wrong, and nextest has said so.
-    [ -e "$report" ] || exit $((status ? status : 1))
+    [ -e "$report" ] || exit $(($2 ? $2 : 1))
     awk -f scripts/test/junit.awk "$report" >>"$outcomes"
-    [ $status = 0 ] || grep -q ^failed "$outcomes" || record failed nextest "it exited with $status"
+    [ "$2" = 0 ] || grep -q ^failed "$outcomes" || record failed nextest "it exited with $2"
+}
+
+run_profile() { # profile, nextest's arguments
+    local status=0
+    rm -f "target/nextest/$1/junit.xml"
+    nextest run --locked --profile "$@" || status=$?
+    record_profile "$1" $status
+}
+
+# These tests get only the CPU time that the others leave while they wait.
+start_background() { # nextest's arguments
+    rm -f target/nextest/background/junit.xml
+    chrt --idle 0 cargo-nextest nextest run --locked --profile background --show-progress none "$@" &
+    background=$!
+}
+
+finish_background() {
+    local status=0
+    [ -n "$background" ] || return 0
+    wait "$background" || status=$?
+    background=
+    record_profile background $status
 }
 
 # nextest cannot run documentation tests.
@@ -50,7 +71,7 @@ run_doc_tests() {
     grep -q 'FAILED$' <<<"$output" || record failed "documentation tests" "cargo exited with $status"
 }
 
-list() { nextest list --workspace --locked --cargo-quiet --color never --message-format oneline "$@"; }
+list() { nextest list --workspace --tests --locked --cargo-quiet --color never --message-format oneline "$@"; }
 
 record_not_run() { # the filterset of the selected tests
     local test reason reasons
@@ -64,21 +85,31 @@ record_not_run() { # the filterset of the selected tests
 }
 
 run_groups() {
-    local profile group together
+    local profile group together selection
     install_for "$@"
-    cargo test --workspace --locked --no-run
+    # The tests of the faults start these two examples. Clippy checks the others.
+    compile cargo build --workspace --locked --tests --example fault_agent --example fault_helper
     record_not_run "$(filter_of "$@")"
     # Otherwise the kernel writes what was installed and compiled while the tests' servers wait for the disk.
     sync
-    for profile in "${all_profiles[@]}"; do
+    for profile in quick background overlapped light quiet; do
+        [ "$profile" != quiet ] || finish_background
         together=()
         for group; do
             [ "${group_profile[$group]}" != "$profile" ] || together+=("$group")
         done
         [ "${#together[@]}" -gt 0 ] || continue
         printf '\nRunning %s.\n' "${together[*]}"
-        run_profile "$profile" --workspace --cargo-quiet -E "$(filter_of "${together[@]}")"
-        [ "$profile" != quick ] || run_doc_tests
+        selection=(--workspace --tests --cargo-quiet -E "$(filter_of "${together[@]}")")
+        case $profile in
+        quick)
+            # Two more tests than CPUs keep all of them busy while some tests wait. nextest's own file cannot say that.
+            run_profile quick --test-threads "$(($(nproc) + 2))" "${selection[@]}"
+            run_doc_tests
+            ;;
+        background) start_background "${selection[@]}" ;;
+        *) run_profile "$profile" "${selection[@]}" ;;
+        esac
     done
 }
 
@@ -97,6 +128,13 @@ case "$*" in
 esac
 has cargo || { echo "The tests need Rust, but cargo is not on the PATH." >&2 && exit 1; }
 install_nextest
+# A version manager's wrapper can take ten times as long to start as Python itself, which the tests start hundreds of times.
+if [[ $(command -v python3) = */shims/* ]]; then
+    PATH=$(dirname "$(python3 -c 'import sys; print(sys.executable)')"):$PATH
+fi
+# A part of the workspace needs fewer features of the libraries, so Cargo would compile everything again for it.
+scope=(--workspace)
+[[ ! " $*" =~ \ (-p|--package|--workspace) ]] || scope=()
 if [ "$*" = --install ]; then
     install_for "${all_groups[@]}"
     exit
@@ -104,9 +142,9 @@ elif are_groups "$@"; then
     run_groups "$@"
 elif [[ $* =~ --no-?capture|--no-run ]]; then
     # Without the tests' output, the summary would count skipped tests as passed.
-    nextest run --locked "$@"
+    nextest run --locked "${scope[@]}" "$@"
     exit
 else
-    run_profile default "$@"
+    run_profile default "${scope[@]}" "$@"
 fi
 awk -f scripts/test/summary.awk "$outcomes"

@@ -64,10 +64,10 @@ boot() { # number
             cp "$2/authorized_keys" /run/authorized_keys
             # Last, because what comes before may lie below it.
             mount --bind "$2/tmp" /tmp
-            # The default key exchange is slow, and the tests log in very often.
+            # The default key exchange and cipher are slow, and the tests log in and upload very often.
             exec /usr/sbin/sshd -D -e -f /dev/null -h /run/hostkey -o UsePAM=no -o PidFile=none \
                 -o AuthorizedKeysFile=/run/authorized_keys -o StrictModes=no -o MaxStartups=100 \
-                -o KexAlgorithms=curve25519-sha256 -o "Subsystem=sftp internal-sftp"
+                -o KexAlgorithms=curve25519-sha256 -o Ciphers=aes128-gcm@openssh.com -o "Subsystem=sftp internal-sftp"
         ' sh "h$i" "$home" >>"$home/log" 2>&1 </dev/null &
     echo $! >"$home/pid"
 }

@@ -5,13 +5,13 @@
 all_groups=(measured ssh kernel servers clusters exhaustive quick)
 
 # The cluster tests that need neither root nor namespaces nor other systems, and that pass on a busy machine.
-portable_clusters='test(/^(end_to_end|released|data_directories)::/)
+portable_clusters='test(/^(end_to_end|released|data_directories|support)::/) - test(released::new_results::an_explanation)
     | (test(/^refused::/) - test(a_disk_that_is_full))
     | test(tutorial::the_page_shows)'
 
 declare -A group_matches=(
-    [measured]="(binary(clusters) & test(/^(measured|tutorial|known_bugs)::/) - ($portable_clusters))
-        | (binary(integration) & test(idle_replicas))"
+    [measured]="(binary(clusters) & test(/^(measured|tutorial|known_bugs)::/) - test(an_audit_) - ($portable_clusters))
+        | (binary(integration) & test(processes::idle_replicas))"
     [ssh]='binary(clusters) & test(/^ssh::/)'
     [kernel]='(package(depbench-faults) & kind(test) - test(/^spec_/))
         | (package(depbench-faults) & test(/^net::echo::/))
@@ -25,16 +25,17 @@ declare -A group_matches=(
     [exhaustive]='kind(test) & test(/^(simulation|storage|explore)::/) & (
         test(/::(planted|space)::/) | test(duels_end) | test(a_pilot_may_die_at_any) | test(what_a_pilot_proposed_alone)
         | test(every_flipped_bit_is_refused) | test(a_missing_or_shortened_segment)
-        | test(of_five_replicas) | test(cases::three_of_five) | test(states_with_restarts_and_decisions))'
+        | test(of_five_replicas) | test(cases::three_of_five) | test(states_with_restarts_and_decisions))
+        | test(/^(windows::simulation|engine::(rates|claims))::/)'
     [quick]='all()'
 )
 
-# Groups with the same profile of .config/nextest.toml run together. The profiles run one after the other, in this order.
-all_profiles=(quick overlapped light quiet)
+# Groups with the same profile of .config/nextest.toml run together. scripts/test.sh has the order of the profiles.
 declare -A group_profile=(
     [quick]=quick
-    [clusters]=overlapped [ssh]=overlapped [exhaustive]=overlapped
+    [clusters]=overlapped [ssh]=overlapped
     [kernel]=light [servers]=light
+    [exhaustive]=background
     [measured]=quiet
 )
 

@@ -6,6 +6,10 @@ PATH="$tools/nextest/bin:$PATH:$tools/valkey/bin:$tools/nats/bin:$tools/mongodb/
 
 export DEPBENCH_TEST_RELEASES=$tools/releases
 
+# Runs a command that compiles. The compiler's allocator is about a tenth faster with huge pages. The tests do not get this
+# setting, because Redis would follow it too.
+compile() { MALLOC_CONF=thp:always,metadata_thp:always "$@"; }
+
 has() { command -v "$1" >/dev/null; }
 
 from_conda() { # folder, packages
@@ -71,7 +75,7 @@ install_for() {
     local program missing=()
     if [[ $* =~ kernel|ssh|servers|clusters|measured ]]; then
         packages+=([ip]=iproute2 [iptables]=iptables [nft]=nftables [mkfs.ext4]=e2fsprogs [setpriv]=util-linux)
-        packages+=([script]=bsdutils [python3]=python3 [ps]=procps)
+        packages+=([xz]=xz-utils [script]=bsdutils [python3]=python3 [ps]=procps)
     fi
     if [[ $* =~ ssh ]]; then
         packages+=([sshd]=openssh-server [ssh]=openssh-client [sudo]=sudo [doas]=opendoas [ansible-playbook]=ansible-core)

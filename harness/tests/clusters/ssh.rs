@@ -61,7 +61,7 @@ fn reasons(out: &Path) -> Vec<Option<String>> {
 
 #[test]
 fn a_figure_of_the_papers_on_some_of_the_machines() {
-    let Some(hosts) = Hosts::bare(5) else { return };
+    let Some(hosts) = Hosts::up(5) else { return };
     let cluster = hosts.experiment("paper", "");
     let name = format!("name={}", hosts.name("paper"));
     let mut arguments = vec![
@@ -88,7 +88,7 @@ fn a_figure_of_the_papers_on_some_of_the_machines() {
 #[test]
 fn a_whole_experiment() {
     let Some(hosts) = Hosts::bare(4) else { return };
-    let file = hosts.experiment("whole", &slow("2s"));
+    let file = hosts.experiment("whole", &slow("5s"));
     let targets = if needs_program("etcd over SSH", "etcd") {
         change(
             &file,

@@ -116,7 +116,7 @@ fn prepared_with_ansible() {
         "name: {}
 cluster: {{inventory: inventory.yml}}
 targets: [{{depfast-raft: {{}}}}]
-{LIGHT}phases: {{warmup: 0s, baseline: 1s, fault: 2s}}
+{LIGHT}phases: {{warmup: 0s, baseline: 1s, fault: 5s}}
 faults: [{{name: slow, type: {{process.pause: {{for: 100ms, period: 300ms}}}}, on: {{node: h1}}}}]
 ",
         hosts.name("prepared")

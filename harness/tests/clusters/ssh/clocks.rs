@@ -13,8 +13,8 @@ use crate::support::{Missing, skip};
 const AHEAD: [(usize, u64); 2] = [(1, 86_400), (2, 250_000)];
 
 const PAUSED: &str = "targets: [{depfast-raft: {}}]
-workload: {clients: 4, connections: 2}
-phases: {warmup: 0s, baseline: 1s, fault: 2s}
+workload: {clients: 4, connections: 2, think: 10ms}
+phases: {warmup: 0s, baseline: 1s, fault: 5s}
 faults: [{name: slow, type: {process.pause: {for: 200ms, period: 500ms}}, on: {node: h1, allow_majority: true}}]
 ";
 
@@ -81,5 +81,5 @@ fn timestamps_use_the_controllers_clock() {
         .iter()
         .map(|row| row.start.nanos() / 1_000_000_000)
         .collect();
-    assert_eq!(seconds, BTreeSet::from([0, 1, 2]), "{intervals:?}");
+    assert_eq!(seconds, BTreeSet::from_iter(0..6), "{intervals:?}");
 }

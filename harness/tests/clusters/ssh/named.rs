@@ -187,7 +187,7 @@ fn a_fault_is_on_the_disk_that_is_named() {
         ),
     );
     let fault = "faults: [{name: slow, type: {disk.throughput: {rate: 1MiB/s}}, on: {node: h1, allow_majority: true}}]\n";
-    let slow = QUIET.replace("baseline: 1s", "baseline: 1s, fault: 2s") + fault;
+    let slow = QUIET.replace("baseline: 1s", "baseline: 1s, fault: 5s") + fault;
     let run = |name: &str, fields: &str| {
         let file = hosts.experiment_with(name, fields, &slow);
         let ended = hosts.start_run(&file).end();

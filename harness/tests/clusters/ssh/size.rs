@@ -13,7 +13,7 @@ fn a_server_is_bound_to_a_core_and_to_budgets() {
     let size = format!("    cores: [{core}]\n    machine: {{cpu: 0.5cpu, disk_iops: 5000/s}}\n");
     let rest = "targets: [{depfast-raft: {}}]
 workload: {clients: 8, connections: 4}
-phases: {warmup: 0s, baseline: 2s, fault: 2s}
+phases: {warmup: 0s, baseline: 2s, fault: 5s}
 faults: [{name: slow, type: {cpu.quota: {share: 4%}}, on: {node: h1}}]
 ";
     let file = hosts.experiment("size", &format!("{size}{rest}"));
