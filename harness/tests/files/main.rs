@@ -13,6 +13,7 @@ mod engine;
 mod experiments;
 mod figures;
 mod inventories;
+mod layers;
 mod limits;
 mod links;
 mod loader_never_panics;
