@@ -73,8 +73,9 @@ if ((${#names[@]} == 0)); then
     mapfile -t names < <(cd "$recorded/cases" && grep -L '^# Irreplaceable:' -- *.yaml | sed 's/.yaml$//')
 fi
 if [[ -z ${DEPBENCH:-} ]]; then
-    DEPBENCH=$(cd "$root" && cargo build --workspace --bin depbench --message-format=json-render-diagnostics |
-        sed -n 's/.*"executable":"\([^"]*\)".*/\1/p')
+    # With a test among the targets, Cargo reuses what it has compiled for the tests.
+    DEPBENCH=$(cd "$root" && cargo build --workspace --bin depbench --test recorded --message-format=json-render-diagnostics |
+        sed -n 's/.*"executable":"\([^"]*\/depbench\)".*/\1/p')
 fi
 cp "$DEPBENCH" "$work/depbench"
 export DEPBENCH_STATE_DIR=${DEPBENCH_STATE_DIR:-/var/lib/depbench}

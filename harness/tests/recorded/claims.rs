@@ -1,9 +1,12 @@
 //! The claims of figures, which do not affect the verdict of a run.
 
+use std::path::Path;
+
+use results::RunDir;
 use results::figure::{ClaimResult, ClaimVerdict};
 use trials::run::RunVerdict;
 
-use crate::support::Run;
+use crate::support::{Records, Run};
 
 fn verdicts(run: &Run) -> Vec<ClaimVerdict> {
     let claims = &run.analysis().figures[0].claims;
@@ -37,4 +40,50 @@ fn a_group_that_waits_for_every_member_refutes_the_claim_about_quorums() {
     assert_eq!(run.verdict, RunVerdict::Pass);
     assert_eq!(verdicts(&run), [ClaimVerdict::Fails]);
     run.assert_snapshots();
+}
+
+/// No experiment can make a hypervisor withhold CPU time, so this rewrites the samples of a trial as if one had.
+fn starve(samples: &Path) {
+    let text = std::fs::read(samples).unwrap();
+    let (mut reader, mut writer) = (
+        csv::Reader::from_reader(&text[..]),
+        csv::Writer::from_path(samples).unwrap(),
+    );
+    let header = reader.headers().unwrap();
+    let column = header
+        .iter()
+        .position(|name| name == "machine_steal_ns")
+        .unwrap();
+    writer.write_record(header).unwrap();
+    for (seconds, row) in reader.records().map(Result::unwrap).enumerate() {
+        let stolen = format!("{seconds}000000000");
+        let mut fields = Vec::from_iter(&row);
+        fields[column] = &stolen;
+        writer.write_record(fields).unwrap();
+    }
+}
+
+/// One store is twice as fast as the other.
+#[test]
+fn a_claim_about_two_cells_is_undecided_if_either_was_starved() {
+    let claim =
+        "{says: It is faster., where: {target: fast}, against: {target: slow}, at_least: 1.5x}";
+    let figures = format!(
+        "[{{name: pace, panels: [{{draw: bars, series: [target]}}], published: {{source: an invented paper}}, claims: [{claim}]}}]"
+    );
+    let records = || Records::of("two-cells").with("figures", &figures);
+    assert_eq!(verdicts(&Run::of(records())), [ClaimVerdict::Better]);
+    for cell in ["fast", "slow"] {
+        let records = records();
+        for trial in RunDir::open(records.path()).unwrap().trials().unwrap() {
+            if trial.record().setup.target == cell {
+                starve(&trial.path().join("nodes.csv"));
+            }
+        }
+        assert_eq!(
+            verdicts(&Run::of(records)),
+            [ClaimVerdict::Undecided],
+            "{cell}"
+        );
+    }
 }

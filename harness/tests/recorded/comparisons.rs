@@ -48,6 +48,26 @@ fn a_faster_candidate_is_better() {
     run.assert_snapshots();
 }
 
+/// The candidate fails one request in 25 during the fault, which costs less throughput than the tolerance allows.
+#[test]
+fn a_twin_that_fails_requests_only_under_the_fault_is_worse() {
+    let run = Run::judge("twins-failing");
+    assert_eq!(run.verdict, RunVerdict::Fail);
+    assert_eq!(
+        run.analysis().comparisons[0].outcome(),
+        ComparisonOutcome::Worse
+    );
+    run.assert_snapshots();
+}
+
+/// The fault is harmless to both stores. The second takes 80 ms, which the snapshot of `ratios.csv` shows.
+#[test]
+fn two_systems_are_compared_with_each_other() {
+    let run = Run::judge("two-cells");
+    assert_eq!(run.verdict, RunVerdict::Pass);
+    run.assert_snapshots();
+}
+
 /// Compares a case with `harmless`, from which it differs only in its store and its expectations.
 fn assert_compared(case: &'static str, options: &[&str], code: i32) {
     let (before, after) = (Records::of("harmless"), Records::of(case));
@@ -82,14 +102,7 @@ fn calibrated_bounds_tell_harm_from_none() {
         (second, RunVerdict::Pass),
         (Records::of("recovers"), RunVerdict::Fail),
     ] {
-        let mut experiment: serde_json::Value =
-            serde_yaml::from_str(&records.read("experiment.yaml")).unwrap();
-        experiment["expect"] = proposed["expect"].clone();
-        std::fs::write(
-            records.path().join("experiment.yaml"),
-            experiment.to_string(),
-        )
-        .unwrap();
+        let records = records.with("expect", &proposed["expect"].to_string());
         assert_eq!(Run::of(records).verdict, truth, "{bounds}");
     }
     snapshot::assert_text(&first, "calibrate", &bounds);

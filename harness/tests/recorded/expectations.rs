@@ -4,7 +4,7 @@ use results::stats::BoundVerdict::{Inside, Outside, Undecided};
 use results::stats::Recovery;
 use trials::run::RunVerdict;
 
-use crate::support::{Run, assert_within, known_wrong};
+use crate::support::{Records, Run, assert_within, known_wrong};
 
 /// The fault changes no service time, so every ratio is 1.
 #[test]
@@ -111,4 +111,13 @@ fn fast_writes_do_not_hide_slow_reads() {
     assert_within(run.ratio(0), 0.97..1.03);
     assert_within(run.ratio(1), 2.8..3.1);
     run.assert_snapshots();
+}
+
+/// Only the reads are slow.
+#[test]
+fn a_bound_on_one_kind_of_operation_judges_only_that_kind() {
+    let expect = "[{of: p50, at_most: 1.5x, op: read}, {of: p99, at_least: 2x, op: write}]";
+    let run = Run::of(Records::of("slow-reads").with("expect", expect));
+    assert_eq!(run.bounds()[0], Outside);
+    assert_ne!(run.bounds()[1], Inside);
 }

@@ -50,3 +50,24 @@ fn lost_writes_fail_a_run_without_expectations() {
     assert_eq!(run.verdict, RunVerdict::Fail);
     run.assert_snapshots();
 }
+
+/// The store stays down in the second of three trials. It never doubles its throughput, so the documents must list both a
+/// failed and an undecided check.
+#[test]
+fn harm_in_a_single_trial_is_not_outvoted() {
+    let run = Run::judge("one-bad-trial");
+    assert_eq!(run.absences(), [Undecided]);
+    assert_eq!(run.bounds(), [Outside]);
+    run.assert_snapshots();
+    run.assert_documents();
+}
+
+/// The store exits before the fault in all three attempts at the second trial, and is sound in the three other trials.
+#[test]
+fn one_invalid_trial_leaves_a_run_undecided() {
+    let run = Run::judge("one-broken-trial");
+    assert_eq!(run.verdict, RunVerdict::Undecided);
+    assert_eq!(run.cell().valid_trials().count(), 3);
+    assert_eq!(run.cell().trials[1].record.attempts(), 3);
+    run.assert_snapshots();
+}

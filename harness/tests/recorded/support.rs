@@ -38,6 +38,15 @@ impl Records {
         fs::read_to_string(self.path().join(file)).unwrap()
     }
 
+    /// Replaces a section of the experiment, so that another question can be asked of the same measurements.
+    pub(crate) fn with(self, section: &str, yaml: &str) -> Records {
+        let mut experiment: serde_json::Value =
+            serde_yaml::from_str(&self.read("experiment.yaml")).unwrap();
+        experiment[section] = serde_yaml::from_str(yaml).unwrap();
+        fs::write(self.path().join("experiment.yaml"), experiment.to_string()).unwrap();
+        self
+    }
+
     /// Runs the program in the directory of the records, asserts its exit code, and returns its standard output.
     #[track_caller]
     pub(crate) fn depbench(&self, arguments: &[&str], code: i32) -> String {

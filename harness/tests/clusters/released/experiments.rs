@@ -138,3 +138,16 @@ fn the_schema_accepts_all_fields_and_values() {
         assert!(lost.is_empty(), "lost since {}: {lost:#?}", release.name);
     }
 }
+
+/// The schemas do not list these other spellings.
+#[test]
+fn the_capitals_of_ycsb_and_postgres_are_accepted() {
+    let lab = Lab::new("capitals");
+    lab.file(
+        "cluster: {local: {servers: 3}}
+targets: [{postgres: {}}]
+sweep: {targets.postgres.synchronous: [ANY, FIRST], workload.ycsb: [A, B, C, D, F]}
+",
+    );
+    lab.depbench(&["plan", "experiment.yaml"]).end().expect(0);
+}

@@ -4,6 +4,9 @@ use std::collections::HashMap;
 use std::fs;
 use std::path::Path;
 
+use results::Metric;
+use results::regression::RunMetrics;
+
 use super::fixtures::{Release, files, json, names, read, unpack, words};
 use super::formats::Formats;
 use crate::runs::rows;
@@ -222,4 +225,16 @@ fn windows_without_histograms_give_the_same_throughput() {
         .end()
         .expect(0)
         .says(&["holds: throughput", "0.987x [0.961, 1.014]"]);
+}
+
+/// Earlier versions stored each pair of windows as if it were a trial.
+#[test]
+fn stored_metrics_of_windows_have_one_overall_ratio() {
+    for release in Release::with_command("compare") {
+        let lab = release.unpack("results");
+        let stored = RunMetrics::read(&lab.path().join("runs/paired/metrics.json")).unwrap();
+        let mut metrics = stored.cells[0].metrics.iter();
+        let ratio = metrics.find(|metric| metric.relative && metric.of == Metric::Throughput);
+        assert!(ratio.unwrap().windows.is_some(), "{}", release.name);
+    }
 }

@@ -28,7 +28,16 @@ parser.add_argument("--every", type=int, default=1, help="the illness hits only 
 parser.add_argument("--only", choices=["GET", "SET"], help="the illness hits only this command")
 parser.add_argument("--after", type=float, default=0, help="the seconds for which a fault must last to make the store ill")
 parser.add_argument("--for-good", action="store_true", help="the store never recovers")
+parser.add_argument("--exits", type=float, help="the seconds after the first request at which the process ends without a fault")
+parser.add_argument("--starts", help="the flaws exist only in these starts of the store, such as 2,3")
+parser.add_argument("--counter", help="the file in which the starts are counted")
 options = parser.parse_args()
+
+if options.starts:
+    with open(options.counter, "ab") as counter:
+        counter.write(b".")
+        if str(counter.tell()) not in options.starts.split(","):
+            options = parser.parse_args([options.address])
 
 values = {}
 requests = itertools.count()
@@ -54,6 +63,8 @@ def is_ill():
 async def answer(command, key=None, value=None, *_):
     if command not in ("GET", "SET"):
         return b"+OK\r\n"
+    if options.exits:
+        asyncio.get_running_loop().call_later(options.exits, os._exit, 1)
     is_hit = is_ill() and options.only in (None, command) and next(requests) % options.every == 0
     if is_hit and options.crashes:
         print("panic: <b>no pilot", file=sys.stderr, flush=True)

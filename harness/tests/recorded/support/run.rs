@@ -6,6 +6,14 @@ use trials::run::{RunReport, RunVerdict};
 
 use super::{Records, snapshot};
 
+const TABLES: [&str; 5] = [
+    "summary.csv",
+    "estimates.csv",
+    "ratios.csv",
+    "tolerance.csv",
+    "crashes.csv",
+];
+
 pub(crate) struct Run {
     pub(crate) records: Records,
     pub(crate) verdict: RunVerdict,
@@ -66,11 +74,16 @@ impl Run {
         symptoms.iter().map(|symptom| symptom.name).collect()
     }
 
-    /// Compares the text for the terminal and `verdict.json` with their snapshots.
+    /// Compares the text for the terminal, `verdict.json` and the tables of the cells with their snapshots.
     pub(crate) fn assert_snapshots(&self) {
         let text = self.report.text_within(snapshot::COLUMNS);
         snapshot::assert_text(&self.records, "terminal", &text);
         snapshot::assert_files(&self.records, &["verdict.json"]);
+        let path = self.records.path();
+        results::write_tables(&RunDir::open(path).unwrap(), self.analysis()).unwrap();
+        let tables = TABLES.iter().filter(|name| path.join(name).exists());
+        let tables = tables.map(|name| format!("# {name}\n{}", self.records.read(name)));
+        snapshot::assert_text(&self.records, "tables", &String::from_iter(tables));
     }
 
     /// Runs the whole of `depbench report`, and compares the documents that it writes with their snapshots.

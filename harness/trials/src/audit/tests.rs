@@ -240,6 +240,12 @@ fn a_short_audit_confirms_an_outage_and_lists_what_it_missed() {
     let accepted: Accepted = read_document("x", Accepted::file_of(&audit).into()).unwrap();
     accepted.apply(&mut audit);
     assert_eq!(audit.verdict(), BoundVerdict::Undecided);
+
+    // Milder outcomes do not excuse the outage.
+    let milder = Accepted::file_of(&audit).replace("[outage]", "[slowdown, undecided]");
+    let accepted: Accepted = read_document("x", milder.into()).unwrap();
+    accepted.apply(&mut audit);
+    assert_eq!(audit.verdict(), BoundVerdict::Outside);
 }
 
 #[test]
