@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Records the runs that the tests in harness/tests/recorded judge. It needs root, Python 3, xz, etcd and an idle machine.
+# Records the runs that the tests in harness/tests/recorded judge. It needs root, Python 3, etcd and an idle machine.
 #
 # Usage: scripts/record-runs.sh [CASE...]
 #
@@ -62,9 +62,9 @@ record() {
     for file in {,run/}{experiment.yaml,environment.json,trials,searches} plan.json delays.json; do
         [[ ! -e $out/$file ]] || raw+=("$file")
     done
-    tar --create --xz --file "$out.tar.xz" --directory "$out" --sort=name --mtime=@0 --owner=0 --group=0 --numeric-owner \
+    tar --create --gzip --file "$out.tar.gz" --directory "$out" --sort=name --mtime=@0 --owner=0 --group=0 --numeric-owner \
         --exclude=logs --exclude=waits.dot "${raw[@]}"
-    cp "$out.tar.xz" "$recorded/runs/"
+    cp "$out.tar.gz" "$recorded/runs/"
     echo "$name: recorded, with exit code $status"
 }
 
@@ -97,7 +97,7 @@ wait
 
 status=0
 for name in "${names[@]}"; do
-    if [[ ! -e $work/$name.tar.xz ]]; then
+    if [[ ! -e $work/$name.tar.gz ]]; then
         echo "$name: not recorded" >&2
         status=1
     fi

@@ -75,7 +75,7 @@ install_for() {
     local program missing=()
     if [[ $* =~ kernel|ssh|servers|clusters|measured ]]; then
         packages+=([ip]=iproute2 [iptables]=iptables [nft]=nftables [mkfs.ext4]=e2fsprogs [setpriv]=util-linux)
-        packages+=([xz]=xz-utils [script]=bsdutils [python3]=python3 [ps]=procps)
+        packages+=([script]=bsdutils [python3]=python3 [ps]=procps)
     fi
     if [[ $* =~ ssh ]]; then
         packages+=([sshd]=openssh-server [ssh]=openssh-client [sudo]=sudo [doas]=opendoas [ansible-playbook]=ansible-core)

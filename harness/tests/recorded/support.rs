@@ -23,9 +23,9 @@ impl Records {
     pub(crate) fn of(case: &'static str) -> Records {
         let dir = tempfile::tempdir().unwrap();
         let package = env!("CARGO_MANIFEST_DIR");
-        let archive = format!("{package}/tests/recorded/runs/{case}.tar.xz");
+        let archive = format!("{package}/tests/recorded/runs/{case}.tar.gz");
         let mut tar = Command::new("tar");
-        tar.args(["-xmJf", &archive]).current_dir(&dir);
+        tar.args(["-xmzf", &archive]).current_dir(&dir);
         assert!(tar.status().unwrap().success(), "cannot unpack {archive}");
         Records { case, dir }
     }

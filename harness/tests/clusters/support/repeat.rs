@@ -40,7 +40,7 @@ fn assert_no_violation(folder: &Path) {
 fn a_run_that_lost_writes_is_not_repeated() {
     let run = concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/tests/recorded/runs/lost-writes.tar.xz"
+        "/tests/recorded/runs/lost-writes.tar.gz"
     );
     let lab = super::lab::Lab::new("repeat");
     assert!(
