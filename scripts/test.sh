@@ -130,7 +130,9 @@ has cargo || { echo "The tests need Rust, but cargo is not on the PATH." >&2 && 
 install_nextest
 # A version manager's wrapper can take ten times as long to start as Python itself, which the tests start hundreds of times.
 if [[ $(command -v python3) = */shims/* ]]; then
-    PATH=$(dirname "$(python3 -c 'import sys; print(sys.executable)')"):$PATH
+    interpreters=$(dirname "$(python3 -c 'import sys; print(sys.executable)')")
+    # A folder such as /usr/bin keeps its place, or it would hide other programs.
+    [[ :$PATH: = *":$interpreters:"* ]] || PATH=$interpreters:$PATH
 fi
 # A part of the workspace needs fewer features of the libraries, so Cargo would compile everything again for it.
 scope=(--workspace)
