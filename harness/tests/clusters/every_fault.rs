@@ -57,7 +57,7 @@ pub(crate) fn experiment(kinds: &[FaultType], node: &str) -> String {
             let kind = serde_json::to_string(kind).unwrap();
             let fault =
                 format!("faults: [{{name: layered, type: {kind}, on: {{node: {node}}}}}]\n");
-            (", fault: 3s", fault)
+            (", fault: 5s", fault)
         }
         None => ("", String::new()),
     };
