@@ -9,6 +9,7 @@ use crate::databases::{assert_history, assert_linearizable};
 use crate::described::{check, committed};
 use crate::support::lab::Lab;
 use crate::support::needs_program;
+use crate::support::store::install_store;
 
 const SHORT: &str = "phases: {warmup: 1s, baseline: 2s}";
 const OPEN: &str = "mode: {open: {rate: 60/s}}";
@@ -71,11 +72,7 @@ fn follows_redirects_and_reads_every_body_framing() {
     let lab = Lab::new("web");
     let folder = lab.path().join("it's $a folder");
     fs::create_dir(&folder).unwrap();
-    fs::write(
-        folder.join("store.py"),
-        include_str!("drivers/web_store.py"),
-    )
-    .unwrap();
+    install_store(&folder);
     let targets = r#"targets:
   - command:
       name: web
@@ -88,7 +85,7 @@ fn follows_redirects_and_reads_every_body_framing() {
       lists: {all: {each: "{address}", between: " "}}
       folder: it's $a folder
       user: nobody
-      start: [sh, -c, "test $(id -u) != 0 && exec python3 {folder}/store.py {address} {all}"]"#;
+      start: [sh, -c, "test $(id -u) != 0 && exec python3 {folder}/store.py {address} {all} --http --redirects --all-endings"]"#;
     assert_eq!(
         load(&lab, targets, CLOSED, SHORT),
         [ErrorKind::Redirect].into()

@@ -10,6 +10,7 @@ use crate::described::check;
 use crate::support::lab::Lab;
 use crate::support::needs_program;
 use crate::support::program::Ended;
+use crate::support::store::{describe_store, install_store};
 
 const HTTP: &str = r#"driver: http
       http:
@@ -18,32 +19,21 @@ const HTTP: &str = r#"driver: http
 
 fn lab(test: &str) -> Option<Lab> {
     let lab = needs_program(test, "python3").then(|| Lab::new(test))?;
-    fs::write(
-        lab.path().join("store.py"),
-        include_str!("evidence/store.py"),
-    )
-    .unwrap();
+    install_store(lab.path());
     Some(lab)
 }
 
-fn store(servers: u32, flaw: &str) -> String {
-    format!(
-        r#"cluster: {{local: {{servers: {servers}, budget: none, pin: none, disk: shared}}}}
-targets:
-  - command:
-      name: own
-      {HTTP}
+fn store(servers: u32, switches: &str) -> String {
+    let fields = format!(
+        r#"{HTTP}
       port: 8080
-      durability: fsync
       endpoints: leader
-      env: {{FLAW: {flaw}}}
-      lists: {{others: {{each: "{{address}}", of: others}}}}
-      start: [python3, "{{folder}}/store.py", "{{address}}", "{{folder}}", "{{others}}"]
-      leader: {{command: [sh, -c, "test {{name}} = s1 -o -e {{folder}}/deposed; echo $?"], is: "0"}}
-workload: {{clients: 2, write: 50%, value: 100B, think: 20ms}}
-phases: {{warmup: 0s, baseline: 3s}}
-"#
-    )
+      leader: {{command: [sh, -c, "test {{name}} = s1 -o -e {{folder}}/deposed; echo $?"], is: "0"}}"#
+    );
+    describe_store(servers, "fsync", &fields, &format!("--http, {switches}"))
+        + "workload: {clients: 2, write: 50%, value: 100B, think: 20ms}
+phases: {warmup: 0s, baseline: 3s}
+"
 }
 
 fn run(lab: &Lab, body: &str, changes: &[&str]) -> Ended {
@@ -56,7 +46,7 @@ fn run(lab: &Lab, body: &str, changes: &[&str]) -> Ended {
 #[test]
 fn a_wrong_read_path_matters_only_to_a_load_with_reads() {
     let Some(lab) = lab("readpath") else { return };
-    let body = store(1, "none").replace("GET, path: \"", "GET, path: \"/other");
+    let body = store(1, "").replace("GET, path: \"", "GET, path: \"/other");
     run(&lab, &body, &[])
         .expect(2)
         .says(&["a write to own cannot be read back", "found nothing"]);
@@ -69,9 +59,9 @@ fn a_wrong_read_path_matters_only_to_a_load_with_reads() {
 fn check_quotes_what_was_read_and_allows_for_late_reads() {
     let Some(lab) = lab("quotes") else { return };
     for (flaw, code, words) in [
-        ("compresses", 4, r#"returned "\x1f\x8b"#),
-        ("cuts", 4, "a value of 100 B was read back as"),
-        ("lags", 0, "a write can be read back: "),
+        ("--keeps=compressed", 4, r#"returned "\x1f\x8b"#),
+        ("--keeps=cut", 4, "a value of 100 B was read back as"),
+        ("--keeps=late", 0, "a write can be read back: "),
     ] {
         check(&lab, &store(1, flaw), &[])
             .expect(code)
@@ -82,9 +72,9 @@ fn check_quotes_what_was_read_and_allows_for_late_reads() {
 #[test]
 fn a_light_load_on_many_keys_finds_lost_and_cut_values() {
     for (flaw, words) in [
-        ("keeps-one-key", "(written at s1, read at s1)"),
+        ("--keeps=one-key", "(written at s1, read at s1)"),
         (
-            "cuts",
+            "--keeps=cut",
             "returned 40 B for a value that was written with 100 B",
         ),
     ] {
@@ -100,7 +90,7 @@ fn a_history_without_writes_is_undecided() {
     let Some(lab) = lab("nowrites") else { return };
     run(
         &lab,
-        &store(1, "none"),
+        &store(1, ""),
         &["workload.sample_keys=4", "workload.write=0%"],
     )
     .expect(2)
@@ -117,7 +107,7 @@ fn final_reads_follow_the_clients() {
         "workload.write=100%",
         "phases.baseline=8s",
     ];
-    run(&lab, &store(2, "is-deposed"), &changes)
+    run(&lab, &store(2, "'--deposed={folder}/deposed'"), &changes)
         .expect(0)
         .says(&["s1 still said that it leads"]);
 }
@@ -125,7 +115,7 @@ fn final_reads_follow_the_clients() {
 #[test]
 fn rejects_a_group_with_one_voter() {
     let Some(lab) = lab("onevoter") else { return };
-    let body = store(3, "none");
+    let body = store(3, "");
     run(&lab, &body, &["targets.own.start_within=10s"])
         .expect(2)
         .says(&["own does not wait for a majority"]);
@@ -138,10 +128,10 @@ fn rejects_a_group_with_one_voter() {
 fn waits_for_followers_to_become_voters() {
     let Some(lab) = lab("voters") else { return };
     let (waiting, proven) = ("to become voters", "writes wait for a follower: s1");
-    check(&lab, &store(3, "promotes-late"), &[])
+    check(&lab, &store(3, "'--log={data}', --alone-for=200"), &[])
         .expect(0)
         .says(&[waiting, proven]);
-    check(&lab, &store(3, "replicates"), &[])
+    check(&lab, &store(3, "'--log={data}'"), &[])
         .expect(0)
         .says(&[proven])
         .never_says(&[waiting]);
@@ -152,7 +142,7 @@ fn with_adapter(lab: &Lab, script: &str) -> String {
     fs::write(lab.path().join("adapter.sh"), script).unwrap();
     let adapter =
         "driver: adapter\n      adapter: {command: [sh, '{folder}/adapter.sh', '{folder}']}";
-    store(1, "none")
+    store(1, "")
         .replace(HTTP, adapter)
         .replace("clients: 2, write: 50%", "clients: 1, timeout: 1s")
 }

@@ -11,6 +11,7 @@ use results::WaitGraph;
 use crate::support::lab::{LIGHT, Lab};
 use crate::support::needs_program;
 use crate::support::program::Program;
+use crate::support::store::{REDIS, describe_store, install_store};
 
 const CLUSTER: &str = "cluster: {local: {servers: 3, budget: none, pin: none, disk: shared}}\n";
 
@@ -29,27 +30,15 @@ fn explain(lab: &Lab, body: &str) -> Program {
 }
 
 fn with_store(test: &str) -> Option<Lab> {
-    Lab::as_root(test).filter(|_| needs_program(test, "python3"))
+    let lab = Lab::as_root(test).filter(|_| needs_program(test, "python3"))?;
+    install_store(lab.path());
+    Some(lab)
 }
 
-fn store(env: &str) -> String {
-    format!(
-        r#"{CLUSTER}targets:
-  - command:
-      name: planted
-      driver: redis
-      port: 7000
-      durability: fsync
-      lists: {{others: {{each: "{{address}}", between: ",", of: others}}}}
-      env: {{{env}}}
-      leader: {{text: "{{name}}", is: s1}}
-      group: {{text: any}}
-      version: [echo, "<b>1"]
-      files: {{store.py: {:?}}}
-      start: [python3, "{{data}}/store.py", "{{address}}", "{{index}}", "{{others}}", "{{data}}"]
-"#,
-        include_str!("explain/store.py")
-    )
+fn store(switches: &str) -> String {
+    let fields = format!("{REDIS}\n      version: [echo, '<b>1']");
+    let switches = format!("'--log={{data}}', {switches}");
+    describe_store(3, "fsync", &fields, &switches)
 }
 
 #[test]
@@ -87,7 +76,7 @@ fn reports_a_fixed_standby_and_a_false_durability_claim() {
     let Some(lab) = with_store("whyflaws") else {
         return;
     };
-    let ended = explain(&lab, &store("WAIT: last, ROUNDS: '2', SYNC: leader")).end();
+    let ended = explain(&lab, &store("--waits-for=last, --rounds=2, --sync=leader")).end();
     ended.expect(1).says(&[
         "round trips to the follower s3",
         "<- one slow member",
@@ -117,10 +106,10 @@ phases: {warmup: 0s, baseline: 2s, fault: 5s}
 faults: [{name: far, type: {net.delay: {delay: 100ms}}, on: {node: s3}}]
 expect: [{never: needless-election}]
 cases:
-  - {labels: {term: steady}, set: {targets.planted.term: {command: [echo, "7"]}}}
-  - {labels: {term: rising}, set: {targets.planted.term: {command: [date, "+%s"]}}}
+  - {labels: {term: steady}, set: {targets.own.term: {command: [echo, "7"]}}}
+  - {labels: {term: rising}, set: {targets.own.term: {command: [date, "+%s"]}}}
 "#;
-    let ended = lab.run_valid(&(store("WAIT: majority, ROUNDS: '1', SYNC: all") + experiment));
+    let ended = lab.run_valid(&(store("--sync=all") + experiment));
     ended
         .expect(1)
         .says(&["term=rising  BROKEN", "term=steady  holds"]);
@@ -134,11 +123,8 @@ fn flushes_outside_the_data_directory_are_unknown() {
     };
     // The folder for temporary files may be in memory.
     let elsewhere = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-    let env = format!(
-        "WAIT: majority, ROUNDS: '1', SYNC: elsewhere, ELSEWHERE: {:?}",
-        elsewhere.path()
-    );
-    let ended = explain(&lab, &store(&env)).end();
+    let switches = format!("--sync=all, --log, {:?}", elsewhere.path());
+    let ended = explain(&lab, &store(&switches)).end();
     ended
         .expect(2)
         .says(&[
@@ -152,7 +138,7 @@ fn flushes_outside_the_data_directory_are_unknown() {
 
 /// A store of one member, which takes only a few seconds to explain.
 fn single_store(sync: &str) -> String {
-    store(&format!("WAIT: all, ROUNDS: '1', SYNC: {sync}")).replace("servers: 3", "servers: 1")
+    store(&format!("--sync={sync}")).replace("servers: 3", "servers: 1")
 }
 
 /// Keeps the machine's disk in use until the result is dropped.
@@ -224,7 +210,7 @@ fn an_interruption_undoes_everything() {
     let Some(lab) = with_store("whystop") else {
         return;
     };
-    let mut running = explain(&lab, &store("WAIT: all, ROUNDS: '1', SYNC: all"));
+    let mut running = explain(&lab, &store("--waits-for=all, --sync=all"));
     running.until("adding delays", 1);
     running.interrupt().expect(130);
     lab.assert_clean();

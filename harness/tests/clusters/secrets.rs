@@ -5,6 +5,7 @@ use std::path::Path;
 
 use crate::support::lab::Lab;
 use crate::support::program::{Ended, Program};
+use crate::support::store::install_store;
 use crate::support::{PROGRAM, needs_program};
 
 const EXPERIMENT: &str = r#"cluster: {local: {servers: 1, budget: none, pin: none, disk: shared}}
@@ -24,7 +25,7 @@ targets:
       durability: unknown
       env: {DB_PASSWORD: HUSH-replaced, PIN_PASSWORD: "1", PYTHON: python3}
       files: {conf: "{secret:license}"}
-      start: [sh, -c, "exec ${PYTHON} {folder}/store.py {address} {port} {data}/conf {secret:odd} --token=HUSH-argument a://me:HUSH-url@b"]
+      start: [sh, -c, "exec ${PYTHON} {folder}/store.py {address} --http --sealed {data}/conf {secret:odd} --token=HUSH-argument a://me:HUSH-url@b"]
       form:
         - python3
         - -c
@@ -46,11 +47,7 @@ fn lab(test: &str) -> Option<Lab> {
     needs_program(test, "python3").then(|| {
         let lab = Lab::new(test);
         lab.file(EXPERIMENT);
-        fs::write(
-            lab.path().join("store.py"),
-            include_str!("secrets/sealed_store.py"),
-        )
-        .unwrap();
+        install_store(lab.path());
         fs::write(lab.path().join("license.txt"), "HUSH-file\n").unwrap();
         lab
     })

@@ -14,6 +14,7 @@ pub mod replicas;
 mod skip;
 pub mod small_disk;
 pub mod state;
+pub mod store;
 mod wait;
 
 use std::num::NonZeroU8;

@@ -10,6 +10,7 @@ use vocab::units::Span;
 use crate::runs::stretches;
 use crate::support::lab::Lab;
 use crate::support::needs_program;
+use crate::support::store::{REDIS, describe_store, install_store};
 
 #[test]
 fn paired_windows_give_a_ratio_with_its_interval() {
@@ -120,26 +121,15 @@ fn permanent_harm_is_measured_in_whole_trials() {
         return;
     }
     let lab = Lab::new("forgood");
-    let store = include_str!("../recorded/cases/timed.py");
-    fs::write(lab.path().join("timed.py"), store).unwrap();
-    let ended = lab.run_valid(
-        r#"cluster: {local: {servers: 1, budget: none, pin: none, disk: shared}}
-targets:
-  - command:
-      name: own
-      driver: redis
-      port: 7000
-      leader: {text: "{name}", is: s1}
-      group: {text: any}
-      durability: memory
-      start: [python3, "{folder}/timed.py", "{address}", --takes=20, --adds=180, --for-good]
-workload: {clients: 32, connections: 32, mode: {open: {rate: 50/s}}}
+    install_store(lab.path());
+    let store = describe_store(1, "memory", REDIS, "--takes=20, --adds=180, --for-good");
+    let experiment = "workload: {clients: 32, connections: 32, mode: {open: {rate: 50/s}}}
 phases: {warmup: 1s, baseline: 2s, paired: {on: 500ms, off: 500ms, hold: 8s}}
 faults: [{name: hiccups, type: {process.pause: {for: 50ms, period: 200ms}}, on: {node: s1}}]
 expect: [{of: p50, at_most: 2x}, {of: errors, at_most: 5%}]
 measure: {until: decided, longest: 3m}
-"#,
-    );
+";
+    let ended = lab.run_valid(&(store + experiment));
     ended.expect(1).says(&[
         "continuing with whole trials",
         "holds: errors during fault at most 5% of the requests",

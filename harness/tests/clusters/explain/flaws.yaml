@@ -1,4 +1,4 @@
-# Each planted flaw of flawed.py, and the store without one, while a follower is short of CPU time.
+# Each planted flaw of the test store, and the store without one, while a follower is short of CPU time.
 
 name: flaws
 cluster: {local: {servers: 3, disk: shared}}
@@ -8,11 +8,11 @@ targets:
       driver: redis
       port: 7000
       durability: memory
-      lists: {others: {each: "{address}", between: ",", of: others}}
+      lists: {all: {each: "{address}", between: " "}}
       env: {FLAW: none}
       leader: {text: "{name}", is: s1}
       group: {text: any}
-      start: [./flawed.py, "{address}", "{index}", "{others}", "{data}"]
+      start: [sh, -c, "exec python3 {folder}/../../store.py {address} {all} --log={data} --flaw=$FLAW"]
 workload: {clients: 4, connections: 4}
 phases: {warmup: 1s, baseline: 3s, fault: 7s}
 faults: [{name: slow, type: {cpu.quota: {share: 4%}}, on: {node: s2}}]

@@ -7,6 +7,7 @@ use crate::support::lab::Lab;
 use crate::support::needs_program;
 use crate::support::program::Ended;
 use crate::support::repeat::{MAX_ATTEMPTS, report_repeat};
+use crate::support::store::install_store;
 
 const EXPERIMENT: &str = include_str!("../explain/flaws.yaml");
 
@@ -22,16 +23,10 @@ fn diagnose(lab: &Lab, flaw: &str, more: &str) -> (Vec<String>, Ended) {
         Some((_, rest)) => rest.starts_with(flaw),
         None => !line.starts_with("name:"),
     };
-    let store = format!(
-        "{:?}",
-        concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/tests/clusters/explain/flawed.py"
-        )
-    );
+    install_store(lab.path());
     let body = Vec::from_iter(EXPERIMENT.lines().filter(is_kept))
         .join("\n")
-        .replace("./flawed.py", &store);
+        .replace("../../store.py", "store.py");
     let ended = lab.run_valid(&format!("{body}\n{more}\n"));
     let verdict: serde_json::Value =
         serde_json::from_slice(&fs::read(lab.out().join("verdict.json")).unwrap()).unwrap();

@@ -6,8 +6,7 @@ targets:
       driver: redis
       port: 7000
       durability: fsync
-      lists: {others: {each: "{address}", between: ",", of: others}}
-      env: {WAIT: majority, ROUNDS: "1", SYNC: late}
+      lists: {all: {each: "{address}"}}
       leader: {text: "{name}", is: s1}
       group: {text: any}
-      start: [python3, "{folder}/../../clusters/explain/store.py", "{address}", "{index}", "{others}", "{data}"]
+      start: [python3, "{folder}/../../store.py", "{address}", "{all}", "--log={data}", --sync=late]

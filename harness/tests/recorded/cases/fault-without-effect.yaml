@@ -8,7 +8,7 @@ targets:
       durability: memory
       leader: {text: "{name}", is: s1}
       group: {text: any}
-      start: [python3, "{folder}/timed.py", "{address}"]
+      start: [python3, "{folder}/../../store.py", "{address}", --takes=40]
 workload: {clients: 1}
 phases: {warmup: 1s, baseline: 2s, fault: 4s}
 faults: [{name: roomy, type: {memory.limit: {bytes: 1GiB}}, on: {node: s1}}]

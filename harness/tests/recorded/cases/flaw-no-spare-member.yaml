@@ -7,11 +7,10 @@ targets:
       driver: redis
       port: 7000
       durability: memory
-      lists: {others: {each: "{address}", between: ",", of: others}}
-      env: {FLAW: no-spare-member}
+      lists: {all: {each: "{address}"}}
       leader: {text: "{name}", is: s1}
       group: {text: any}
-      start: [python3, "{folder}/../../clusters/explain/flawed.py", "{address}", "{index}", "{others}", "{data}"]
+      start: [python3, "{folder}/../../store.py", "{address}", "{all}", "--log={data}", --flaw=no-spare-member]
 workload: {clients: 4, connections: 4}
 phases: {warmup: 1s, baseline: 3s, fault: 7s}
 faults: [{name: slow, type: {cpu.quota: {share: 4%}}, on: {node: s2}}]

@@ -8,10 +8,10 @@ targets:
       durability: memory
       leader: {text: "{name}", is: s1}
       group: {text: any}
-      start: [python3, "{folder}/timed.py", "{address}"]
+      start: [python3, "{folder}/../../store.py", "{address}", --takes=40]
 workload: {clients: 8, connections: 8}
 phases: {warmup: 0s, baseline: 2s}
 compare:
-  candidate: {targets.timed.start: [python3, "{folder}/timed.py", "{address}", --takes=20]}
+  candidate: {targets.timed.start: [python3, "{folder}/../../store.py", "{address}", --takes=20]}
   twins: false
 trials: 3

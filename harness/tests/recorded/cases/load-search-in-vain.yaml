@@ -8,6 +8,6 @@ targets:
       durability: memory
       leader: {text: "{name}", is: s1}
       group: {text: any}
-      start: [python3, "{folder}/timed.py", "{address}"]
+      start: [python3, "{folder}/../../store.py", "{address}", --takes=40]
 workload: {clients: 1, find: {p99: 10ms}}
 phases: {warmup: 0s, baseline: 1s}

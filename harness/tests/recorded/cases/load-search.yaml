@@ -8,6 +8,6 @@ targets:
       durability: memory
       leader: {text: "{name}", is: s1}
       group: {text: any}
-      start: [python3, "{folder}/timed.py", "{address}", --workers=4]
+      start: [python3, "{folder}/../../store.py", "{address}", --takes=40, --workers=4]
 workload: {connections: 16, find: {max_throughput: {up_to: 16}}}
 phases: {warmup: 1s, baseline: 2s}

@@ -9,7 +9,6 @@ targets:
         read: {method: GET, path: "/{key}"}
       port: 8080
       durability: memory
-      env: {FLAW: keeps-one-key}
-      start: [python3, "{folder}/../../clusters/evidence/store.py", "{address}", "{data}"]
+      start: [python3, "{folder}/../../store.py", "{address}", --http, --keeps=one-key]
 workload: {clients: 2, write: 50%, value: 100B, think: 20ms, sample_keys: 4}
 phases: {warmup: 0s, baseline: 3s}

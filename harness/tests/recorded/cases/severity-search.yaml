@@ -8,7 +8,7 @@ targets:
       durability: memory
       leader: {text: "{name}", is: s1}
       group: {text: any}
-      start: [python3, "{folder}/timed.py", "{address}"]
+      start: [python3, "{folder}/../../store.py", "{address}", --takes=40]
 workload: {clients: 8, connections: 8}
 phases: {warmup: 0s, baseline: 2s, fault: 3s}
 faults: [{name: far, type: {net.delay: {delay: 100ms}}, find: {from: {net.delay: {delay: 2ms}}}, on: {node: s1}}]

@@ -6,11 +6,10 @@ targets:
       driver: redis
       port: 7000
       durability: memory
-      lists: {others: {each: "{address}", between: ",", of: others}}
-      env: {WAIT: majority, ROUNDS: "1", SYNC: none}
+      lists: {all: {each: "{address}"}}
       leader: {text: "{name}", is: s1}
       group: {text: any}
-      start: [python3, "{folder}/../../clusters/explain/store.py", "{address}", "{index}", "{others}", "{data}"]
+      start: [python3, "{folder}/../../store.py", "{address}", "{all}", "--log={data}"]
 workload: {clients: 2, think: 20ms}
 phases: {warmup: 0s, baseline: 2s, fault: 5s}
 faults: [{name: far, type: {net.delay: {delay: 100ms}}, on: {node: s3}}]

@@ -8,7 +8,7 @@ targets:
       durability: memory
       leader: {text: "{name}", is: s1}
       group: {text: any}
-      start: [python3, "{folder}/timed.py", "{address}"]
+      start: [python3, "{folder}/../../store.py", "{address}", --takes=40]
 workload: {clients: 8, connections: 8}
 phases: {warmup: 0s, baseline: 2s}
 compare: {}

@@ -8,10 +8,10 @@ targets:
       durability: memory
       leader: {text: "{name}", is: s1}
       group: {text: any}
-      start: [python3, "{folder}/timed.py", "{address}"]
+      start: [python3, "{folder}/../../store.py", "{address}", --takes=40]
 workload: {clients: 8, connections: 8}
 phases: {warmup: 1s, baseline: 2s, fault: 4s}
 faults: [{name: illness, type: {process.pause: {for: 1ms, period: 100ms}}, on: {node: s1}}]
 trials: 4
 compare:
-  candidate: {targets.timed.start: [python3, "{folder}/timed.py", "{address}", --fails, --every=25]}
+  candidate: {targets.timed.start: [python3, "{folder}/../../store.py", "{address}", --takes=40, --fails, --every=25]}

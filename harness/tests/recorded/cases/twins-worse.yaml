@@ -8,9 +8,9 @@ targets:
       durability: memory
       leader: {text: "{name}", is: s1}
       group: {text: any}
-      start: [python3, "{folder}/timed.py", "{address}"]
+      start: [python3, "{folder}/../../store.py", "{address}", --takes=40]
 workload: {clients: 8, connections: 8}
 phases: {warmup: 0s, baseline: 2s}
 compare:
-  candidate: {targets.timed.start: [python3, "{folder}/timed.py", "{address}", --takes=50]}
+  candidate: {targets.timed.start: [python3, "{folder}/../../store.py", "{address}", --takes=50]}
 measure: {until: decided, longest: 2m}

@@ -8,7 +8,7 @@ targets:
       durability: memory
       leader: {text: "{name}", is: s1}
       group: {text: any}
-      start: [python3, "{folder}/timed.py", "{address}"]
+      start: [python3, "{folder}/../../store.py", "{address}", --takes=40]
   - command:
       name: slow
       driver: redis
@@ -16,7 +16,7 @@ targets:
       durability: memory
       leader: {text: "{name}", is: s1}
       group: {text: any}
-      start: [python3, "{folder}/timed.py", "{address}", --takes=80]
+      start: [python3, "{folder}/../../store.py", "{address}", --takes=80]
 workload: {clients: 8, connections: 8}
 phases: {warmup: 1s, baseline: 2s, fault: 2s}
 faults: [{name: illness, type: {process.pause: {for: 1ms, period: 100ms}}, on: {node: s1}}]
