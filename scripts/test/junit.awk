@@ -15,7 +15,7 @@ function attribute(name) {
 }
 
 BEGIN { OFS = "\t" }
-/<testcase / { test = attribute("classname") " " attribute("name"); outcome = "passed" }
+/<testcase / { test = attribute("classname") " " attribute("name"); outcome = "passed"; reason = ""; quoted = 0 }
 /<(failure|error)[ >\/]/ { outcome = "failed" }
 /<skipped[ >\/]/ { outcome = "" }
 {
@@ -25,4 +25,8 @@ BEGIN { OFS = "\t" }
 }
 line ~ /^skipped: / && outcome != "failed" { outcome = ""; print "skipped", test, unescape(substr(line, 10)) }
 line ~ /^repeated: / { print "repeated", test, unescape(substr(line, 11)) }
-/<\/testcase>|<testcase .*\/>/ && outcome != "" { print outcome, test }
+# The summary quotes the first panic, because a log may keep only the end of the output.
+outcome == "failed" && quoted < 3 && (quoted || sub(/.*panicked at /, "", line)) {
+    reason = reason (quoted++ ? " " : "") substr(unescape(line), 1, 300)
+}
+/<\/testcase>|<testcase .*\/>/ && outcome != "" { print outcome, test, reason }

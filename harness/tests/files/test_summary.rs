@@ -58,3 +58,15 @@ fn only_the_kernel_excuses_a_skip_in_the_gate() {
         "{summary}"
     );
 }
+
+#[test]
+fn quotes_the_panic_of_a_failure() {
+    let (_, summary) = summarize(
+        &["<failure>thread t panicked at a.rs:7:1:\nno &quot;window&quot;\n</failure>"],
+        false,
+    );
+    assert!(
+        summary.contains("suite t0: a.rs:7:1: no \"window\""),
+        "{summary}"
+    );
+}
