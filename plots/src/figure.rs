@@ -27,6 +27,9 @@ pub(crate) use throughput::throughput;
 pub(crate) use timeline::timeline;
 pub(crate) use waits::{wait_graph, waits};
 
+use results::stats::CellAnalysis;
+use vocab::ids::Phase;
+
 use crate::scene::Scene;
 
 /// A scene with its caption.
@@ -71,4 +74,14 @@ pub(crate) fn field(value: impl Into<Option<f64>>) -> String {
         .into()
         .map(|value| ((value * 1e6).round() / 1e6).to_string())
         .unwrap_or_default()
+}
+
+/// Names a phase in a legend as the tables do.
+fn phase_name(phase: Phase, cells: &[CellAnalysis]) -> String {
+    match phase {
+        Phase::Baseline if cells.iter().any(|cell| cell.tolerance.is_some()) => {
+            results::figure::Series::NO_FAULT.to_owned()
+        }
+        _ => phase.to_string(),
+    }
 }

@@ -145,7 +145,8 @@ impl TrialFiles<'_> {
                 continue;
             };
             let data = TrialData::load(dir)?;
-            if analysis.is_valid() {
+            // Whole trials may have replaced a valid trial with windows.
+            if analysis.is_valid() && analysis.windows.is_some() == cell.tolerance.is_some() {
                 pooled.add(&data, analysis);
                 relative.add(&data, analysis);
             }

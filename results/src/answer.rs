@@ -10,9 +10,11 @@ mod losses;
 mod markdown;
 mod names;
 mod overview;
+mod reasons;
 mod terminal;
 mod turns;
-mod verdict;
+
+use verdict::{Analysis, Assertion, BoundVerdict, CellAnalysis, Search};
 
 pub use caveats::Caveats;
 pub use change::Change;
@@ -21,12 +23,8 @@ pub use names::field_names;
 pub use overview::Overview;
 pub(crate) use terminal::wrapped;
 
-pub(crate) use finding::worst_first;
-
-use crate::Assertion;
-use crate::analysis::Analysis;
-use crate::search::Search;
-use crate::stats::{BoundVerdict, Starvation};
+pub use caveats::cell::{caveats, outages, repetitions, unreported};
+pub(crate) use finding::rank;
 
 /// The answer of a run. All its texts are whole sentences, and may quote what the user has written.
 #[derive(Debug, Clone, PartialEq)]
@@ -85,8 +83,8 @@ impl Answer {
             overall.push("No trial was started.".to_owned());
         }
         let findings = finding::of_all(analysis);
-        let mut reasons = verdict::reasons(analysis, &assertions, &names, &findings);
-        reasons.extend(Starvation::summary(&analysis.cells));
+        let mut reasons = reasons::of_run(analysis, &assertions, &names, &findings);
+        reasons.extend(CellAnalysis::starvation(&analysis.cells));
         Answer {
             verdict: Assertion::overall(&assertions),
             reasons,

@@ -3,13 +3,12 @@
 mod overview;
 mod words;
 
+use evidence::Cause;
+use records::string_enum;
 use serde::{Deserialize, Serialize};
+use sheet::Sheet;
+use verdict::{Assertion, BoundVerdict};
 use vocab::ids::TrialId;
-
-use crate::Assertion;
-use crate::record::string_enum;
-use crate::sheet::Sheet;
-use crate::stats::{BoundVerdict, Cause};
 
 pub use overview::Overview;
 pub use words::FindingGroup;

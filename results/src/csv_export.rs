@@ -4,19 +4,16 @@
 mod estimates;
 mod locality;
 
-use vocab::units::Span;
-
-use crate::analysis::Analysis;
-use crate::columns::{Columns, milliseconds, number, or_empty};
-use crate::disk::{RunDir, write_atomically};
-use crate::error::ResultsError;
-use crate::metric::Metric;
-use crate::record::Parameters;
-use crate::sheet::Sheet;
-use crate::stats::{
-    CellAnalysis, CellPhase, Crashes, Effects, MedianRange, PairedRatios, PhaseSummary, Quantiles,
-    Ratio, Recovery, TrialAnalysis, WindowPair,
+use evidence::{
+    CellPhase, Crashes, Effects, Metric, PairedRatios, PhaseSummary, Quantiles, Ratio, Recovery,
+    TrialAnalysis, WindowPair,
 };
+use records::{Parameters, ResultsError, RunDir, write_atomically};
+use sheet::{Columns, Sheet, milliseconds, number, or_empty};
+use verdict::{Analysis, CellAnalysis};
+use vocab::ids::Phase;
+use vocab::numbers::MedianRange;
+use vocab::units::Span;
 
 /// Writes `trials.csv` (one line for each trial, phase and kind of operation), `effects.csv` (one for each trial) and
 /// `summary.csv` (one for each cell, phase and kind of operation, over the valid trials). Paired windows also give
@@ -61,7 +58,7 @@ fn write<R>(
 
 /// The columns that say which trial a line is about.
 fn trial_columns<'a, T>() -> Columns<(&'a TrialAnalysis, T)> {
-    Columns::<(&TrialAnalysis, T)>::new()
+    Columns::<(&TrialAnalysis, T)>::default()
         .with("cell", |(trial, _)| trial.record.setup.id.cell.to_string())
         .with("target", |(trial, _)| trial.record.setup.target.clone())
         .with("parameters", |(trial, _)| {
@@ -74,7 +71,7 @@ fn trial_columns<'a, T>() -> Columns<(&'a TrialAnalysis, T)> {
 
 /// The columns that say which cell a line is about.
 fn cell_columns<'a, T>() -> Columns<(&'a CellAnalysis, T)> {
-    Columns::<(&CellAnalysis, T)>::new()
+    Columns::<(&CellAnalysis, T)>::default()
         .with("cell", |(cell, _)| cell.id.to_string())
         .with("target", |(cell, _)| cell.target.clone())
         .with("parameters", |(cell, _)| json(&cell.parameters))
@@ -193,6 +190,12 @@ fn crashed_trials(cell: &CellAnalysis) -> String {
         .to_string()
 }
 
+/// The ratio of paired windows is not one to the baseline, and stands in `tolerance.csv`.
+fn to_baseline(&(cell, summary): &(&CellAnalysis, &CellPhase), metric: &Metric) -> Option<Ratio> {
+    let ratio = cell.comparison(summary.phase).ratio(metric, summary.ops);
+    ratio.filter(|_| cell.windows_in(summary.phase).is_none())
+}
+
 fn summary_columns<'a>() -> Columns<(&'a CellAnalysis, &'a CellPhase)> {
     cell_columns::<&CellPhase>()
         .with("phase", |(_, summary)| summary.phase.to_string())
@@ -209,33 +212,35 @@ fn summary_columns<'a>() -> Columns<(&'a CellAnalysis, &'a CellPhase)> {
         .with_range("p50_ms", 3, |(_, summary)| Some(summary.latency?.p50))
         .with_range("p99_ms", 3, |(_, summary)| Some(summary.latency?.p99))
         .with_range("p99.9_ms", 3, |(_, summary)| Some(summary.latency?.p999))
-        .with_ratio("rps_ratio", |(_, summary)| summary.rps_ratio)
-        .with_ratio("p50_ratio", |(_, summary)| summary.p50_ratio)
-        .with_ratio("p99_ratio", |(_, summary)| summary.p99_ratio)
+        .with_ratio("rps_ratio", |row| to_baseline(row, &Metric::Throughput))
+        .with_ratio("p50_ratio", |row| to_baseline(row, &Metric::P50))
+        .with_ratio("p99_ratio", |row| to_baseline(row, &Metric::P99))
         .with("dropped", |(_, summary)| or_empty(summary.dropped))
         .with_range("p50_all_ms", 3, |(_, summary)| Some(summary.of_all?.p50))
         .with_range("p99_all_ms", 3, |(_, summary)| Some(summary.of_all?.p99))
-        .with_ends("rps_ratio", |(_, summary)| summary.rps_ratio)
-        .with_ends("p99_ratio", |(_, summary)| summary.p99_ratio)
-        .with("rps_not_compared", |(_, summary)| {
-            not_compared(summary.rps_ratio)
+        .with_ends("rps_ratio", |row| to_baseline(row, &Metric::Throughput))
+        .with_ends("p99_ratio", |row| to_baseline(row, &Metric::P99))
+        .with("rps_not_compared", |row| {
+            not_compared(to_baseline(row, &Metric::Throughput))
         })
-        .with("p99_not_compared", |(_, summary)| {
-            not_compared(summary.p99_ratio)
+        .with("p99_not_compared", |row| {
+            not_compared(to_baseline(row, &Metric::P99))
         })
         .with_range("p99_median_ms", 3, |(_, summary)| {
             Some(summary.tail?.median)
         })
-        .with_ratio("p99_median_ratio", |(_, summary)| summary.tail_ratio.median)
+        .with_ratio("p99_median_ratio", |row| {
+            to_baseline(row, &Metric::P99Median)
+        })
         .with_range("p99_p95_ms", 3, |(_, summary)| Some(summary.tail?.p95))
-        .with_ratio("p99_p95_ratio", |(_, summary)| summary.tail_ratio.p95)
+        .with_ratio("p99_p95_ratio", |row| to_baseline(row, &Metric::P99P95))
         .with_range("p99_time_weighted_ms", 3, |(_, summary)| {
             Some(summary.tail?.time_weighted)
         })
-        .with_ratio("p99_time_weighted_ratio", |(_, summary)| {
-            summary.tail_ratio.time_weighted
+        .with_ratio("p99_time_weighted_ratio", |row| {
+            to_baseline(row, &Metric::P99TimeWeighted)
         })
-        .with_ratio("mean_ratio", |(_, summary)| summary.mean_ratio)
+        .with_ratio("mean_ratio", |row| to_baseline(row, &Metric::Mean))
         .with("crashed_trials", |(cell, _)| crashed_trials(cell))
 }
 
@@ -277,9 +282,22 @@ fn tolerance_columns<'a>() -> Columns<(&'a CellAnalysis, &'a PairedRatios)> {
             not_compared(of.ratio(&Metric::P99))
         })
         .with("crashed_trials", |(cell, _)| crashed_trials(cell))
+        .with_range("free_rps", 1, |(cell, _)| {
+            Some(cell.compared(Phase::Baseline)?.rps)
+        })
+        .with_range("fault_rps", 1, |(cell, _)| {
+            Some(cell.compared(Phase::Fault)?.rps)
+        })
+        .with_range("free_p99_all_ms", 3, |(cell, _)| {
+            Some(cell.compared(Phase::Baseline)?.of_all?.p99)
+        })
+        .with_range("fault_p99_all_ms", 3, |(cell, _)| {
+            Some(cell.compared(Phase::Fault)?.of_all?.p99)
+        })
 }
 
-impl<R> Columns<R> {
+/// Columns that come in groups.
+trait ColumnGroups<R>: Into<Columns<R>> {
     /// Adds three columns with the median, minimum and maximum over the trials.
     fn with_range(
         self,
@@ -289,11 +307,12 @@ impl<R> Columns<R> {
     ) -> Columns<R> {
         let part =
             move |row: &R, pick: fn(MedianRange) -> f64| number(range(row).map(pick), decimals);
-        self.with(format!("{name}_median"), move |row| {
-            part(row, |of| of.median)
-        })
-        .with(format!("{name}_min"), move |row| part(row, |of| of.min))
-        .with(format!("{name}_max"), move |row| part(row, |of| of.max))
+        self.into()
+            .with(format!("{name}_median"), move |row| {
+                part(row, |of| of.median)
+            })
+            .with(format!("{name}_min"), move |row| part(row, |of| of.min))
+            .with(format!("{name}_max"), move |row| part(row, |of| of.max))
     }
 
     /// Adds three columns with the estimate of a ratio and the ends of its interval.
@@ -304,7 +323,8 @@ impl<R> Columns<R> {
     ) -> Columns<R> {
         let part =
             move |row: &R, pick: fn(Ratio) -> Option<f64>| number(ratio(row).and_then(pick), 4);
-        self.with(name, move |row| part(row, |of| Some(of.estimate)))
+        self.into()
+            .with(name, move |row| part(row, |of| Some(of.estimate)))
             .with(format!("{name}_low"), move |row| {
                 part(row, |of| Some(of.interval?.0))
             })
@@ -320,7 +340,8 @@ impl<R> Columns<R> {
         ratio: impl Fn(&R) -> Option<Ratio> + Copy + Send + Sync + 'static,
     ) -> Columns<R> {
         let part = move |row: &R, pick: fn(Ratio) -> f64| number(ratio(row).map(pick), 4);
-        self.with(format!("{name}_min"), move |row| part(row, |of| of.range.0))
+        self.into()
+            .with(format!("{name}_min"), move |row| part(row, |of| of.range.0))
             .with(format!("{name}_max"), move |row| part(row, |of| of.range.1))
     }
 }
@@ -353,3 +374,5 @@ fn seconds(span: Span) -> String {
 fn not_compared(ratio: Option<Ratio>) -> String {
     or_empty(ratio.map(|ratio| ratio.not_compared))
 }
+
+impl<R> ColumnGroups<R> for Columns<R> {}

@@ -13,6 +13,7 @@ mod words;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use records::{OpKind, WaitEdge, WaitGraph, WaitNode};
 use serde::Serialize;
 use vocab::ids::{NodeName, Role};
 
@@ -21,8 +22,7 @@ pub use inference::{Inference, Quorum};
 pub use suspicion::{Support, Suspicion};
 pub use words::{DurabilityCheck, Statement};
 
-use crate::record::string_enum;
-use crate::{OpKind, WaitEdge, WaitGraph, WaitNode};
+use records::string_enum;
 
 /// A set of members.
 pub type Members = BTreeSet<NodeName>;

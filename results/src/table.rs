@@ -1,16 +1,18 @@
 //! The numbers of a run as a table of plain text.
 
 use std::fmt::Write as _;
-use std::time::Duration;
 
+use evidence::{CellPhase, Metric};
+use sheet::Sheet;
+use verdict::figure::Series;
+use verdict::{Analysis, CellAnalysis};
 use vocab::ids::Phase;
-pub use vocab::numbers::significant;
+use vocab::numbers::MedianRange;
 
-use crate::analysis::Analysis;
-use crate::answer::worst_first;
-use crate::metric::Metric;
-use crate::sheet::Sheet;
-use crate::stats::{CellAnalysis, CellPhase, MedianRange, PairedRatios, Ratio};
+use crate::answer::{outages, rank, repetitions};
+
+pub use sheet::thousands;
+pub use vocab::numbers::significant;
 
 /// More cells than these would flood a terminal.
 const MAX_CELLS: usize = 40;
@@ -32,14 +34,8 @@ pub fn sheet(analysis: &Analysis) -> Sheet {
         if let Some(crashes) = cell.crashes() {
             sheet.push([cell.id.to_string(), crashes.to_string()]);
         }
-        shown_phases(cell).for_each(|phase| sheet.push(phase_row(cell.id.to_string(), phase)));
-        if let Some(windows) = &cell.tolerance {
-            let mut row: [String; 7] = Default::default();
-            row[0] = cell.id.to_string();
-            row[1] = format!("{} pairs of windows", windows.pairs);
-            let ratio = cell.ratio(&Metric::Throughput, Phase::Fault);
-            row[6] = ratio.map(show_ratio).unwrap_or_default();
-            sheet.push(row);
+        for row in rows(cell) {
+            sheet.push(phase_row(cell.id.to_string(), cell, row));
         }
     }
     sheet
@@ -51,7 +47,7 @@ pub fn sheet(analysis: &Analysis) -> Sheet {
 pub fn text(analysis: &Analysis) -> String {
     let mut cells: Vec<&CellAnalysis> = analysis.cells.iter().collect();
     if cells.len() > MAX_CELLS {
-        cells.sort_by(|a, b| worst_first(a, b));
+        cells.sort_by_cached_key(|cell| rank(cell));
         cells.truncate(MAX_CELLS);
     }
     let mut lines = vec![TableRow::Row(HEAD.map(str::to_owned))];
@@ -59,18 +55,25 @@ pub fn text(analysis: &Analysis) -> String {
         let id = &cell.id;
         let crashes = cell.crashes().map(|crashes| crashes.with_last_words());
         lines.extend(crashes.map(|crashes| TableRow::Text(format!("{id}  {crashes}"))));
-        let outages = cell.outages().into_iter();
+        let outages = outages(cell).into_iter();
         lines.extend(outages.map(|outage| TableRow::Text(format!("{id}  {outage}"))));
         let mut name = id.to_string();
-        for phase in shown_phases(cell) {
+        for row in rows(cell) {
             // Only the first line has the name.
-            lines.push(TableRow::Row(phase_row(std::mem::take(&mut name), phase)));
+            lines.push(TableRow::Row(phase_row(
+                std::mem::take(&mut name),
+                cell,
+                row,
+            )));
         }
-        let windows = cell.tolerance.as_ref().map(show_tolerance).into_iter();
+        let windows = cell.tolerance.iter().map(|windows| {
+let [throughput, p99] = [Metric::Throughput, Metric::P99].map(|metric| windows.ratio(&metric).map_or("-".to_owned(), |ratio| ratio.show(2)));
+format!("  windows with the faults against those without, {} pairs: throughput {throughput}, p99 {p99}", windows.pairs)
+});
         let judged = cell.expectations.iter();
         let invalid = cell.invalid_by_reason().into_iter();
         let histories = cell.doubtful_histories();
-        let repeated = cell.repetitions().into_iter();
+        let repeated = repetitions(cell).into_iter();
         let texts = windows
             .chain(judged.map(|judged| format!("{id}  {judged}")))
             .chain(cell.absences.iter().map(|judged| format!("{id}  {judged}")))
@@ -129,21 +132,38 @@ enum TableRow {
     Text(String),
 }
 
-/// Returns the phases to show. The warm-up is irrelevant, and there is room only for the total of a mixed load.
-fn shown_phases(cell: &CellAnalysis) -> impl Iterator<Item = &CellPhase> {
-    let phases = [Phase::Baseline, Phase::Fault, Phase::Recovery].into_iter();
-    phases.filter_map(|phase| cell.phase(phase))
+/// Returns the rows of a cell with their names, for the table of every format. Each ratio is to the last row above it that has none.
+pub fn rows(cell: &CellAnalysis) -> Vec<(String, &CellPhase)> {
+    let named = |phase: Phase| Some((phase.to_string(), cell.compared(phase)?));
+    let [mut reference, fault, recovery] =
+        [Phase::Baseline, Phase::Fault, Phase::Recovery].map(named);
+    let mut opening = None;
+    if let (Some((name, _)), Some(_)) = (&mut reference, &cell.tolerance) {
+        // Windows without the fault may have suffered for good, so a recovery is compared with the time before them.
+        let baseline = std::mem::replace(name, Series::NO_FAULT.to_owned());
+        opening = recovery
+            .as_ref()
+            .and(Some(baseline).zip(cell.phase(Phase::Baseline)));
+    }
+    [reference, fault, opening, recovery]
+        .into_iter()
+        .flatten()
+        .collect()
 }
 
-fn phase_row(cell: String, phase: &CellPhase) -> [String; 7] {
+fn phase_row(
+    name: String,
+    cell: &CellAnalysis,
+    (label, phase): (String, &CellPhase),
+) -> [String; 7] {
     let latency = |spread: Option<MedianRange>| match spread.map(|spread| spread.median) {
         Some(median) if median.is_finite() => format!("{} ms", significant(median)),
         Some(_) => "not served".to_owned(),
         None => UNKNOWN.to_owned(),
     };
     [
-        cell,
-        phase.phase.to_string(),
+        name,
+        label,
         format!("{}/s", thousands(phase.rps.median)),
         match (phase.of_all, phase.mean) {
             (None, Some(mean)) => format!("mean {}", latency(Some(mean))),
@@ -151,7 +171,9 @@ fn phase_row(cell: String, phase: &CellPhase) -> [String; 7] {
         },
         latency(phase.of_all.map(|all| all.p99)),
         failed(phase.errors, phase.dropped),
-        phase.rps_ratio.map(show_ratio).unwrap_or_default(),
+        cell.ratio(&Metric::Throughput, phase.phase)
+            .map(|ratio| ratio.show(2))
+            .unwrap_or_default(),
     ]
 }
 
@@ -161,20 +183,6 @@ pub fn failed(errors: Option<u64>, dropped: Option<u64>) -> String {
         || UNKNOWN.to_owned(),
         |errors| thousands((errors + dropped.unwrap_or(0)) as f64),
     )
-}
-
-fn show_tolerance(tolerance: &PairedRatios) -> String {
-    let show = |ratio: Option<Ratio>| ratio.map_or_else(|| "-".to_owned(), show_ratio);
-    format!(
-        "  windows with the faults against those without, {} pairs: throughput {}, p99 {}",
-        tolerance.pairs,
-        show(tolerance.ratio(&Metric::Throughput)),
-        show(tolerance.ratio(&Metric::P99))
-    )
-}
-
-fn show_ratio(ratio: Ratio) -> String {
-    ratio.show(2)
 }
 
 fn push_row(text: &mut String, row: &[String; 7], widths: &[usize; 7]) {
@@ -193,7 +201,11 @@ fn push_row(text: &mut String, row: &[String; 7], widths: &[usize; 7]) {
 
 fn push_notes(text: &mut String, analysis: &Analysis) {
     let cells = || analysis.cells.iter();
-    let shown = || cells().flat_map(shown_ratios);
+    let shown = || {
+        cells()
+            .flat_map(|cell| Phase::ALL.map(|phase| cell.ratio(&Metric::Throughput, phase)))
+            .flatten()
+    };
     let several = cells().any(|cell| cell.valid_trials().count() > 1);
     let mut notes = Vec::new();
     if several {
@@ -210,39 +222,5 @@ fn push_notes(text: &mut String, analysis: &Analysis) {
         for limitation in &analysis.limitations {
             writeln!(text, "note: {limitation}").expect("memory takes text");
         }
-    }
-}
-
-fn shown_ratios(cell: &CellAnalysis) -> impl Iterator<Item = Ratio> {
-    let phases = shown_phases(cell).map(|summary| summary.rps_ratio);
-    let windows = cell.tolerance.iter();
-    let windows = windows
-        .flat_map(|ratios| [Metric::Throughput, Metric::P99].map(|metric| ratios.ratio(&metric)));
-    phases.chain(windows).flatten()
-}
-
-/// A whole number with commas between thousands.
-pub fn thousands(value: f64) -> String {
-    let digits = format!("{:.0}", value.abs());
-    let mut text = String::new();
-    for (index, digit) in digits.chars().enumerate() {
-        if index > 0 && (digits.len() - index) % 3 == 0 {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    if value <= -0.5 {
-        format!("-{text}")
-    } else {
-        text
-    }
-}
-
-/// A time in whole seconds, minutes or hours.
-pub(crate) fn about(time: Duration) -> String {
-    match time.as_secs_f64() {
-        seconds if seconds < 120.0 => format!("{seconds:.0} s"),
-        seconds if seconds < 7200.0 => format!("{:.0} min", seconds / 60.0),
-        seconds => format!("{:.0} h", seconds / 3600.0),
     }
 }

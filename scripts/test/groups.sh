@@ -26,7 +26,7 @@ declare -A group_matches=(
         test(/::(planted|space)::/) | test(duels_end) | test(a_pilot_may_die_at_any) | test(what_a_pilot_proposed_alone)
         | test(every_flipped_bit_is_refused) | test(a_missing_or_shortened_segment)
         | test(of_five_replicas) | test(cases::three_of_five) | test(states_with_restarts_and_decisions))
-        | test(/^(windows::simulation|engine::(rates|claims))::/)'
+        | package(depbench-model) | test(/^(agreement|engine::(rates|claims))::/)'
     [quick]='all()'
 )
 

@@ -13,7 +13,7 @@ use workloads::Mode;
 use super::{Cell, Experiment, Setting, Spec};
 
 /// The label that tells the cells of the two sides apart.
-pub(super) const LABEL: &str = "side";
+pub(super) const LABEL: &str = results::stats::Comparison::SIDE;
 
 /// The fields of [`CompareSpec`] that hold the sides, which are also the values of the label.
 pub(super) const SIDES: [&str; 2] = ["reference", "candidate"];

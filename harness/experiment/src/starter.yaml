@@ -34,7 +34,7 @@ workload:
 # compared with those without it. For one continuous fault, write `fault: 15s` instead.
 phases:
   warmup: 3s
-  baseline: 3s
+  baseline: 10s
   paired: {on: 500ms, off: 500ms}
   recovery: 3s
 

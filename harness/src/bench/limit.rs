@@ -12,7 +12,7 @@ use std::{fmt, fs, thread};
 use clap::Args;
 use clusters::StateDir;
 use results::Latency;
-use results::figure::Metric;
+use results::Metric;
 use results::sheet::Sheet;
 use targets::Durability;
 use vocab::units::Span;

@@ -2,8 +2,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use results::regression::{MetricSamples, RunComparison, RunMetrics};
-use results::stats::BoundVerdict;
+use results::regression::{RunComparison, RunMetrics};
+use results::stats::{BoundVerdict, MetricSamples};
 use results::{Assertion, ResultsError};
 use trials::run::RunError;
 use trials::sudo::Handover;

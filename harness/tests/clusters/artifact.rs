@@ -29,7 +29,7 @@ sweep: {{targets.depfast-cpp.protocol: [raft, copilot]}}
         // Little's law: no request is missed or counted twice, and latencies have the right unit.
         let latency = TrialData::load(trial)
             .unwrap()
-            .phase_latency(Phase::Baseline);
+            .compared_latency(Phase::Baseline);
         let in_flight = latency.count() as f64 * latency.mean_ms().unwrap() / 4e3;
         assert!((6.0..9.0).contains(&in_flight), "{in_flight}");
     }

@@ -221,3 +221,14 @@ fn reuses_an_adapter_that_replies_late() {
         "{ended}"
     );
 }
+
+#[test]
+fn the_warmup_begins_when_requests_are_served() {
+    let Some(lab) = lab("coldstart") else { return };
+    run(
+        &lab,
+        &store(1, "--cold=12"),
+        &["workload.write=100%", "phases.warmup=1s"],
+    )
+    .expect(0);
+}

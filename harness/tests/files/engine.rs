@@ -5,31 +5,11 @@
 
 mod claims;
 mod executor;
-mod model;
 mod rates;
 mod strategies;
-#[expect(dead_code, reason = "it is shared with the tests of the results")]
-#[path = "../../../results/tests/integration/support/mod.rs"]
-mod support;
-
-use std::ops::Range;
-
-use ::results;
+mod system;
 use experiment::Experiment;
-
-fn setting(name: &str) -> Option<u64> {
-    Some(std::env::var(name).ok()?.parse().expect(name))
-}
-
-fn replayed_seed() -> Option<u64> {
-    setting("DEPBENCH_SEED")
-}
-
-fn seeds(default: u64) -> Range<u64> {
-    replayed_seed().map_or(0..setting("DEPBENCH_SEEDS").unwrap_or(default), |seed| {
-        seed..seed + 1
-    })
-}
+use model::{fixture as support, replayed_seed, seeds};
 
 /// The phases and the fault of an experiment with expectations. A trial takes 10 s with its start.
 const FAULT: &str = "phases: {warmup: 1s, baseline: 3s, fault: 4s}

@@ -1,6 +1,7 @@
 //! The crates keep to the layers that `ARCHITECTURE.md` shows.
 
 use std::fs;
+use std::path::Path;
 
 use crate::repository;
 
@@ -51,5 +52,51 @@ fn a_crate_uses_only_lower_folders_and_what_the_table_allows() {
                 );
             }
         }
+    }
+}
+
+/// Returns the code of a module and of those below it, without comments.
+fn code(file: &Path) -> String {
+    let own = fs::read_to_string(file).unwrap();
+    let own = own
+        .lines()
+        .filter(|line| !line.trim_start().starts_with("//"));
+    let below = fs::read_dir(file.with_extension(""))
+        .into_iter()
+        .flatten()
+        .map(|entry| entry.unwrap().path());
+    below
+        .filter(|path| path.is_file())
+        .fold(own.collect(), |all: String, path| all + &code(&path))
+}
+
+#[test]
+fn the_modules_of_the_results_form_no_circle() {
+    for folder in ["results/evidence/src", "results/verdict/src", "results/src"] {
+        let mut modules = Vec::from_iter(crate::files(folder, "rs").iter().map(|file| {
+            (
+                format!("crate::{}::", file.file_stem().unwrap().display()),
+                code(file),
+            )
+        }));
+        for (path, code) in &modules {
+            let mut paths = code.split("crate::").skip(1);
+            assert!(
+                paths.all(|rest| rest.starts_with(char::is_lowercase)),
+                "{path} must name the module of each import"
+            );
+        }
+        while let Some(lowest) = modules.iter().position(|(own, code)| {
+            modules
+                .iter()
+                .all(|(other, _)| other == own || !code.contains(other))
+        }) {
+            modules.remove(lowest);
+        }
+        let left = Vec::from_iter(modules.iter().map(|(path, _)| path));
+        assert!(
+            left.is_empty(),
+            "there is a circle among {left:?} in {folder}"
+        );
     }
 }

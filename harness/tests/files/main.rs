@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test may fail anywhere")]
 
+mod agreement;
 mod browser;
 mod candidates;
 mod changes;

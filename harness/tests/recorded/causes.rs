@@ -90,3 +90,12 @@ fn only_a_term_shows_elections_that_the_same_leader_wins() {
     assert_eq!(run.absences(), [Undecided, Inside, Outside]);
     run.assert_snapshots();
 }
+
+/// etcd needs only one follower. The slow one holds up all eight clients, so that every request queues in the generator.
+#[test]
+fn a_queue_in_the_generator_is_no_wait_for_the_slow_member() {
+    let run = Run::judge("etcd-queued-clients");
+    assert!(run.cell().diagnosis().unwrap().hurt);
+    assert!(matches!(run.causes()[..], [] | [Cause::AttachedClients]));
+    run.assert_snapshots();
+}

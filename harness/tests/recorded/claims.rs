@@ -87,3 +87,15 @@ fn a_claim_about_two_cells_is_undecided_if_either_was_starved() {
         );
     }
 }
+
+/// The candidate fails every sixth write at once, and serves the others as fast as the reference.
+#[test]
+fn a_claim_agrees_with_the_comparison_of_a_failing_candidate() {
+    let run = Run::judge("claim-on-failing-candidate");
+    assert_eq!(run.verdict, RunVerdict::Fail);
+    assert_eq!(
+        run.analysis().figures[0].verdict(),
+        results::figure::ClaimVerdict::Fails
+    );
+    run.assert_snapshots();
+}

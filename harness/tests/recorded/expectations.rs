@@ -1,10 +1,10 @@
 //! Bounds that are judged by whole trials, on a store whose requests normally take 40 ms.
 
+use results::answer::Answer;
 use results::stats::BoundVerdict::{Inside, Outside, Undecided};
-use results::stats::Recovery;
 use trials::run::RunVerdict;
 
-use crate::support::{Records, Run, assert_within, known_wrong};
+use crate::support::{Records, Run, assert_within};
 
 /// The fault changes no service time, so every ratio is 1.
 #[test]
@@ -36,15 +36,17 @@ fn half_the_throughput_breaks_a_bound_until_the_recovery() {
 /// This is the same store on an overloaded machine. It still recovers within 150 ms, and the dips after that come from the
 /// machine.
 #[test]
-fn known_wrong_a_busy_machine_is_taken_for_a_store_that_does_not_recover() {
+fn a_busy_machine_is_not_taken_for_a_store_that_does_not_recover() {
     let run = Run::judge("halved");
     assert_eq!(run.verdict, RunVerdict::Fail);
     assert_eq!(run.bounds()[..3], [Outside, Outside, Inside]);
     assert_ne!(run.bounds()[3], Outside);
     assert_eq!(run.symptoms(), []);
-    let mut recoveries = run.cell().trials.iter().map(|trial| trial.effects.recovery);
-    let blames_the_store = recoveries.any(|found| matches!(found, Recovery::NotWithin(_)));
-    known_wrong(&blames_the_store, &false);
+    assert!(
+        !Answer::of(run.analysis()).paragraphs[0]
+            .text
+            .contains("did not return to normal")
+    );
     run.assert_snapshots();
 }
 
@@ -120,4 +122,27 @@ fn a_bound_on_one_kind_of_operation_judges_only_that_kind() {
     let run = Run::of(Records::of("slow-reads").with("expect", expect));
     assert_eq!(run.bounds()[0], Outside);
     assert_ne!(run.bounds()[1], Inside);
+}
+
+/// Five trials have about 300 requests on each side, which are too few for a p99.
+#[test]
+fn a_run_keeps_the_bounds_that_were_calibrated_on_it() {
+    let records = Records::of("calibrated");
+    let proposed = records.depbench(&["calibrate", "."], 0);
+    assert!(proposed.contains("no bound for p99"), "{proposed}");
+    let run = Run::of(records.with("expect", proposed.split_once("expect:").unwrap().1));
+    assert_eq!(run.bounds(), [Inside; 2]);
+}
+
+/// The target's note says that the members were checked to be one group.
+#[test]
+fn the_words_of_a_note_do_not_choose_its_topic() {
+    let line = Answer::of(Run::judge("calibrated").analysis())
+        .caveats
+        .unwrap()
+        .line;
+    assert!(
+        line.contains("there are notes") && !line.contains("one group"),
+        "{line}"
+    );
 }

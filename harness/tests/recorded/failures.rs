@@ -71,3 +71,12 @@ fn one_invalid_trial_leaves_a_run_undecided() {
     assert_eq!(run.cell().trials[1].record.attempts(), 3);
     run.assert_snapshots();
 }
+
+/// The store holds all requests for 6 of the 7 s of the baseline. Against that, a fault that leaves 0.4 looks like a gain.
+#[test]
+fn a_baseline_that_was_mostly_an_outage_is_no_reference() {
+    let run = Run::judge("stalled-baseline");
+    assert_eq!(run.verdict, RunVerdict::Undecided);
+    assert_eq!(run.cell().invalid().len(), 3);
+    run.assert_snapshots();
+}

@@ -1,7 +1,9 @@
 //! Bounds that are judged by paired windows.
 
+use results::Metric;
 use results::stats::BoundVerdict::{Inside, Outside};
 use trials::run::RunVerdict;
+use vocab::ids::Phase;
 
 use crate::support::{Run, assert_within};
 
@@ -32,5 +34,26 @@ fn permanent_harm_is_judged_by_whole_trials() {
     assert_eq!(run.verdict, RunVerdict::Fail);
     assert_eq!(run.bounds(), [Outside, Inside]);
     assert_within(run.ratio(0), 8.5..10.2);
+    run.assert_snapshots();
+}
+
+/// The rate doubles to 400 a second after the baseline, and the fault is harmless.
+#[test]
+fn the_table_shows_the_reference_that_was_judged() {
+    let run = Run::judge("windows-rising-load");
+    for (_, row) in results::table::rows(run.cell()) {
+        assert_within(row.rps.median, 360.0..440.0);
+    }
+    run.assert_snapshots();
+}
+
+/// etcd serves every request, and a third of them 200 ms late.
+#[test]
+fn a_delay_at_a_fixed_rate_costs_no_throughput() {
+    let run = Run::judge("windows-fixed-rate");
+    let ratio = run.cell().ratio(&Metric::Throughput, Phase::Fault).unwrap();
+    let (low, high) = ratio.interval.unwrap();
+    assert_within(1.0, low..high);
+    assert_within(ratio.estimate, 0.95..1.05);
     run.assert_snapshots();
 }

@@ -1,4 +1,4 @@
-use results::figure::Metric;
+use results::Metric;
 use results::sheet::Sheet;
 use results::stats::{CellAnalysis, Ops, TrialAnalysis, TrialData};
 use results::{Analysis, Latency};
@@ -43,10 +43,10 @@ impl PooledLatency {
     /// Adds a valid trial.
     pub(crate) fn add(&mut self, trial: &TrialData, analysis: &TrialAnalysis) {
         for (pooled, (phase, _)) in self.0.iter_mut().zip(CURVES) {
-            let summary = analysis.phase(phase, Ops::All);
+            let summary = analysis.compared(phase, Ops::All);
             // Skip phases whose latency distribution was not reported.
             if let Some(summary) = summary.filter(|summary| summary.of_all.is_some()) {
-                pooled.served.merge(&trial.phase_latency(phase));
+                pooled.served.merge(&trial.compared_latency(phase));
                 pooled.not_served += summary.not_served;
             }
         }
@@ -165,10 +165,12 @@ impl PanelGrid {
         labels: &[CellLabel],
         drawn: &[LatencyDistribution],
     ) -> f64 {
-        let keys = axes
-            .curves
-            .iter()
-            .map(|(phase, stroke)| (LegendSymbol::Line(*stroke, None), phase.to_string()));
+        let keys = axes.curves.iter().map(|(phase, stroke)| {
+            (
+                LegendSymbol::Line(*stroke, None),
+                super::phase_name(*phase, cells),
+            )
+        });
         let keys: Vec<_> = keys.collect();
         let first = legend::draw(scene, LEFT, 6.0, &keys) + self.title;
         scene.data = Sheet::new(["cell", "phase", "latency_ms", "share"]);

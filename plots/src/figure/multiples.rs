@@ -1,8 +1,8 @@
 //! Small multiples: throughput over time under each fault, on the same axes.
 
-use results::Analysis;
 use results::sheet::Sheet;
 use results::stats::{CellAnalysis, Ops, TrialAnalysis, TrialData};
+use results::{Analysis, Metric};
 use vocab::ids::Phase;
 
 use super::{CellLabel, Figure, cells_shown, field, file_name, notes, per_figure};
@@ -25,7 +25,7 @@ pub(crate) struct RelativeThroughput(Vec<(u32, Vec<(f64, f64)>)>);
 impl RelativeThroughput {
     pub(crate) fn add(&mut self, trial: &TrialData, analysis: &TrialAnalysis) {
         let [Some(baseline), Some(_)] =
-            [Phase::Baseline, Phase::Fault].map(|phase| analysis.phase(phase, Ops::All))
+            [Phase::Baseline, Phase::Fault].map(|phase| analysis.compared(phase, Ops::All))
         else {
             return;
         };
@@ -152,7 +152,7 @@ fn draw_trials(
     if series.0.is_empty() {
         panel.no_numbers(scene, cell);
     }
-    if let Some(ratio) = cell.phase(Phase::Fault).and_then(|phase| phase.rps_ratio) {
+    if let Some(ratio) = cell.ratio(&Metric::Throughput, Phase::Fault) {
         scene.hint(
             Point(panel.left, panel.top),
             Point(panel.right, panel.bottom),

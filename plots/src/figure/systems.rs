@@ -3,7 +3,7 @@
 use results::sheet::Sheet;
 use results::stats::{CellAnalysis, Crashes, MedianRange, PhaseSummary};
 use results::table::{significant, thousands};
-use results::{Analysis, Ops};
+use results::{Analysis, Metric, Ops};
 use vocab::ids::Phase;
 
 use super::{CellLabel, Figure, field, notes};
@@ -34,10 +34,7 @@ pub(crate) fn systems(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figure> 
         .collect();
     let rows = distinct(cells.iter().map(|(_, (system, _))| system));
     let faults = distinct(cells.iter().map(|(_, (_, fault))| fault));
-    let has_ratio = |cell: &CellAnalysis| {
-        cell.phase(Phase::Fault)
-            .is_some_and(|phase| phase.rps_ratio.is_some())
-    };
+    let has_ratio = |cell: &CellAnalysis| cell.ratio(&Metric::Throughput, Phase::Fault).is_some();
     let compares = all.iter().any(has_ratio) && all.iter().any(|cell| cell.target != all[0].target);
     if !compares || !ROWS.contains(&rows.len()) || faults.len() > MAX_FAULTS {
         return Vec::new();
@@ -147,7 +144,7 @@ fn draw_numbers(
     let crashes = crashes.filter(|_| phase == Phase::Fault);
     let median = |pick: fn(&PhaseSummary) -> Option<f64>| {
         let trials = cells.iter().flat_map(|cell| cell.valid_trials());
-        MedianRange::of(trials.filter_map(|trial| pick(trial.phase(phase, Ops::All)?)))
+        MedianRange::of(trials.filter_map(|trial| pick(trial.compared(phase, Ops::All)?)))
             .map(|all| all.median)
             .filter(|_| crashes.is_none())
     };
@@ -169,7 +166,7 @@ fn draw_numbers(
                 Point(x, y + 17.0),
                 Point(scale.at(rps).max(x), y + 25.0),
             );
-            let ratio = cells[0].phase(phase).and_then(|phase| phase.rps_ratio);
+            let ratio = cells[0].ratio(&Metric::Throughput, phase);
             let ratio = ratio.map_or(String::new(), |ratio| format!(" ({:.2}×)", ratio.estimate));
             let latency = match (
                 median(|summary| Some(summary.of_all?.p50)),

@@ -1,7 +1,7 @@
-use results::Analysis;
 use results::sheet::Sheet;
-use results::stats::{CellAnalysis, CellPhase};
+use results::stats::{CellAnalysis, MedianRange};
 use results::table::thousands;
+use results::{Analysis, Metric};
 use vocab::ids::Phase;
 
 use super::cell_label::LabelLine;
@@ -56,7 +56,7 @@ pub(crate) fn throughput(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figur
     let most_lines = texts.iter().map(Vec::len).max().unwrap_or_default();
     let highest = cells
         .iter()
-        .flat_map(|cell| &cell.phases)
+        .flat_map(|cell| PHASES.iter().filter_map(|(phase, _)| cell.compared(*phase)))
         .map(|phase| phase.rps.max)
         .fold(0.0, f64::max);
     let chart = ThroughputChart {
@@ -98,7 +98,7 @@ impl ThroughputChart<'_> {
         let keys: Vec<_> = self
             .phases
             .iter()
-            .map(|(phase, bar)| (LegendSymbol::Bar(*bar), phase.to_string()))
+            .map(|(phase, bar)| (LegendSymbol::Bar(*bar), super::phase_name(*phase, cells)))
             .collect();
         let top = legend::draw(&mut scene, self.left, 6.0, &keys) + 2.0;
         let panel = Panel {
@@ -122,15 +122,21 @@ impl ThroughputChart<'_> {
                 slot.no_numbers(&mut scene, cell);
             }
             for (index, (phase, bar)) in self.phases.iter().enumerate() {
-                if let Some(numbers) = cell.phase(*phase) {
+                if let Some(numbers) = cell.compared(*phase) {
+                    let ratio = cell
+                        .ratio(&Metric::Throughput, *phase)
+                        .map(|ratio| ratio.estimate);
+                    // After windows, the recovery has another reference than the bar above it.
+                    let label =
+                        ratio.filter(|_| cell.tolerance.is_none() || *phase == Phase::Fault);
                     let at = y + index as f64 * (BAR + BETWEEN_BARS);
-                    draw_bar(&mut scene, &scale, *bar, at, numbers);
+                    draw_bar(&mut scene, &scale, *bar, at, numbers.rps, label);
                     let rps = [numbers.rps.median, numbers.rps.min, numbers.rps.max];
                     let [median, min, max] = rps.map(thousands);
                     let hint = format!("{}, {phase}: {median}/s ({min} to {max})", cell.id);
                     scene.hint(Point(panel.left, at), Point(panel.right, at + BAR), &hint);
                     let [median, min, max] = rps.map(field);
-                    let ratio = field(numbers.rps_ratio.map(|ratio| ratio.estimate));
+                    let ratio = field(ratio);
                     scene.data.push([
                         cell.id.to_string(),
                         phase.to_string(),
@@ -151,7 +157,7 @@ impl ThroughputChart<'_> {
             name: file_name::of_part("throughput", index),
             caption: format!(
                 "Throughput of each cell by phase: median over the valid trials, whiskers from the smallest to the largest; \
-                 in brackets the ratio to the baseline of the same trial.{}",
+                 in brackets the ratio to the same trial without the fault.{}",
                 cells_shown(first, cells.len(), self.analysis.cells.len())
             ),
             scene,
@@ -166,13 +172,7 @@ fn panel_stretch(panel: &Panel) -> f64 {
 }
 
 fn occurring(cells: &[CellAnalysis]) -> Vec<(Phase, Bar)> {
-    let occurs = |phase| {
-        let mut planned = cells
-            .iter()
-            .flat_map(|cell| &cell.trials)
-            .flat_map(|trial| &trial.record.setup.phases);
-        planned.any(|span| span.phase == phase)
-    };
+    let occurs = |phase| cells.iter().any(|cell| cell.has_phase(phase));
     PHASES
         .into_iter()
         .filter(|(phase, _)| occurs(*phase))
@@ -199,8 +199,14 @@ fn draw_label(scene: &mut Scene, lines: &[LabelLine], slot: &Panel) {
     }
 }
 
-fn draw_bar(scene: &mut Scene, scale: &Scale, bar: Bar, y: f64, numbers: &CellPhase) {
-    let spread = numbers.rps;
+fn draw_bar(
+    scene: &mut Scene,
+    scale: &Scale,
+    bar: Bar,
+    y: f64,
+    spread: MedianRange,
+    ratio: Option<f64>,
+) {
     let end = scale.at(spread.median);
     bar.draw(scene, Point(scale.at(0.0), y), Point(end, y + BAR));
     let middle = y + BAR / 2.0;
@@ -215,8 +221,8 @@ fn draw_bar(scene: &mut Scene, scale: &Scale, bar: Bar, y: f64, numbers: &CellPh
         text_from = high.max(end);
     }
     let mut text = thousands(spread.median);
-    if let Some(ratio) = numbers.rps_ratio {
-        text = format!("{text} ({:.2}×)", ratio.estimate);
+    if let Some(ratio) = ratio {
+        text = format!("{text} ({ratio:.2}×)");
     }
     // Grid lines must not run through the number.
     let text_to = text_from + 7.0 + font::width(&text, SMALL - 0.5);

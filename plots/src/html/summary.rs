@@ -1,7 +1,6 @@
-use results::Analysis;
-use results::stats::{BoundVerdict, CellDiagnosis, CellPhase, MedianRange, PairedRatios, Ratio};
+use results::stats::{BoundVerdict, CellAnalysis, CellDiagnosis, CellPhase, MedianRange, Ratio};
 use results::table::{UNKNOWN, failed, significant, thousands};
-use vocab::ids::Phase;
+use results::{Analysis, Metric};
 
 use crate::figure::CellLabel;
 
@@ -42,40 +41,18 @@ pub(super) fn rows(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Row> {
             errors: String::new(),
             numbers: Default::default(),
         }));
-        for phase in [Phase::Baseline, Phase::Fault, Phase::Recovery] {
-            if let Some(phase) = cell.phase(phase) {
-                rows.push(row(name.clone(), phase));
-            }
+        for shown in results::table::rows(cell) {
+            rows.push(row(name.clone(), cell, shown));
         }
-        rows.extend(
-            cell.tolerance
-                .as_ref()
-                .map(|tolerance| windows(name, tolerance)),
-        );
     }
     rows
 }
 
-/// Returns the row that compares the windows with the faults to those without.
-fn windows(cell: String, tolerance: &PairedRatios) -> Row {
-    let ratio = |ratio: Option<Ratio>| ratio.map(of_ratio).unwrap_or_default();
-    let mut numbers: [Number; NUMBERS.len()] = Default::default();
-    // The last two columns hold the ratios to the baseline.
-    numbers[6] = ratio(tolerance.ratio(&results::Metric::Throughput));
-    numbers[7] = ratio(tolerance.ratio(&results::Metric::P99));
+fn row(name: String, cell: &CellAnalysis, (label, phase): (String, &CellPhase)) -> Row {
+    let ratio = |metric| cell.ratio(&metric, phase.phase).map(of_ratio);
     Row {
-        cell,
-        phase: format!("{} pairs of windows", tolerance.pairs),
-        errors: String::new(),
-        numbers,
-    }
-}
-
-fn row(cell: String, phase: &CellPhase) -> Row {
-    let ratio = |ratio: Option<Ratio>| ratio.map(of_ratio).unwrap_or_default();
-    Row {
-        cell,
-        phase: phase.phase.to_string(),
+        cell: name,
+        phase: label,
         errors: failed(phase.errors, phase.dropped),
         numbers: [
             of_spread(phase.rps, thousands),
@@ -93,11 +70,12 @@ fn row(cell: String, phase: &CellPhase) -> Row {
             },
             of_latency(phase.tail.map(|tail| tail.time_weighted)),
             of_latency(phase.of_all.map(|all| all.p999)),
-            ratio(phase.rps_ratio),
-            match (phase.of_all, phase.mean_ratio) {
-                (None, Some(mean)) => as_mean(of_ratio(mean)),
-                _ => ratio(phase.p99_ratio),
-            },
+            ratio(Metric::Throughput).unwrap_or_default(),
+            match phase.of_all {
+                None => ratio(Metric::Mean).map(as_mean),
+                Some(_) => ratio(Metric::P99),
+            }
+            .unwrap_or_default(),
         ],
     }
 }
@@ -181,9 +159,14 @@ pub(super) fn expectations(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Exp
     let mut judged = Vec::new();
     for (cell, label) in analysis.cells.iter().zip(labels) {
         for result in &cell.expectations {
-            let found = match &result.crashes {
+            let found = match result.crashes() {
                 Some(crashes) => text(crashes.to_string()),
-                None => result.ratio.map_or_else(nothing_compared, of_ratio),
+                None => match result.ratio {
+                    Some(share) if result.expectation.of == Metric::Errors => {
+                        text(share.show_share())
+                    }
+                    ratio => ratio.map_or(text("–".to_owned()), of_ratio),
+                },
             };
             judged.push((
                 result.verdict,
@@ -232,13 +215,6 @@ pub(super) fn causes<'a>(
     all.sort_by_key(|(_, found)| !found.hurt && found.symptoms.is_empty());
     all.truncate(MAX_CELLS);
     all
-}
-
-fn nothing_compared() -> Number {
-    Number {
-        value: "–".to_owned(),
-        ..Number::default()
-    }
 }
 
 pub(super) fn reasons(analysis: &Analysis, labels: &[CellLabel]) -> Vec<(String, String)> {

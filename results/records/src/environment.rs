@@ -4,6 +4,8 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::{ExperimentName, NodeName, RunName};
 use vocab::time::Wall;
 
+use crate::topic::Topic;
+
 /// The machines and software of a run, as stored in `environment.json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Environment {
@@ -24,6 +26,9 @@ pub struct Environment {
     pub provider: String,
     /// Limitations of the machines that affect the numbers, such as `no CPU budgets: …`. They apply to every figure.
     pub limitations: Vec<String>,
+    /// The topic of each limitation, in the same order. Earlier versions did not store them.
+    #[serde(default)]
+    pub topics: Vec<Topic>,
     /// The machines, starting with the controller's, which is the only one for a local cluster.
     pub machines: Vec<Machine>,
     /// The nodes of the cluster.

@@ -165,6 +165,9 @@ pub struct Interval<L = Latency> {
     /// The summary latencies, if there is no distribution.
     #[serde(default)]
     pub figures: LatencyFigures,
+    /// The shortest time from sending an operation to its success, in milliseconds. It excludes any wait for a free client.
+    #[serde(default)]
+    pub fastest_ms: Option<f64>,
 }
 
 /// An interval read from `intervals.csv`: its latencies are in `latency.hlog`.
@@ -185,6 +188,7 @@ impl Interval {
             dropped: 0,
             latency: Latency::new(),
             figures: LatencyFigures::default(),
+            fastest_ms: None,
         }
     }
 
@@ -198,6 +202,11 @@ impl Interval {
         }
         self.failures = self.failures.max(other.failures);
         self.latency.merge(&other.latency);
+        self.fastest_ms = self
+            .fastest_ms
+            .into_iter()
+            .chain(other.fastest_ms)
+            .reduce(f64::min);
         // Percentiles cannot be merged.
         self.figures = LatencyFigures::default();
     }

@@ -1,7 +1,9 @@
-//! The data that is recorded during a run. The load and the agents produce it, and `results` stores and judges it.
+//! The data that is recorded during a run. The load and the agents produce it, and [`RunDir`] stores it.
 
 mod canary;
+mod disk;
 mod environment;
+mod error;
 mod event;
 mod interval;
 mod observation;
@@ -11,6 +13,7 @@ mod sample;
 mod slice;
 mod stopping;
 mod string_enum;
+mod topic;
 mod trial;
 mod validity;
 mod waits;
@@ -18,7 +21,12 @@ pub mod wall_text;
 mod window;
 
 pub use canary::CanaryReading;
+pub use disk::{
+    RunDir, TrialDir, TrialWriter, read_json, replace_file, subdirectories, write_atomically,
+    write_json,
+};
 pub use environment::{Environment, Machine, NodeClock, NodeEnvironment, ProgramVersion};
+pub use error::ResultsError;
 pub use event::{EventKind, TrialEvent};
 pub use interval::{
     ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures, OpKind, Ops,
@@ -31,6 +39,7 @@ pub use probe::{ProbeMoment, ProbeReading};
 pub use sample::{Counter, NodeSample, SampleScope};
 pub use slice::RequestSlice;
 pub use stopping::{Goal, StoppingRule};
+pub use topic::Topic;
 pub use trial::{
     AllowedExit, Crash, HistoryVerdict, LoadStart, Parameters, PhaseSpan, TrialRecord, TrialSetup,
     TrialState,

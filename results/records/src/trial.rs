@@ -147,6 +147,9 @@ pub struct TrialRecord {
     /// Whether the fault was applied to each follower in turn.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub takes_turns: bool,
+    /// Whether the load had a fixed rate. Earlier versions did not store it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub fixed_rate: bool,
     /// When the leader last reported its term, if it ever did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub term_seen: Option<TrialTime>,

@@ -1,7 +1,6 @@
 //! The part of an answer that compares candidates with their references.
 
-use crate::candidate::CandidateComparison;
-use crate::stats::BoundVerdict;
+use verdict::{BoundVerdict, CandidateComparison};
 
 /// If there are more comparisons than this, each gets only one sentence.
 const MAX_DETAILED: usize = 6;

@@ -1,7 +1,13 @@
 //! The caveats of a whole run.
 
+pub(crate) mod cell;
+
+use std::collections::BTreeSet;
+
+use records::Topic;
+use verdict::Analysis;
+
 use super::sentence;
-use crate::analysis::Analysis;
 
 /// The maximum number of topics in the summary line.
 const MAX_TOPICS: usize = 3;
@@ -18,14 +24,14 @@ pub struct Caveats {
 impl Caveats {
     /// The limitations of the run, then the caveats of its cells, which have these `names`. `None` if there are none.
     pub(super) fn of(analysis: &Analysis, names: &[String]) -> Option<Caveats> {
-        let mut topics = Vec::new();
+        let mut topics = BTreeSet::new();
         let mut details = Vec::new();
-        for limitation in &analysis.limitations {
-            topics.push(topic(limitation));
+        for (index, limitation) in analysis.limitations.iter().enumerate() {
+            topics.insert(analysis.topics.get(index).copied().unwrap_or(Topic::Setup));
             details.push(format!("{}.", limitation.trim_end_matches('.')));
         }
         for (cell, name) in analysis.cells.iter().zip(names) {
-            let (of_cell, caveats): (Vec<_>, Vec<_>) = cell.caveats().into_iter().unzip();
+            let (of_cell, caveats): (Vec<_>, Vec<_>) = cell::caveats(cell).into_iter().unzip();
             if !caveats.is_empty() {
                 let caveats = Vec::from_iter(caveats.iter().map(|words| sentence(words))).join(" ");
                 let colon = if name.is_empty() { "" } else { ": " };
@@ -33,13 +39,7 @@ impl Caveats {
             }
             topics.extend(of_cell);
         }
-        let mut named: Vec<&str> = Vec::new();
-        topics.sort_by_key(|topic| *topic == SETUP);
-        for topic in topics {
-            if !named.contains(&topic) {
-                named.push(topic);
-            }
-        }
+        let mut named = Vec::from_iter(topics.into_iter().map(in_words));
         let more = if named.len() > MAX_TOPICS {
             "; and more"
         } else {
@@ -53,68 +53,24 @@ impl Caveats {
     }
 }
 
-/// The topic of a limitation that has no better one, such as the `note` of a target.
-const SETUP: &str = "there are notes on how the systems were set up";
-
-/// Phrases by which a limitation is recognised, each with its topic.
-const TOPICS: [(&str, &str); 11] = [
-    (
-        "connect to all members",
-        "clients also connect to slow members",
-    ),
-    ("not equally durable", "the systems differ in durability"),
-    (
-        "not equally replicated",
-        "the systems differ in their number of replicas",
-    ),
-    (
-        "reads are not alike",
-        "the systems differ in read consistency",
-    ),
-    (
-        "reads may not be alike",
-        "the systems may differ in read consistency",
-    ),
-    (
-        "were one group",
-        "the members were not verified to be one group",
-    ),
-    (
-        "has a connection of its own",
-        "clients of some systems cannot share connections",
-    ),
-    ("unlike in YCSB", "updates differ from those of YCSB"),
-    (
-        "runs a server and drives load",
-        "a server shares its machine with the load generator",
-    ),
-    ("without root: ", "depbench ran without root"),
-    ("run as root to get", "depbench ran without root"),
-];
-
-/// Summarises a limitation in a few words. Result files store limitations as text, so they are recognised by their wording.
-/// Those about what a cluster lacks begin with their topic, over SSH after the name of a node: `no CPU budgets: …`.
-fn topic(limitation: &str) -> &str {
-    let mut heads = limitation.split(": ").take(2);
-    let known = TOPICS
-        .iter()
-        .find(|(phrase, _)| limitation.contains(phrase));
-    heads
-        .find(|head| head.starts_with("no ") && head.len() <= 50)
-        .unwrap_or(known.map_or(SETUP, |(_, topic)| topic))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_limitation_is_summarised_by_its_topic() {
-        assert_eq!(topic("h1: no CPU budget: not root"), "no CPU budget");
-        assert_eq!(
-            topic("not equally durable: redis kept them in memory"),
-            "the systems differ in durability"
-        );
-        assert_eq!(topic("a note of the user"), SETUP);
+fn in_words(topic: Topic) -> &'static str {
+    match topic {
+        Topic::NoBudgets => "the nodes have no CPU budgets",
+        Topic::Cluster => "the cluster has limitations",
+        Topic::Ycsb => "the load differs from that of YCSB",
+        Topic::SpreadClients => "clients also connect to slow members",
+        Topic::Durability => "the systems differ in durability",
+        Topic::Reads => "the systems may differ in read consistency",
+        Topic::Replicas => "the systems differ in their number of replicas",
+        Topic::UnprovenGroup => "the members were not verified to be one group",
+        Topic::Connections => "clients of some systems cannot share connections",
+        Topic::UnwatchedChildren => "crashes of child processes could not be seen",
+        Topic::RepeatedTrials => {
+            "some trials were repeated because the cluster failed before the fault"
+        }
+        Topic::Unreported => "the load program does not report every metric",
+        Topic::ExcludedTime => "part of a phase is excluded from the results",
+        Topic::Interference => "other work disturbed the machines",
+        Topic::Setup => "there are notes on how the systems were set up",
     }
 }

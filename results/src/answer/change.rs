@@ -130,9 +130,8 @@ impl fmt::Display for Change {
 pub(super) fn number(ratio: f64) -> String {
     match ratio {
         // The interval of two trials can reach absurdly far.
-        ..1e-9 => "0".to_owned(),
+        ..0.0005 => "0".to_owned(),
         1e6.. => "∞".to_owned(),
-        ..0.001 => format!("{ratio:.0e}"),
         ..0.1 => format!("{ratio:.3}"),
         ..10.0 => format!("{ratio:.2}"),
         _ => format!("{ratio:.0}"),

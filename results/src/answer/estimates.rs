@@ -1,14 +1,14 @@
 //! The table of absolute values with their intervals, and of the ratios between comparable cells.
 
+use evidence::{Estimate, Metric};
+use sheet::Sheet;
+use verdict::Analysis;
 use vocab::ids::Phase;
+use vocab::numbers::significant;
 
 use super::finding::has_fault_phase;
 use super::overview::{MAX_ROWS, NOT_SERVED, ratio};
-use crate::Metric;
-use crate::analysis::Analysis;
-use crate::sheet::Sheet;
-use crate::stats::Estimate;
-use crate::table::{significant, thousands};
+use sheet::thousands;
 
 /// The headings of [`Row::fields`].
 pub(super) const HEAD: [&str; 4] = ["throughput", "p99", "throughput ratio", "p99 ratio"];

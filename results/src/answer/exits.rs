@@ -1,7 +1,8 @@
 //! The exits and restarts that an experiment allows, in words.
 
+use verdict::CellAnalysis;
+
 use super::counted;
-use crate::stats::CellAnalysis;
 
 /// One sentence for restarts and one for exits. Each describes the first, and counts the others.
 pub(super) fn sentences(cell: &CellAnalysis) -> Vec<String> {

@@ -1,19 +1,18 @@
 //! Describes the results of each cell in sentences.
 
-use std::cmp::Ordering;
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use evidence::{CellPhase, Metric, NOTICEABLE_SPEED, Ratio, Recovery, Symptom, TrialAnalysis};
+use records::{HistoryVerdict, Ops};
+use sheet::{about, thousands};
+use verdict::{Analysis, Bound, BoundVerdict, CellAnalysis, CellDiagnosis, Reason, judge};
 use vocab::ids::Phase;
+use vocab::numbers::{MedianRange, significant};
 
+use super::caveats::cell::outages;
 use super::change::{Change, number};
 use super::{Paragraph, counted, listed, losses, names, sentence};
-use crate::Metric;
-use crate::analysis::Analysis;
-use crate::stats::{
-    BoundVerdict, CellAnalysis, CellDiagnosis, CellPhase, MedianRange, Ratio, Recovery, Symptom,
-    TrialAnalysis,
-};
-use crate::table::{about, significant, thousands};
 
 /// The sentences about one cell.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -72,7 +71,7 @@ pub(super) fn of_all(analysis: &Analysis) -> Vec<Finding> {
             )
         });
         let windows = cell.window_notes();
-        let diagnosis = diagnosis(cell, &condition);
+        let diagnosis = diagnosis(cell, analysis.faults_name_nodes.contains(&cell.id));
         Finding {
             cell: index,
             name,
@@ -97,7 +96,7 @@ pub(super) fn of_all(analysis: &Analysis) -> Vec<Finding> {
     };
     let named = names.into_iter().zip(conditions).enumerate();
     let mut all: Vec<Finding> = named.map(finding).collect();
-    all.sort_by(|a, b| worst_first(&cells[a.cell], &cells[b.cell]));
+    all.sort_by_cached_key(|finding| rank(&cells[finding.cell]));
     all
 }
 
@@ -109,12 +108,15 @@ fn unused_members(cell: &CellAnalysis) -> Option<String> {
     })
 }
 
-/// The causes and symptoms. They refer to members by name, whereas the `condition` may only say "one follower", so a first
+/// The causes and symptoms. They refer to members by name, whereas the opening may only say "one follower", so a first
 /// sentence connects the two where that is needed.
-fn diagnosis(cell: &CellAnalysis, condition: &str) -> Vec<String> {
+fn diagnosis(cell: &CellAnalysis, are_named: bool) -> Vec<String> {
     let found = cell.diagnosis();
     let introduced = found.as_ref().and_then(CellDiagnosis::introduced_member);
     let introduced = introduced.map(ToString::to_string);
+    let has_findings = found
+        .as_ref()
+        .is_some_and(|found| !found.causes.is_empty() || !found.symptoms.is_empty());
     let mut sentences = found.map(|found| found.sentences()).unwrap_or_default();
     let slow_members = |trial: &TrialAnalysis| {
         Vec::from_iter(
@@ -127,10 +129,8 @@ fn diagnosis(cell: &CellAnalysis, condition: &str) -> Vec<String> {
     };
     let mut placements: BTreeSet<_> = cell.valid_trials().map(slow_members).collect();
     placements.retain(|nodes| !nodes.is_empty());
-    let text = sentences.join(" ");
-    let is_unexplained = |node: &String| {
-        text.contains(node) && introduced.as_ref() != Some(node) && !condition.contains(node)
-    };
+    let is_unexplained =
+        |node: &String| has_findings && !are_named && introduced.as_ref() != Some(node);
     if placements.iter().flatten().any(is_unexplained) {
         let nodes = Vec::from_iter(placements.iter().map(|nodes| listed(nodes)));
         let varies = if nodes.len() > 1 {
@@ -147,11 +147,7 @@ fn diagnosis(cell: &CellAnalysis, condition: &str) -> Vec<String> {
 }
 
 pub(super) fn has_fault_phase(cell: &CellAnalysis) -> bool {
-    let mut planned = cell
-        .trials
-        .iter()
-        .flat_map(|trial| &trial.record.setup.phases);
-    planned.any(|span| span.phase == Phase::Fault)
+    cell.has_phase(Phase::Fault)
 }
 
 fn throughput(cell: &CellAnalysis) -> Option<Ratio> {
@@ -161,43 +157,38 @@ fn throughput(cell: &CellAnalysis) -> Option<Ratio> {
 /// Orders crashed cells first, then failed ones, then undecided ones, and each group by the share of throughput that
 /// was left. A fourfold p99 ranks like half the throughput, but never worse than a tenth. A symptom ranks like a tenth,
 /// because no table shows it.
-pub(crate) fn worst_first(a: &CellAnalysis, b: &CellAnalysis) -> Ordering {
-    let verdict = |cell: &CellAnalysis| match has_violation(cell) {
+pub(crate) fn rank(cell: &CellAnalysis) -> impl Ord + use<> {
+    let verdict = match has_violation(cell) {
         true => BoundVerdict::Outside,
         false if cell.phases.is_empty() => BoundVerdict::Undecided,
         false => BoundVerdict::of_all(cell.verdicts()),
     };
-    let left = |cell: &CellAnalysis| {
-        let p99 = cell
-            .ratio(&Metric::P99, Phase::Fault)
-            .filter(|ratio| ratio.estimate > 1.0);
-        let by_p99 = p99.map(|ratio| ratio.estimate.sqrt().recip().max(0.1));
-        let by_throughput = throughput(cell).map(|ratio| ratio.estimate);
-        by_throughput
-            .into_iter()
-            .chain(by_p99)
-            .chain(
-                Symptom::ALL
-                    .into_iter()
-                    .find_map(|symptom| cell.symptom(symptom))
-                    .map(|_| 0.1),
-            )
-            .fold(f64::INFINITY, f64::min)
-    };
-    let rank = |cell: &CellAnalysis| {
-        let crashed_percent = cell
-            .crashes()
-            .map(|crashes| 100 * crashes.count / crashes.of);
-        (crashed_percent, verdict(cell))
-    };
-    rank(b)
-        .cmp(&rank(a))
-        .then_with(|| left(a).total_cmp(&left(b)))
+
+    let p99 = cell
+        .ratio(&Metric::P99, Phase::Fault)
+        .filter(|ratio| ratio.estimate > 1.0);
+    let by_p99 = p99.map(|ratio| ratio.estimate.sqrt().recip().max(0.1));
+    let by_throughput = throughput(cell).map(|ratio| ratio.estimate);
+    let left = by_throughput
+        .into_iter()
+        .chain(by_p99)
+        .chain(
+            Symptom::ALL
+                .into_iter()
+                .find_map(|symptom| cell.symptom(symptom))
+                .map(|_| 0.1),
+        )
+        .fold(f64::INFINITY, f64::min);
+    let crashed_percent = cell
+        .crashes()
+        .map(|crashes| 100 * crashes.count / crashes.of);
+    // The bits of numbers that are not negative have the same order as their values.
+    (Reverse((crashed_percent, verdict)), left.to_bits())
 }
 
 pub(super) fn has_violation(cell: &CellAnalysis) -> bool {
     cell.doubtful_histories()
-        .any(|(_, found)| matches!(found, crate::HistoryVerdict::Violated { .. }))
+        .any(|(_, found)| matches!(found, HistoryVerdict::Violated { .. }))
 }
 
 fn numbers(cell: &CellAnalysis) -> String {
@@ -354,7 +345,7 @@ pub(super) fn biased(cell: &CellAnalysis) -> Option<String> {
 
 /// Returns a short sentence for each other notable event.
 fn remarks(cell: &CellAnalysis) -> Vec<String> {
-    let mut remarks = cell.outages();
+    let mut remarks = outages(cell);
     let silent = cell
         .valid_trials()
         .map(|trial| trial.effects.unavailable_for().as_secs_f64());
@@ -366,6 +357,7 @@ fn remarks(cell: &CellAnalysis) -> Vec<String> {
     }
     remarks.extend(hidden_median(cell));
     remarks.extend(biased(cell));
+    remarks.extend(poor_baseline(cell));
     remarks.extend(unserved(cell));
     let changed = cell
         .valid_trials()
@@ -384,6 +376,20 @@ fn remarks(cell: &CellAnalysis) -> Vec<String> {
         ));
     }
     remarks
+}
+
+/// Names a flaw of the baseline that could hide a noticeable loss, or that makes the fault look like a gain.
+fn poor_baseline(cell: &CellAnalysis) -> Option<String> {
+    Metric::COMPARED.iter().find_map(|metric| {
+        let ratio = cell
+            .ratio(metric, Phase::Fault)
+            .filter(|_| cell.tolerance.is_none())?;
+        let (possible, (low, high)) = ratio.reservation.zip(ratio.undecided())?;
+        let end = metric.harm(metric.worse(low, high));
+        let matters = end < NOTICEABLE_SPEED * metric.harm(possible.ratio)
+            && (metric.more_is_better() || end < 1.0);
+        matters.then(|| Reason::Weak(possible.weakness).to_string())
+    })
 }
 
 /// A stall in the baseline can make the p99 look unharmed, although most requests became far slower.
@@ -418,12 +424,12 @@ fn recovery(cell: &CellAnalysis) -> Option<String> {
         // The diagnosis already reports this symptom, with its numbers.
         return None;
     }
-    // Recovery is reported only if throughput fell during or after the fault. A short recovery phase is often a little
-    // slower than the baseline by chance, so only a large loss counts there.
-    let fell = throughput(cell)
-        .is_some_and(|ratio| change(ratio).map_or(ratio.estimate < 0.9, Change::is_fall));
-    let afterwards = cell.ratio(&Metric::Throughput, Phase::Recovery);
-    if !fell && afterwards.is_none_or(|ratio| ratio.estimate >= 0.75) {
+    let fell = |phase| {
+        cell.ratio(&Metric::Throughput, phase).is_some_and(|ratio| {
+            ratio.estimate < NOTICEABLE_SPEED && change(ratio).is_none_or(Change::is_fall)
+        })
+    };
+    if !fell(Phase::Fault) && !fell(Phase::Recovery) {
         return None;
     }
     let late = all().filter(|recovery| matches!(recovery, Recovery::NotWithin(_)));
@@ -432,7 +438,17 @@ fn recovery(cell: &CellAnalysis) -> Option<String> {
         late.count(),
         cell,
     ) {
-        return Some(late);
+        // Single seconds are often a little slower than the baseline by chance, so the comparison has to bear them out.
+        let normal = Bound::no_worse(&Metric::Throughput, None);
+        let found = judge(
+            cell.comparison(Phase::Recovery),
+            &Metric::Throughput,
+            Some(Ops::All),
+            &[normal],
+        );
+        let is_only_value = found.reason == Some(Reason::SingleValue)
+            && found.ratio?.estimate < 1.0 - Metric::Throughput.default_tolerance();
+        return (is_only_value || found.verdict == BoundVerdict::Outside).then_some(late);
     }
     let times = all().filter_map(|recovery| match recovery {
         Recovery::After(span) => Some(span.as_secs_f64()),
@@ -528,7 +544,6 @@ fn without_interval(cells: &[CellAnalysis]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::stats::Bound;
 
     #[test]
     fn a_clear_case_is_not_called_unclear() {
@@ -537,16 +552,9 @@ mod tests {
             interval: Some((0.02, 9.0)),
             range: (0.3, 0.5),
             count: 2,
-            not_compared: 0,
-            disturbed: 0,
-            unbiased: None,
-            held: None,
-            tail_requests: None,
+            ..Ratio::single(1.0)
         };
-        assert_eq!(
-            Bound::AtLeast(0.9).judge(Some(ratio)),
-            BoundVerdict::Outside
-        );
+
         assert_eq!(
             with_numbers(ratio),
             "fell by at least 30 % (2 measurements gave 0.30 to 0.50)"
@@ -570,11 +578,7 @@ mod tests {
                 interval: Some((0.0, 9.0)),
                 range: (0.05, 4.0),
                 count: 3,
-                not_compared: 0,
-                disturbed: 0,
-                unbiased: None,
-                held: None,
-                tail_requests: None,
+                ..Ratio::single(1.0)
             };
             assert_eq!(with_numbers(ratio), words);
         }

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::stats::{CellAnalysis, ResourceLoss};
-use crate::table::significant;
+use evidence::ResourceLoss;
+use verdict::CellAnalysis;
+use vocab::numbers::significant;
 
 /// One sentence for each fault of the cell that limits a resource.
 pub(super) fn sentences(cell: &CellAnalysis) -> Vec<String> {

@@ -1,8 +1,9 @@
 //! The answer in GitHub's Markdown.
 
+use sheet::{folded, markdown_text};
+use verdict::BoundVerdict;
+
 use super::{Answer, Paragraph};
-use crate::sheet::{folded, markdown_text};
-use crate::stats::BoundVerdict;
 
 /// The maximum number of lines in a collapsed section. GitHub limits a step summary to 1 MiB.
 const MAX_LINES: usize = 300;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::stats::CellAnalysis;
+use verdict::CellAnalysis;
 
 /// Returns a unique name for each cell. The name is empty if there is only one cell.
 pub(super) fn full(cells: &[CellAnalysis]) -> Vec<String> {

@@ -1,14 +1,15 @@
 //! Several cells at a glance: a table with one line for each, the worst first. Without faults, comparable cells stand together.
 
+use evidence::{Metric, Ratio};
+use sheet::Sheet;
+use verdict::{Analysis, Assertion, BoundVerdict, CellAnalysis};
 use vocab::ids::Phase;
+use vocab::numbers::significant;
 
 use super::change::number;
 use super::finding::{Finding, biased, has_fault_phase, has_violation};
 use super::{counted, estimates, outcome};
-use crate::sheet::Sheet;
-use crate::stats::{BoundVerdict, CellAnalysis, Ratio};
-use crate::table::{significant, thousands};
-use crate::{Analysis, Assertion, Metric};
+use sheet::thousands;
 
 /// The number of rows that fit on a screen together with the verdict.
 pub(super) const MAX_ROWS: usize = 20;

@@ -1,7 +1,8 @@
 //! The answer as plain text.
 
+use verdict::BoundVerdict;
+
 use super::Answer;
-use crate::stats::BoundVerdict;
 
 /// The columns and rows that a small terminal has above the lines that name the report.
 const SCREEN: (usize, usize) = (80, 21);

@@ -1,8 +1,11 @@
 //! Describes the results of a fault that is applied to each follower in turn.
 
+use evidence::Turn;
+use verdict::CellAnalysis;
+use vocab::numbers::significant;
+
 use super::listed;
-use crate::stats::{CellAnalysis, Turn};
-use crate::table::{significant, thousands};
+use sheet::thousands;
 
 /// Compares the turns of the first valid trial. Those of several trials cannot be pooled, because roles change between starts.
 pub(super) fn sentence(cell: &CellAnalysis) -> Option<String> {

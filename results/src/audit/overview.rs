@@ -1,7 +1,8 @@
 //! Several audits side by side.
 
+use sheet::Sheet;
+
 use super::{Audit, Coverage, ScenarioResult};
-use crate::sheet::Sheet;
 
 /// Audits, each with the name of its column.
 #[derive(Debug)]

@@ -1,8 +1,9 @@
 //! An audit in sentences, for the terminal, the page and the summary.
 
+use evidence::Cause;
+
 use super::{Audit, Coverage, Finding, Harm, ScenarioResult};
 use crate::answer::wrapped;
-use crate::stats::Cause;
 
 /// A longer reason, which usually quotes a log, is truncated in lists. The HTML page shows it in full.
 const MAX_REASON_CHARS: usize = 240;

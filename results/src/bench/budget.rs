@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use records::{EventKind, NodeSample, ResultsError, SampleScope, TrialDir, WindowRecord};
+use sheet::Sheet;
 use vocab::ids::NodeName;
-
-use crate::sheet::Sheet;
-use crate::{EventKind, NodeSample, ResultsError, SampleScope, TrialDir, WindowRecord};
 
 /// Returns a row for each server of a trial, with its usage in the windows without the fault and in those with it.
 pub(super) fn budgets(trial: &TrialDir) -> Result<Sheet, ResultsError> {
@@ -82,11 +81,11 @@ impl fmt::Display for BudgetUsage {
 
 #[cfg(test)]
 mod tests {
+    use records::WindowSeries;
     use vocab::time::TrialTime;
     use vocab::units::Span;
 
     use super::*;
-    use crate::WindowSeries;
 
     #[test]
     fn only_seconds_inside_one_window_count() {

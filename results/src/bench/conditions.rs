@@ -1,6 +1,6 @@
 use std::fmt;
 
-use crate::Environment;
+use records::Environment;
 
 /// Displays the machine, the nodes and the program versions of a run.
 #[derive(Debug)]

@@ -3,10 +3,9 @@
 use std::fmt;
 use std::path::PathBuf;
 
+use verdict::{CandidateComparison, ComparisonOutcome};
+use vocab::numbers::MedianRange;
 use vocab::units::Share;
-
-use crate::stats::MedianRange;
-use crate::{CandidateComparison, ComparisonOutcome};
 
 /// Repeated comparisons of a system with itself.
 #[derive(Debug)]

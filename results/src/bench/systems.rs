@@ -3,11 +3,12 @@
 use std::fmt;
 use std::path::PathBuf;
 
+use evidence::Metric;
+use verdict::{Analysis, CellAnalysis};
 use vocab::ids::Phase;
+use vocab::numbers::{MedianRange, significant};
 
-use crate::analysis::Analysis;
-use crate::stats::{CellAnalysis, MedianRange};
-use crate::{Metric, table};
+use sheet::thousands;
 
 /// If the largest number of clients raises the throughput by more than this factor, the peak has not been reached. A
 /// smaller rise is within the default tolerance of throughput.
@@ -109,7 +110,7 @@ impl WithClients {
 
 impl fmt::Display for WithClients {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (rps, p99) = (table::thousands(self.rps), Metric::P99.show(self.p99));
+        let (rps, p99) = (thousands(self.rps), Metric::P99.show(self.p99));
         write!(f, "{:>6} clients {rps:>10}/s  p99 {p99:>10}", self.clients)?;
         if let Some(limit) = self.limit {
             write!(
@@ -121,7 +122,7 @@ impl fmt::Display for WithClients {
         let Some(share) = self.generator else {
             return Ok(());
         };
-        let cost = table::significant(share / self.rps * 1e6);
+        let cost = significant(share / self.rps * 1e6);
         write!(
             f,
             "  load generator: {cost} µs of CPU per request, {:.0} % of its limit",
@@ -205,9 +206,9 @@ impl fmt::Display for SystemComparison {
                 let carried = if self.is_sustained(open) {
                     String::new()
                 } else {
-                    format!("  only {}/s were served", table::thousands(open.carried))
+                    format!("  only {}/s were served", thousands(open.carried))
                 };
-                let offered = table::thousands(self.offered);
+                let offered = thousands(self.offered);
                 let (p50, p99) = (Metric::P50.show(open.p50), Metric::P99.show(open.p99));
                 writeln!(f, "  offered {offered:>8}/s  p50 {p50}  p99 {p99}{carried}")?;
             } else {
@@ -232,7 +233,7 @@ impl fmt::Display for SystemComparison {
                 first.peak() / other.peak()
             )?;
             if let (Some(ours), Some(theirs)) = (&first.open, &other.open) {
-                let offered = table::thousands(self.offered);
+                let offered = thousands(self.offered);
                 if self.is_sustained(ours) && self.is_sustained(theirs) {
                     write!(f, ", p99 at {offered}/s {:.2}x", ours.p99 / theirs.p99)
                 } else {

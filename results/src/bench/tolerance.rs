@@ -2,11 +2,13 @@
 
 use std::fmt;
 
+use evidence::Metric;
+use records::{ResultsError, RunDir};
+use sheet::Sheet;
+use verdict::{Analysis, Bound, BoundVerdict, CellAnalysis, judge};
+use vocab::ids::Phase;
+
 use super::budget::budgets;
-use crate::analysis::Analysis;
-use crate::sheet::Sheet;
-use crate::stats::{Bound, BoundVerdict, CellAnalysis};
-use crate::{Metric, ResultsError, RunDir};
 
 /// The summary of a run that has one cell for each fault, with one trial of paired windows in each cell.
 #[derive(Debug)]
@@ -50,17 +52,19 @@ fn verdict(cell: &CellAnalysis, bounds: &[(Metric, Bound)]) -> String {
     if let Some(crashes) = cell.crashes() {
         return crashes.with_last_words();
     }
-    let Some(windows) = &cell.tolerance else {
+    if cell.tolerance.is_none() {
         return match cell.invalid_by_reason().first() {
             Some((_, reason)) => format!("undecided: {reason}"),
             None => "undecided: no window was measured".to_owned(),
         };
-    };
+    }
     let judged = bounds.iter().map(|(metric, bound)| {
-        let ratio = windows.ratio(metric);
-        let shown = ratio.map_or("-".to_owned(), |ratio| ratio.show(3));
-        match bound.judge(ratio) {
-            BoundVerdict::Undecided => format!("{metric} {shown} undecided"),
+        let judgement = judge(cell.comparison(Phase::Fault), metric, None, &[*bound]);
+        let shown = judgement
+            .ratio
+            .map_or("-".to_owned(), |ratio| ratio.show(3));
+        match judgement.verdict {
+            BoundVerdict::Undecided => format!("{metric} {shown} undecided{}", judgement.remark()),
             side => format!("{metric} {shown} {side}"),
         }
     });

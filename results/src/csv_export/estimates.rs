@@ -1,14 +1,10 @@
 //! Writes the absolute values of the cells to `estimates.csv`, and the ratios between cells to `ratios.csv`.
 
+use evidence::Metric;
+use records::{ResultsError, RunDir, write_atomically};
+use sheet::{Sheet, number};
+use verdict::{Analysis, CellAnalysis};
 use vocab::ids::Phase;
-
-use crate::analysis::Analysis;
-use crate::columns::number;
-use crate::disk::{RunDir, write_atomically};
-use crate::error::ResultsError;
-use crate::metric::Metric;
-use crate::sheet::Sheet;
-use crate::stats::CellAnalysis;
 
 /// Only this many cells of a group serve as references. All pairs of the 1,000 cells that an experiment may have would
 /// take millions of rows.

@@ -1,14 +1,13 @@
 //! Writes `locality.csv`, which has the flush times and CPU waits of each cell's healthy nodes, with and without the faults.
 
-use crate::analysis::Analysis;
-use crate::columns::{Columns, milliseconds, number};
-use crate::disk::RunDir;
-use crate::error::ResultsError;
-use crate::stats::{CellAnalysis, HealthyNodes};
+use evidence::HealthyNodes;
+use records::{ResultsError, RunDir};
+use sheet::{Columns, milliseconds, number};
+use verdict::{Analysis, CellAnalysis};
 
 /// Writes a row for each cell and resource. No file is written if no healthy node was measured.
 pub(super) fn write(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsError> {
-    let columns = Columns::<(&CellAnalysis, HealthyNodes)>::new()
+    let columns = Columns::<(&CellAnalysis, HealthyNodes)>::default()
         .with("cell", |(cell, _)| cell.id.to_string())
         .with("measure", |(_, nodes)| nodes.resource.to_string())
         .with("without_ms", |(_, nodes)| milliseconds(nodes.without_ms))

@@ -3,10 +3,10 @@
 
 use std::fmt;
 
+use evidence::student::{critical_value, moments};
 use serde::Serialize;
 
 use super::Members;
-use crate::stats::ratio::student::{critical_value, moments};
 
 /// The number of values that an estimate needs. The interval of two is too wide to be useful.
 const MIN_WINDOWS: usize = 3;

@@ -3,11 +3,11 @@
 //! Some causes mean that even a single request waits for the slow member. The others mean that it does not, because they need a
 //! backlog or other clients. The delays decide which is true, independently of everything that the run observed.
 
+use evidence::Cause;
 use serde::Serialize;
 use vocab::ids::{CellId, NodeName};
 
 use super::{Component, Explanation, Quorum, RequestPath};
-use crate::stats::Cause;
 
 /// The cause that a run has diagnosed for one of its cells.
 #[derive(Debug, Clone, Serialize)]
@@ -133,6 +133,8 @@ impl Suspicion {
 
 #[cfg(test)]
 mod tests {
+    use records::OpKind;
+
     use super::*;
     use crate::explain::{Estimate, Inference, Members};
 
@@ -151,7 +153,7 @@ mod tests {
             gradient,
         });
         let path = RequestPath {
-            operation: crate::OpKind::Write,
+            operation: OpKind::Write,
             entry: "s1".parse().unwrap(),
             roles: members(&["s1", "s2", "s3"])
                 .into_iter()

@@ -1,12 +1,12 @@
 //! The findings as sentences.
 
+use records::OpKind;
 use serde::Serialize;
+use sheet::{Sheet, aligned};
 use vocab::ids::{NodeName, Role};
 
 use super::{Component, Estimate, Explanation, Inference, Members, Quorum, RequestPath};
-use crate::OpKind;
 use crate::answer::listed;
-use crate::sheet::{Sheet, aligned};
 
 /// A member that adds more than this part of its delay is worth a remark, although the request does not wait for it.
 const NOTICEABLE_GRADIENT: f64 = 0.15;

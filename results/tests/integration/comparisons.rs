@@ -85,7 +85,7 @@ fn the_p99_of_a_rare_kind_is_undecided() {
     let analysis = reference();
     let builds = CandidateComparison::of(
         "store".to_owned(),
-        [&analysis.cells[0]; 2],
+        [&analysis.cells[0], &reference().cells[0]],
         &[Metric::P99],
         &[Metric::P99],
         "10%".parse().unwrap(),

@@ -318,7 +318,7 @@ fn latencies_stay_with_their_seconds_when_lines_are_taken_out_or_sorted() {
     let shown = slots.map(|slot| (slot.start, slot.p50_ms.map(f64::round)));
     let expected = [(0.0, 1.0), (2.0, 3.0), (3.0, 4.0)];
     assert!(shown.eq(expected.map(|(start, p50)| (seconds(start), Some(p50)))));
-    assert_eq!(data.phase_latency(Phase::Baseline).count(), 3);
+    assert_eq!(data.compared_latency(Phase::Baseline).count(), 3);
 }
 
 fn intervals_of(log: &[u8]) -> Vec<IntervalLogHistogram<'_>> {

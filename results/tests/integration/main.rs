@@ -13,7 +13,7 @@ mod interference;
 mod operations;
 mod served;
 mod statistics;
-mod support;
+
 mod unreported;
 
-use depbench_results as results;
+use model::fixture as support;

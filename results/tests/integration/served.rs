@@ -131,7 +131,10 @@ fn failed_and_dropped_requests_count_as_slowest() {
         let fault = analysis.cells[0].phase(Fault).unwrap();
         // The latency of those that succeeded is still there.
         assert_eq!(fault.latency.unwrap().p99.median, 1.0, "{during:?}");
-        let found = fault.p99_ratio.unwrap().estimate;
+        let found = analysis.cells[0]
+            .ratio(&Metric::P99, Phase::Fault)
+            .unwrap()
+            .estimate;
         assert_eq!((found, verdict), (ratio, expected), "{during:?}");
     }
 }
@@ -346,7 +349,13 @@ fn a_phase_whose_fault_was_barely_active_is_not_compared() {
     let (analysis, verdict) = judged(&seconds, &events, throughput);
     let cell = &analysis.cells[0];
     let fault = cell.phase(Fault).unwrap();
-    assert_eq!((fault.rps.median, fault.rps_ratio), (100.0, None));
+    assert_eq!(
+        (
+            fault.rps.median,
+            cell.ratio(&Metric::Throughput, Phase::Fault)
+        ),
+        (100.0, None)
+    );
     assert_eq!(verdict, BoundVerdict::Undecided);
     assert_eq!(cell.trials[0].effects.degradation, None);
     let text = answer::Answer::of(&analysis).markdown();

@@ -115,7 +115,7 @@ fn windows_are_compared_in_pairs() {
     );
     assert!((p99.estimate - 2.0).abs() < 0.01, "{p99:?}");
     // A phase that mixes windows with and without the faults is not compared with the baseline.
-    assert_eq!(cell.phase(Phase::Fault).unwrap().rps_ratio, None);
+    assert_eq!(cell.ratio(&Metric::Throughput, Phase::Fault), Some(rps));
     assert_eq!(cell.trials[0].effects.degradation, None);
 
     write_tables(&run, &analysis).unwrap();
@@ -153,7 +153,9 @@ fn invalid_trials_are_listed_and_never_averaged() {
     let fault = analysis.cells[0].phase(Phase::Fault).unwrap();
     let rps = fault.rps;
     assert_eq!((rps.median, rps.min, rps.max), (50.0, 6.0, 180.0));
-    let ratio = fault.rps_ratio.unwrap();
+    let ratio = analysis.cells[0]
+        .ratio(&Metric::Throughput, Phase::Fault)
+        .unwrap();
     assert_eq!((ratio.estimate, ratio.range), (0.6, (0.5, 0.9)));
     assert_eq!(analysis.cells[0].invalid(), [(4, reason.clone())]);
 

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use depbench_results as results;
-use results::Analysis;
+use depbench_results::answer::{caveats, outages, unreported};
 use results::answer::Answer;
 use results::stats::{BoundVerdict, TrialData};
-use results::*;
+use results::{Analysis, *};
 use vocab::ids::Phase;
 use vocab::units::Span;
 
@@ -50,7 +50,7 @@ fn handles_programs_that_report_only_throughput_and_a_mean() {
     let intervals = read(&run, "trials/etcd/1/intervals.csv");
     let first = intervals.lines().nth(1).unwrap();
     // The empty fields are the total of errors, their seven kinds, the late and dropped requests, and three latencies.
-    let expected = format!("baseline,0.000,1.000,all,100,100.0{}0.500", ",".repeat(14));
+    let expected = format!("baseline,0.000,1.000,all,100,100.0{}0.500,", ",".repeat(14));
     assert_eq!(first, expected);
 
     let mut analysis = Analysis::of(&run).unwrap();
@@ -64,8 +64,16 @@ fn handles_programs_that_report_only_throughput_and_a_mean() {
     assert_eq!((baseline.latency, baseline.of_all), (None, None));
     assert_eq!((baseline.mean, baseline.max), (Some(0.5), None));
     let fault = cell.phase(Phase::Fault).unwrap();
-    assert_eq!(fault.rps_ratio.unwrap().estimate, 1.0);
-    assert_eq!((fault.errors, fault.p99_ratio), (None, None));
+    assert_eq!(
+        cell.ratio(&Metric::Throughput, Phase::Fault)
+            .unwrap()
+            .estimate,
+        1.0
+    );
+    assert_eq!(
+        (fault.errors, cell.ratio(&Metric::P99, Phase::Fault)),
+        (None, None)
+    );
     assert_eq!(cell.expectations[0].verdict, BoundVerdict::Undecided);
 
     write_tables(&run, &analysis).unwrap();
@@ -83,7 +91,7 @@ fn handles_programs_that_report_only_throughput_and_a_mean() {
     assert_eq!(row.matches("unknown").count(), 2, "{row}");
     assert!(row.contains("mean 0.5"), "{row}");
     let expected = "does not report whether requests failed, the percentiles of a phase, whether latency counts from";
-    let text = analysis.cells[0].unreported().unwrap();
+    let text = unreported(&analysis.cells[0]).unwrap();
     assert!(text.contains(expected), "{text}");
 }
 
@@ -131,7 +139,7 @@ fn a_distribution_gives_percentiles() {
     let baseline = analysis.cells[0].phase(Phase::Baseline).unwrap();
     let of_all = baseline.of_all.unwrap();
     assert_eq!((of_all.p50.median, of_all.p99.median), (1.0, f64::INFINITY));
-    let told = analysis.cells[0].unreported().unwrap();
+    let told = unreported(&analysis.cells[0]).unwrap();
     assert!(!told.contains("percentiles"), "{told}");
 }
 
@@ -178,14 +186,14 @@ fn detects_an_outage_at_any_reporting_interval_and_offset() {
             for pause in [28.0, 40.0] {
                 let analysis = paused(offset, every, pause);
                 let cell = &analysis.cells[0];
-                let ratio = cell.phase(Phase::Fault).unwrap().rps_ratio;
+                let ratio = cell.ratio(&Metric::Throughput, Phase::Fault);
                 let case = format!("every {every} s from {offset} s on, paused for {pause} s");
                 assert!(
                     ratio.is_some_and(|ratio| ratio.estimate < 0.01),
                     "{case}: {ratio:?}"
                 );
                 assert!(
-                    cell.outages()[0].starts_with("no client was served"),
+                    outages(cell)[0].starts_with("no client was served"),
                     "{case}"
                 );
             }
@@ -196,7 +204,7 @@ fn detects_an_outage_at_any_reporting_interval_and_offset() {
 #[test]
 fn unreported_time_is_listed_as_a_caveat() {
     let holes = |every| {
-        let caveats = paused(0.6 * every, every, 40.0).cells[0].caveats();
+        let caveats = caveats(&paused(0.6 * every, every, 40.0).cells[0]);
         let mut caveats = Vec::from_iter(caveats.into_iter().map(|(_, caveat)| caveat));
         caveats.retain(|caveat| caveat.starts_with("there is no data"));
         caveats

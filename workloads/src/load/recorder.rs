@@ -214,6 +214,8 @@ impl Recorder {
                 if let Some(interval) = self.intervals.interval(flight.request.kind) {
                     interval.ok += 1;
                     interval.latency.record(now.since(flight.due));
+                    let took = now.since(flight.sent).as_secs_f64() * 1e3;
+                    interval.fastest_ms = Some(took.min(interval.fastest_ms.unwrap_or(took)));
                 }
             }
             OperationOutcome::Failed(kind) => {

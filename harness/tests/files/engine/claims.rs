@@ -11,7 +11,7 @@ use results::{HistoryVerdict, Metric};
 use vocab::ids::Phase;
 
 use super::executor::SimulatedExecutor;
-use super::model::{Harm, Model};
+use super::system::{Harm, Model};
 use super::{FAULT, experiment, seeds, support};
 
 const CLAIM: &str = "trials: 3
@@ -55,7 +55,7 @@ fn starved_trials_neither_refute_nor_confirm_and_are_repeated() {
             (4, truth, 8),
             (12, Undecided, 12),
         ] {
-            let adjust = |index, trial: &mut TrialAnalysis, _: &mut SmallRng| {
+            let adjust = |index, trial: &mut TrialAnalysis, _: &mut StdRng| {
                 if index < spell {
                     starve(trial, bias);
                 }
@@ -74,19 +74,24 @@ fn starved_trials_neither_refute_nor_confirm_and_are_repeated() {
 }
 
 #[test]
-fn a_claim_that_holds_names_the_harm_that_its_metric_hides() {
+fn a_claim_names_the_harm_that_its_metric_hides() {
     let claim = CLAIM.replace("at_least: 0.85x", "of: mean, at_most: 1.2x");
-    for (load, harm, caveat) in [
-        ("", Harm::None, None),
-        ("", Harm::Failures, Some("% of the requests failed")),
-        ("write: 50%", Harm::OneKind, Some("for read requests")),
+    for (load, harm, verdict, caveat) in [
+        ("", Harm::None, Holds, None),
+        ("", Harm::Failures, Fails, Some("% of its requests failed")),
+        (
+            "write: 50%",
+            Harm::OneKind,
+            Holds,
+            Some("for read requests"),
+        ),
     ] {
         let experiment = experiment(&format!("workload: {{{load}}}\n{FAULT}{claim}"));
         let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, harm, 0.4));
         let found = figure(&experiment, &mut executor);
         let text = found.claims[0].sentences();
-        assert_eq!(found.verdict(), Holds, "{text}");
-        assert_eq!(text.contains("although"), caveat.is_some(), "{text}");
+        assert_eq!(found.verdict(), verdict, "{text}");
+        assert_eq!(text.contains("although"), harm == Harm::OneKind, "{text}");
         assert!(caveat.is_none_or(|caveat| text.contains(caveat)), "{text}");
     }
 }
@@ -113,7 +118,7 @@ fn a_repetition_hides_nothing_that_could_fail_the_run() {
     ];
     for (expect, spoil) in cases {
         let experiment = experiment(&format!("{FAULT}{CLAIM}\n{expect}"));
-        let adjust = |_, trial: &mut TrialAnalysis, _: &mut SmallRng| {
+        let adjust = |_, trial: &mut TrialAnalysis, _: &mut StdRng| {
             starve(trial, 0.5);
             spoil(trial);
         };
@@ -129,7 +134,7 @@ fn a_repetition_hides_nothing_that_could_fail_the_run() {
 }
 
 /// Draws the throughput of both phases independently, with the means and deviations that the authors measured in separate runs.
-fn draw_as_published(trial: &mut TrialAnalysis, random: &mut SmallRng, left: f64) {
+fn draw_as_published(trial: &mut TrialAnalysis, random: &mut StdRng, left: f64) {
     let labels = &trial.record.setup.parameters;
     let Some(fault) = labels.get("fault") else {
         trial.phases[0].rps *= if trial.record.setup.target == "etcd" {
@@ -156,7 +161,7 @@ fn draw_as_published(trial: &mut TrialAnalysis, random: &mut SmallRng, left: f64
 fn the_paper_scale_confirms_the_authors_data_and_refutes_worse() {
     let experiment = paper("atc22-fig5", PaperScale::Paper);
     let throughputs = |seed, left| {
-        let adjust = |_, trial: &mut TrialAnalysis, random: &mut SmallRng| {
+        let adjust = |_, trial: &mut TrialAnalysis, random: &mut StdRng| {
             draw_as_published(trial, random, left);
         };
         let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(seed, Harm::None, 0.0));
@@ -198,7 +203,7 @@ fn the_paper_scale_confirms_the_authors_data_and_refutes_worse() {
 fn only_latency_that_grows_along_a_line_is_almost_linear() {
     let experiment = paper("smr-fig1", PaperScale::Quick);
     let verdict = |latency: fn(f64) -> f64| -> ClaimVerdict {
-        let adjust = |_, trial: &mut TrialAnalysis, _: &mut SmallRng| {
+        let adjust = |_, trial: &mut TrialAnalysis, _: &mut StdRng| {
             let replicas = trial.record.setup.parameters["replicas"].to_string();
             *trial.phases[0].mean.as_mut().unwrap() *=
                 latency(replicas.trim_matches('"').parse().unwrap());
@@ -220,7 +225,7 @@ fn only_latency_that_grows_along_a_line_is_almost_linear() {
 fn etcd_is_judged_without_pipelining_and_the_pipelined_ratio_is_only_shown() {
     for scale in [PaperScale::Quick, PaperScale::Paper] {
         let experiment = paper("atc22-fig5", scale);
-        let adjust = |_, trial: &mut TrialAnalysis, _: &mut SmallRng| {
+        let adjust = |_, trial: &mut TrialAnalysis, _: &mut StdRng| {
             let setup = &trial.record.setup;
             let cell = experiment
                 .cells
@@ -243,4 +248,22 @@ fn etcd_is_judged_without_pipelining_and_the_pipelined_ratio_is_only_shown() {
             );
         }
     }
+}
+
+#[test]
+fn a_missing_system_does_not_make_the_other_claims_undecided() {
+    let claims = "{says: x, where: {workload.clients: 16}, at_least: 0.85x}, {says: y, where: {workload.clients: 32}, at_least: 0.85x}";
+    let claims = CLAIM
+        .replace("{says: x, at_least: 0.85x}", claims)
+        .replace("bars", "bars, by: [workload.clients]");
+    let experiment = experiment(&format!(
+        "{FAULT}{claims}\nsweep: {{workload.clients: [16, 32]}}\nskip_impossible: true"
+    ));
+    let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::None, 0.0));
+    executor.impossible.push(experiment.cells[1].id.clone());
+    let shape = figure(&experiment, &mut executor).same_shape().unwrap();
+    assert!(
+        shape.starts_with("yes, as far as it can run here"),
+        "{shape}"
+    );
 }

@@ -1,37 +1,22 @@
 //! An executor that draws its trials from a model, and keeps them in memory.
 
 use std::collections::BTreeMap;
-use std::sync::LazyLock;
+use std::time::Duration;
 
 use experiment::{Cell, Experiment};
 use futures_util::FutureExt;
 use rand::prelude::*;
-use results::stats::{CellAnalysis, PhaseSummary, Quantiles, TrialAnalysis};
+use results::stats::{CellAnalysis, TrialAnalysis};
 use results::{
-    Analysis, InvalidCause, OpKind, Ops, PhaseSpan, Search, SearchPoint, TrialState, Validity,
+    Analysis, InvalidCause, PhaseSpan, Search, SearchPoint, TrialSetup, TrialState, Validity,
 };
 use trials::engine::{self, Batch, Executor, ExperimentStrategy, Outcomes, PlannedPoint, SearchId};
 use trials::plan::PlannedTrial;
 use vocab::ids::{CellId, Phase, TrialId};
 use vocab::time::Wall;
 
-use super::model::{CAPACITY, Model, STEP, Served};
 use super::support;
-
-/// An analysis without cells, and an uneventful trial. They supply all that the model does not draw.
-static BLANK: LazyLock<(Analysis, TrialAnalysis)> = LazyLock::new(|| {
-    let run = support::run();
-    let mut writer = run
-        .trial(support::setup("blank", 1), support::wall())
-        .unwrap();
-    writer
-        .interval(&support::second(Phase::Baseline, 0.0, &[1000; 100]))
-        .unwrap();
-    writer.finish(Validity::Valid, support::wall()).unwrap();
-    let mut analysis = Analysis::of(&run).unwrap();
-    let trial = analysis.cells.remove(0).trials.remove(0);
-    (analysis, trial)
-});
+use super::system::{CAPACITY, Model};
 
 /// In a search, a fault has no effect below this part of its range of severities.
 pub(crate) const MIN_FELT_SEVERITY: f64 = 0.3;
@@ -43,8 +28,8 @@ pub(crate) struct Interrupted;
 pub(crate) struct SimulatedExecutor<'a> {
     experiment: &'a Experiment,
     model: Model,
-    /// The virtual time, in steps of the model.
-    now: usize,
+    /// The virtual time.
+    now: Duration,
     pub(crate) trials: BTreeMap<TrialId, TrialAnalysis>,
     pub(crate) points: BTreeMap<(SearchId, usize), SearchPoint>,
     /// Every trial that was run, in order.
@@ -55,7 +40,7 @@ pub(crate) struct SimulatedExecutor<'a> {
     /// The cells that the cluster cannot run.
     pub(crate) impossible: Vec<CellId>,
     /// Changes each trial after it was drawn, given how many ran before it.
-    pub(crate) adjust: &'a dyn Fn(usize, &mut TrialAnalysis, &mut SmallRng),
+    pub(crate) adjust: &'a dyn Fn(usize, &mut TrialAnalysis, &mut StdRng),
     /// After how many trials and points the run is interrupted.
     pub(crate) interrupt_after: Option<usize>,
 }
@@ -65,7 +50,7 @@ impl<'a> SimulatedExecutor<'a> {
         SimulatedExecutor {
             experiment,
             model,
-            now: 0,
+            now: Duration::ZERO,
             trials: BTreeMap::new(),
             points: BTreeMap::new(),
             log: Vec::new(),
@@ -92,7 +77,7 @@ impl<'a> SimulatedExecutor<'a> {
     }
 
     pub(crate) fn elapsed_seconds(&self) -> f64 {
-        self.now as f64 * STEP
+        self.now.as_secs_f64()
     }
 
     fn wall(&self) -> Wall {
@@ -100,11 +85,11 @@ impl<'a> SimulatedExecutor<'a> {
     }
 
     /// Returns the trial's own random numbers, which do not depend on interruptions.
-    fn begin(&mut self, planned: &PlannedTrial) -> Result<SmallRng, Interrupted> {
+    fn begin(&mut self, planned: &PlannedTrial) -> Result<StdRng, Interrupted> {
         let done = self.log.len() + self.points.len();
         match self.interrupt_after.take_if(|count| *count == done) {
             Some(_) => Err(Interrupted),
-            None => Ok(SmallRng::seed_from_u64(
+            None => Ok(StdRng::seed_from_u64(
                 (self.model.seed << 20) + planned.order as u64,
             )),
         }
@@ -112,7 +97,7 @@ impl<'a> SimulatedExecutor<'a> {
 
     fn trial(&mut self, planned: &PlannedTrial) -> Result<(), Interrupted> {
         let (model, random) = (self.model, &mut self.begin(planned)?);
-        let (speed, loss) = (model.draw_jitter(random), model.draw_loss(random));
+
         let validity = if self.impossible.contains(&planned.id.cell) {
             Validity::invalid(InvalidCause::Impossible, "the model lacks it")
         } else if random.random_bool(model.invalid) {
@@ -120,38 +105,26 @@ impl<'a> SimulatedExecutor<'a> {
         } else {
             Validity::Valid
         };
-        let mut trial = BLANK.1.clone();
-        let setup = &mut trial.record.setup;
-        setup.id = planned.id.clone();
-        setup.phases = PhaseSpan::in_turn(planned.cell.phases.list());
-        setup.target = planned.cell.target.target().name().to_owned();
-        setup.parameters = planned.cell.parameters();
-        setup.stopping = self.experiment.spec.measure;
-        trial.phases.clear();
-        for span in setup
-            .phases
-            .iter()
-            .filter(|span| span.phase != Phase::Warmup)
-        {
-            // An invalid trial looks harmless, so that counting it would cause wrong passes.
-            let is_exposed = validity == Validity::Valid
-                && (span.phase == Phase::Fault || planned.cell.is_candidate());
-            self.hits.extend(is_exposed.then_some(loss > 0.0));
-            let first = self.now + steps(span.start.seconds());
-            let loss = if is_exposed { loss } else { 0.0 };
-            let kinds = model.serve(first, steps(span.length.as_secs_f64()), speed, loss, random);
-            trial.phases.push(summary(span, Ops::All, &kinds));
-            if let [writes, reads] = kinds[..] {
-                trial
-                    .phases
-                    .push(summary(span, OpKind::Write.into(), &[writes]));
-                trial
-                    .phases
-                    .push(summary(span, OpKind::Read.into(), &[reads]));
-            }
-        }
+        let (cell, mut phases) = (&planned.cell, planned.cell.phases.list());
+        let setup = TrialSetup {
+            id: planned.id.clone(),
+            phases: PhaseSpan::in_turn(phases.clone()),
+            target: cell.target.target().name().to_owned(),
+            parameters: cell.parameters(),
+            stopping: self.experiment.spec.measure,
+            ..support::setup("model", 0)
+        };
+        phases.retain(|(phase, _)| *phase != Phase::Warmup);
+        // An invalid trial looks harmless, so that counting it would cause wrong passes.
+        let is_exposed =
+            validity == Validity::Valid && (!cell.faults.is_empty() || cell.is_candidate());
+        let loss = f64::from(is_exposed) * model.draw_loss(random);
+        self.hits.extend(is_exposed.then_some(loss > 0.0));
+        let mut trial = model
+            .trial(self.now, &phases, loss, cell.is_candidate(), random)
+            .summary(setup);
         trial.record.began = self.wall();
-        self.now += steps(planned.estimate().as_secs_f64());
+        self.now += planned.estimate();
         trial.record.state = TrialState::Complete {
             validity,
             ended: self.wall(),
@@ -253,41 +226,7 @@ impl Executor for SimulatedExecutor<'_> {
         });
         Ok(Analysis {
             cells: cells.collect(),
-            ..BLANK.0.clone()
+            ..Analysis::default()
         })
-    }
-}
-
-fn steps(seconds: f64) -> usize {
-    (seconds / STEP) as usize
-}
-
-/// All requests of a model's phase take equally long.
-fn summary(span: &PhaseSpan, ops: Ops, kinds: &[Served]) -> PhaseSummary {
-    let n: u64 = kinds.iter().map(|kind| kind.ok).sum();
-    let failed = kinds.iter().map(|kind| kind.failed).sum();
-    let ms = kinds.iter().map(|kind| kind.latency_ms).sum::<f64>() / kinds.len() as f64;
-    PhaseSummary {
-        timed_out: 0.0,
-        phase: span.phase,
-        ops,
-        n,
-        errors: Some(failed),
-        not_served: failed,
-        covered: span.length,
-        rps: n as f64 / span.length.as_secs_f64(),
-        mean: Some(ms),
-        of_all: Some(Quantiles {
-            p50: ms,
-            p90: ms,
-            p95: ms,
-            p99: ms,
-            p999: ms,
-            max: ms,
-        }),
-        latency: None,
-        tail: None,
-        faulty: span.phase == Phase::Fault,
-        ..BLANK.1.phases[0].clone()
     }
 }

@@ -9,12 +9,12 @@ use results::stats::{BoundVerdict, Ratio};
 use results::{Analysis, Metric, OpKind, Ops};
 
 use super::executor::SimulatedExecutor;
-use super::model::{Harm, Model};
+use super::system::{Harm, Model};
 use super::{FAULT, experiment, replayed_seed, seeds};
 
 const SEEDS: u64 = 150;
 
-const HARMS: [Harm; 10] = [
+const HARMS: [Harm; 12] = [
     Harm::None,
     Harm::Steady,
     Harm::LateOnset,
@@ -25,6 +25,8 @@ const HARMS: [Harm; 10] = [
     Harm::MostTrials,
     Harm::SomeTrials,
     Harm::OneKind,
+    Harm::StalledBaseline,
+    Harm::DriftingBaseline,
 ];
 
 /// The share of failures from which a candidate must not pass.
@@ -52,7 +54,7 @@ struct Scenario {
 
 impl Scenario {
     fn draw(question: Question, harm: Harm, seed: u64) -> Scenario {
-        let random = &mut SmallRng::seed_from_u64((seed << 8) + harm as u64);
+        let random = &mut StdRng::seed_from_u64((seed << 8) + harm as u64);
         let tolerance = *[10, 20].choose(random).unwrap();
         let share = f64::from(tolerance) / 100.0;
         // The limits of the guaranteed ranges are the hardest cases.
@@ -143,7 +145,8 @@ impl Scenario {
             let result = &cell.expectations[0];
             return (
                 result.verdict,
-                cell.ratio_of(&metric, result.expectation.during, ops),
+                cell.comparison(result.expectation.during)
+                    .ratio(&metric, ops),
             );
         };
         let harmed = comparison
@@ -192,6 +195,8 @@ impl fmt::Display for Rate {
 enum Mistake {
     FalsePass,
     FalsePassOfFewTrials,
+    /// On a busy machine, three seconds of baseline do not always show that a system is still warming up.
+    FalsePassWhenColdAndBusy,
     FalseFailure,
     Uncovered,
     UncoveredByFewTrials,
@@ -208,9 +213,13 @@ impl Mistake {
         match self {
             Mistake::FalsePass | Mistake::FalsePassOfFewTrials => Some(0.01),
             Mistake::FalseFailure => Some(0.02),
+            // The ratio to a baseline that flatters the system is wrong, so all that can be asked is that it does not pass.
+            _ if matches!(harm, Harm::StalledBaseline | Harm::DriftingBaseline) => None,
             Mistake::Uncovered | Mistake::UncoveredByFewTrials => Some(0.06),
             Mistake::Undecided => harm.hit_chance().is_none().then_some(0.1),
-            Mistake::UndecidedWhenBusy | Mistake::HarmNeverMet => None,
+            Mistake::FalsePassWhenColdAndBusy
+            | Mistake::UndecidedWhenBusy
+            | Mistake::HarmNeverMet => None,
         }
     }
 }
@@ -237,6 +246,10 @@ fn simulate(scenario: &Scenario, experiment: &Experiment, mut count: impl FnMut(
     }
     match model.harm {
         Harm::None => count(Mistake::FalseFailure, verdict == BoundVerdict::Outside),
+        Harm::DriftingBaseline if model.is_busy => count(
+            Mistake::FalsePassWhenColdAndBusy,
+            verdict == BoundVerdict::Inside,
+        ),
         _ if is_few => count(
             Mistake::FalsePassOfFewTrials,
             verdict == BoundVerdict::Inside,

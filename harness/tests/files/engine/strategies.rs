@@ -5,7 +5,7 @@ use results::stats::BoundVerdict;
 use trials::plan::Plan;
 
 use super::executor::{MIN_FELT_SEVERITY, SimulatedExecutor};
-use super::model::{CAPACITY, Harm, Model};
+use super::system::{CAPACITY, Harm, Model};
 use super::{FAULT, experiment, seeds};
 
 const MEASURE: &str = "measure: {until: decided}\nexpect: [{of: throughput, at_least: 0.8x}]";

@@ -1,7 +1,7 @@
 //! Decides from the trials of a scenario whether it has shown a weakness, or needs another trial.
 
 use results::audit::{Coverage, Harm};
-use results::stats::{Cause, DeadComparison, LateService, Sighting, Symptom};
+use results::stats::{Cause, DeadComparison, LateService, SEVERE_THROUGHPUT, Sighting, Symptom};
 use results::{HistoryVerdict, InvalidCause};
 use targets::{Target, WriteGuarantee};
 
@@ -13,8 +13,6 @@ const MAX_TRIALS: usize = 5;
 const SIGHTINGS: usize = 3;
 /// A suspect is dismissed when this many trials have not shown it.
 const MISSES: usize = 2;
-/// Noise rarely reduces the service to this share of the service with a dead member, so two such trials confirm a loss.
-const SEVERE: f64 = 0.3;
 /// Below this share of the dead member's service, a loss is called an outage.
 const OUTAGE: f64 = 0.1;
 
@@ -136,12 +134,13 @@ impl<'a> Tally<'a> {
         self.seen.len() + self.missed + self.unknown.len()
     }
 
+    /// Noise rarely causes a severe loss, so two trials with one confirm it.
     pub(super) fn standing(&self) -> Standing {
         let (seen, severe) = (
             self.seen.len(),
             self.seen
                 .iter()
-                .filter(|(.., ratio)| *ratio < SEVERE)
+                .filter(|(.., ratio)| *ratio < SEVERE_THROUGHPUT)
                 .count(),
         );
         let needed = if self.happens_anyway {

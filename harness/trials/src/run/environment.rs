@@ -2,12 +2,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::{fs, io};
 
-use clusters::Cluster;
 use clusters::agent::program_hash;
 use clusters::environment::machine;
 use clusters::secrets::redact;
-use experiment::{Cell, Experiment};
+use clusters::{Cluster, ClusterMode};
+use experiment::Experiment;
 use node::facts::Facts;
+use results::record::Topic;
 use results::{Environment, Machine, ProgramVersion, ResultsError, RunDir};
 use vocab::ids::RunName;
 use vocab::time::Wall;
@@ -23,35 +24,38 @@ pub(super) fn describe(
     cluster: &Cluster,
     programs: &Versions,
 ) -> Result<Environment, RunError> {
-    let mut limitations = cluster.limitations().to_vec();
-    limitations.extend(experiment.ycsb_notes());
-    let targets = experiment.cells.iter().map(|cell| &cell.target);
-    let has_slow_one = |cell: &&Cell| !cell.faults.is_empty() && cell.servers() > 1;
-    let disturbed = experiment.cells.iter().filter(has_slow_one);
-    limitations.extend(targets::spread_clients(disturbed.map(|cell| &cell.target)));
-    limitations.extend(targets::unequal_durability(targets.clone()));
-    limitations.extend(targets::unequal_reads(
-        experiment
-            .cells
-            .iter()
-            .map(|cell| (&cell.target, &cell.workload)),
-    ));
-    let sizes = experiment
-        .cells
-        .iter()
-        .map(|cell| (&cell.target, cell.servers()));
-    limitations.extend(targets::unequal_sizes(sizes.clone()));
-    limitations.extend(targets::unproven_groups(sizes));
-    limitations.extend(targets::unshared_connections(
-        experiment
-            .cells
-            .iter()
-            .map(|cell| (&cell.target, &cell.workload)),
-    ));
-    let own: BTreeSet<&str> = targets
-        .filter_map(|spec| spec.target().limitation())
-        .collect();
-    limitations.extend(own.into_iter().map(str::to_owned));
+    let cells = || experiment.cells.iter();
+    let targets = || cells().map(|cell| &cell.target);
+    let loads = || cells().map(|cell| (&cell.target, &cell.workload));
+    let sizes = || cells().map(|cell| (&cell.target, cell.servers()));
+    let disturbed = cells().filter(|cell| !cell.faults.is_empty() && cell.servers() > 1);
+    let own = BTreeSet::from_iter(targets().filter_map(|spec| spec.target().limitation()));
+    let of_cluster = match cluster.mode() {
+        ClusterMode::User | ClusterMode::Plain => Topic::NoBudgets,
+        ClusterMode::Root | ClusterMode::Machines => Topic::Cluster,
+    };
+    let (topics, limitations) = about(of_cluster, cluster.limitations())
+        .chain(about(Topic::Ycsb, experiment.ycsb_notes()))
+        .chain(about(
+            Topic::SpreadClients,
+            targets::spread_clients(disturbed.map(|cell| &cell.target)),
+        ))
+        .chain(about(
+            Topic::Durability,
+            targets::unequal_durability(targets()),
+        ))
+        .chain(about(Topic::Reads, targets::unequal_reads(loads())))
+        .chain(about(Topic::Replicas, targets::unequal_sizes(sizes())))
+        .chain(about(
+            Topic::UnprovenGroup,
+            targets::unproven_groups(sizes()),
+        ))
+        .chain(about(
+            Topic::Connections,
+            targets::unshared_connections(loads()),
+        ))
+        .chain(about(Topic::Setup, own))
+        .unzip();
     Ok(Environment {
         run: run.clone(),
         experiment: experiment.spec.name.clone(),
@@ -67,10 +71,18 @@ pub(super) fn describe(
         },
         provider: cluster.mode().to_string(),
         limitations,
+        topics,
         machines: machines(cluster).map_err(RunError::system("cannot inspect this machine"))?,
         nodes: cluster.environment(),
         versions: versions(experiment, programs),
     })
+}
+
+fn about(
+    topic: Topic,
+    texts: impl IntoIterator<Item: Into<String>>,
+) -> impl Iterator<Item = (Topic, String)> {
+    texts.into_iter().map(move |text| (topic, text.into()))
 }
 
 /// The controller's machine, and the others.
@@ -140,8 +152,9 @@ fn add(known: &mut BTreeMap<String, String>, versions: BTreeMap<String, String>)
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use experiment::from_text;
+
+    use super::*;
 
     fn map(all: &[(&str, &str)]) -> BTreeMap<String, String> {
         let pair = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());

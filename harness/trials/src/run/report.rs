@@ -30,6 +30,12 @@ impl RunReport {
         if let Ok(experiment) = &experiment {
             standing::judge(&mut analysis, experiment);
             analysis.faults = experiment.cells.iter().flat_map(faults_in_words).collect();
+            let by_name = experiment.cells.iter().filter(|cell| {
+                cell.faults
+                    .iter()
+                    .all(|fault| fault.on.node.is_some() || fault.on.link.is_some())
+            });
+            analysis.faults_name_nodes = by_name.map(|cell| cell.id.clone()).collect();
             analysis.conditions = conditions::numbered(experiment, &analysis.searches);
             let planned = Vec::from_iter(experiment.cells.iter().map(Cell::labels));
             for figure in &experiment.spec.figures {

@@ -11,11 +11,8 @@ const RESOLUTION: f64 = 0.03;
 /// Neighbours whose losses differ by more have a bend between them.
 const BEND: f64 = 0.25;
 
-/// The loss of throughput at which harm begins. A lower value would find milder harm, but noise would cross it more often.
-const NOTICEABLE_LOSS: f64 = 0.1;
-
-/// Beyond this loss, most of the throughput is gone.
-const SEVERE_LOSS: f64 = 0.5;
+/// The losses of throughput that the first two [`EDGES`] name.
+const LOSSES: [f64; 2] = [0.1, 0.5];
 
 const EDGES: [&str; 4] = [
     "costs 10 % of throughput",
@@ -27,8 +24,8 @@ const EDGES: [&str; 4] = [
 /// Which of the [`EDGES`] a point lies beyond.
 fn crossed(point: &SearchPoint) -> [bool; 4] {
     [
-        point.degradation >= Some(NOTICEABLE_LOSS),
-        point.degradation >= Some(SEVERE_LOSS),
+        point.degradation >= Some(LOSSES[0]),
+        point.degradation >= Some(LOSSES[1]),
         point.election,
         point.crash,
     ]

@@ -302,6 +302,7 @@ async fn fetch_logs(
 fn record_settings(cell: &Cell, files: &mut TrialWriter) {
     if cell.workload.command.is_none() {
         files.clients(cell.workload.clients.get(), cell.workload.timeout);
+        files.fixed_rate(cell.workload.is_open());
     }
     for fault in &cell.faults {
         if fault.takes_turns() {
@@ -320,6 +321,7 @@ async fn prove_setup(trial: &Trial<'_>, context: &mut TrialContext<'_>) -> Resul
         cell: trial.cell,
         deployment: context.deployment,
     };
+    setup.await_service(context.roles.leader()).await?;
     let read_back = match setup.prove_read_back(context.roles.leader()).await {
         // The description is right and the system is wrong, which the history will show as a result.
         Err(error @ TrialError::ValueChanged { .. }) if trial.cell.workload.sample_keys > 0 => {

@@ -4,6 +4,7 @@ mod adapter;
 mod client;
 mod majority;
 mod read_back;
+mod service;
 
 use std::fmt;
 

@@ -44,7 +44,7 @@ pub(super) fn meter(cell: &Cell) -> WindowMeter {
         .timeout
         .duration()
         .min(patience.unwrap_or(Duration::MAX));
-    WindowMeter::new(cell.measure.is_some(), timeout)
+    WindowMeter::new(cell.measure.is_some(), cell.workload.is_open(), timeout)
 }
 
 /// A message from the [`Conductor`] to the trial's main loop.

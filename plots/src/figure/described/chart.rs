@@ -1,6 +1,7 @@
 //! Bars, curves, lines and distributions.
 
-use results::figure::{Axis, Chart, Gap, Mark, Metric, PanelKind, PanelSpec, Series};
+use results::Metric;
+use results::figure::{Axis, Chart, Gap, Mark, PanelKind, PanelSpec, Series};
 
 use crate::font;
 use crate::legend::{self, Bar, Hatched, LegendSymbol};
@@ -72,6 +73,17 @@ pub(super) fn draw(scene: &mut Scene, spec: &PanelSpec, chart: &Chart) {
         };
         keys.push((symbol, format!("{name}{missing}")));
     }
+    if chart
+        .series
+        .iter()
+        .any(|series| series.reference.iter().any(Result::is_ok))
+    {
+        let stroke = reference_stroke(spec, ThemeColor::Text);
+        keys.push((
+            LegendSymbol::Line(stroke, None),
+            "the same cell without its fault".to_owned(),
+        ));
+    }
     if spec.relative {
         let level = [plot.panel.left, plot.panel.right].map(|x| Point(x, plot.y.at(1.0)));
         scene.line(level.into(), Stroke::solid(ThemeColor::Text, 0.6));
@@ -89,6 +101,13 @@ pub(super) fn draw(scene: &mut Scene, spec: &PanelSpec, chart: &Chart) {
     }
     plot.panel.edges(scene);
     scene.height = legend::draw(scene, 14.0, plot.panel.bottom + 35.0, &keys);
+}
+
+fn reference_stroke(spec: &PanelSpec, color: ThemeColor) -> Stroke {
+    match spec.draw {
+        PanelKind::Bars => Stroke::solid(ThemeColor::Text, 1.6),
+        _ => Stroke::solid(color, 0.7).dashed(Dash::Dashed),
+    }
 }
 
 fn claim_stroke() -> Stroke {
@@ -127,7 +146,7 @@ impl<'a> Plot<'a> {
             chart
                 .series
                 .iter()
-                .flat_map(|series| &series.marks)
+                .flat_map(|series| series.marks.iter().chain(&series.reference))
                 .flatten()
         };
         let x = match spec.draw {
@@ -234,6 +253,10 @@ impl<'a> Plot<'a> {
                     );
                 }
             }
+            if let Some(Ok(reference)) = series.reference.get(place) {
+                let ends = [left, right].map(|x| Point(x, self.y.at(reference.y.median)));
+                scene.line(ends.into(), reference_stroke(self.spec, bar.color));
+            }
             let hint = mark.as_ref().map_or_else(
                 |gap| format!("{}: {}", series.name, gap.reason),
                 |mark| self.words(series, mark),
@@ -254,7 +277,16 @@ impl<'a> Plot<'a> {
         };
         let stroke = Stroke::solid(color, 1.3).dashed(dash);
         let at = |mark: &Mark| Point(self.x.at(mark.x), self.y.at(mark.y.median));
-        for piece in series.marks.split(Result::is_err) {
+        let reference = series
+            .reference
+            .split(Result::is_err)
+            .map(|piece| (piece, reference_stroke(self.spec, color)));
+        for (piece, stroke) in reference.chain(
+            series
+                .marks
+                .split(Result::is_err)
+                .map(|piece| (piece, stroke)),
+        ) {
             let points: Vec<_> = piece
                 .iter()
                 .flatten()

@@ -1,3 +1,4 @@
+use results::figure::Series;
 use results::figure::{FigureData, PanelContent, PanelKind};
 use results::sheet::Sheet;
 
@@ -18,21 +19,35 @@ pub(super) fn sheet(figure: &FigureData) -> Sheet {
             };
             match content {
                 Some(PanelContent::Chart(chart)) => {
-                    for series in &chart.series {
-                        for (index, mark) in series.marks.iter().enumerate() {
+                    let own = chart
+                        .series
+                        .iter()
+                        .map(|series| (series.name.clone(), &series.marks));
+                    let references = chart
+                        .series
+                        .iter()
+                        .filter(|series| series.reference.iter().any(Result::is_ok));
+                    let references = references.map(|series| {
+                        (
+                            format!("{} ({})", Series::NO_FAULT, series.name),
+                            &series.reference,
+                        )
+                    });
+                    for (name, marks) in own.chain(references) {
+                        for (index, mark) in marks.iter().enumerate() {
                             let x = match panel.draw {
                                 PanelKind::Bars | PanelKind::Lines => chart.places[index].clone(),
                                 _ => field(mark.as_ref().ok().map(|mark| mark.x)),
                             };
                             match mark {
                                 Ok(mark) => push(&[
-                                    &series.name,
+                                    &name,
                                     &x,
                                     &field(mark.y.median),
                                     &field(mark.y.min),
                                     &field(mark.y.max),
                                 ]),
-                                Err(gap) => push(&[&series.name, &x, "", "", "", &gap.reason]),
+                                Err(gap) => push(&[&name, &x, "", "", "", &gap.reason]),
                             }
                         }
                     }

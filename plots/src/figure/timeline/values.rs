@@ -1,6 +1,6 @@
 //! Adds the values of each second of a trial to a figure's data and tooltips.
 
-use results::figure::Metric;
+use results::Metric;
 use results::sheet::Sheet;
 use results::stats::{MedianRange, TimeSlot};
 

@@ -93,6 +93,7 @@ pub(crate) fn environment(name: &str, limitations: &[&str]) -> Written<Environme
             hash: "sha256:4f1c0a".to_owned(),
         },
         provider: "local (network namespaces, as root)".to_owned(),
+        topics: Vec::new(),
         limitations: limitations.iter().map(|text| (*text).to_owned()).collect(),
         machines: vec![Machine {
             host: "bench-1".to_owned(),

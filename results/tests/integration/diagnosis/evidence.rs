@@ -1,5 +1,7 @@
 //! A symptom, its absence and a cause each need evidence.
 
+use depbench_results::answer::outages;
+
 use super::*;
 
 fn judged(never: Symptom, cell: &CellAnalysis) -> results::AbsenceResult {
@@ -20,7 +22,7 @@ fn reads_do_not_hide_an_outage_of_writes() {
     assert_eq!(named(&down), "slow-leader stays-slow stays-down");
     assert_eq!(down.trials[0].effects.unavailable_for(), Span::seconds(20));
     assert_eq!(
-        down.outages()[0],
+        outages(&down)[0],
         "no write succeeded for 10.0 s of the fault phase"
     );
 }
@@ -83,6 +85,7 @@ fn memory_growth_is_seen_without_a_successful_write() {
 #[test]
 fn a_check_without_evidence_is_undecided_and_says_why() {
     use Symptom::{MemoryGrowth, NeedlessElection, StaysBehind, StaysDown, StaysSlow};
+
     let sound = cell(2, None, |_| steady(1000));
     for symptom in [
         MemoryGrowth,
@@ -285,6 +288,31 @@ fn stalls_that_the_baseline_had_too_are_no_harm() {
                 .beyond_noise
                 .contains(&results::Metric::P99),
             is_harmed
+        );
+    }
+}
+
+/// Four clients write in a closed loop, and s2 is 50 ms late.
+#[test]
+fn only_writes_that_gain_the_delay_have_waited_for_the_slow_member() {
+    for (before, during, has_waited) in [
+        (1000, 74, true),
+        (1000, 20, true),
+        (1000, 6, false),
+        (74, 50, false),
+    ] {
+        let cell = cell(2, None, |second| match second {
+            10..20 => Moment {
+                probe: Some(("round_trip", 50.0)),
+                ..steady(during)
+            },
+            _ => steady(before),
+        });
+        let causes = &cell.trials[0].diagnosis.causes;
+        assert_eq!(
+            causes.contains_key(&depbench_results::stats::Cause::WaitsForSlowMember),
+            has_waited,
+            "{before} to {during}: {causes:?}"
         );
     }
 }

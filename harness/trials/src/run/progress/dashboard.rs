@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use results::figure::Metric;
+use results::Metric;
 use results::{EventKind, SampleScope};
 use vocab::ids::{FaultName, NodeName, Phase, Role};
 use vocab::terminal::escape_control;

@@ -33,11 +33,7 @@ impl Setup<'_> {
         } else if !ProbeClient::is_possible(self) {
             Evidence::NotNeeded("the target's requests are built into depbench")
         } else {
-            let endpoints = self.cell.target.target().endpoints().unwrap_or_default();
-            let mut members = self.deployment.addresses();
-            members.retain(|(node, _)| endpoints.include(node));
-            members.sort_by_key(|(node, _)| Some(node) != leader);
-            let servers = members.into_iter().map(|(_, address)| address).collect();
+            let servers = self.endpoints(leader);
             let mut client = ProbeClient::start(self, servers, Requests::WritesAndReads).await?;
             let evidence = self.until_read(&mut client).await;
             client.stop().await;

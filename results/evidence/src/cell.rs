@@ -1,0 +1,253 @@
+//! The trials of a cell, and their values together.
+
+use std::collections::BTreeSet;
+
+use records::{HistoryVerdict, Ops, Parameters, TrialSetup};
+use vocab::ids::{CellId, Phase};
+use vocab::numbers::MedianRange;
+
+use crate::crashes::Crashes;
+use crate::locality::HealthyNodes;
+use crate::paired::PairedRatios;
+use crate::ratio::Looks;
+use crate::summary::{PhaseSummary, Quantiles, SteadyTail};
+use crate::trial::TrialAnalysis;
+
+/// All trials of a cell.
+#[derive(Debug, Clone, PartialEq)]
+pub struct CellEvidence {
+    /// Identifies the cell within its run.
+    pub id: CellId,
+    /// The system under test.
+    pub target: String,
+    /// The settings that the cell overrides.
+    pub parameters: Parameters,
+    /// All trials, including the invalid ones.
+    pub trials: Vec<TrialAnalysis>,
+    /// The statistics over the valid trials, by phase and kind of operation. The list is empty if no trial is valid.
+    pub phases: Vec<CellPhase>,
+    compared: Vec<CellPhase>,
+    /// The pairs of windows of the valid trials together, if the fault phase is paired.
+    pub tolerance: Option<PairedRatios>,
+}
+
+/// A phase of a cell over its valid trials.
+#[derive(Debug, Clone, PartialEq)]
+pub struct CellPhase {
+    /// The phase that is summarised.
+    pub phase: Phase,
+    /// The kinds of operation that are included.
+    pub ops: Ops,
+    /// Operations that succeeded, in all trials.
+    pub n: u64,
+    /// Operations that failed, in all trials. This and the optional fields below are `None` if the load program does
+    /// not report them.
+    pub errors: Option<u64>,
+    /// Open loop: operations never sent, in all trials.
+    pub dropped: Option<u64>,
+    /// Successful operations per second.
+    pub rps: MedianRange,
+    /// The latencies of successful operations. It is also `None` if none succeeded.
+    pub latency: Option<Quantiles<MedianRange>>,
+    /// The latencies of all requests. A quantile is infinite if it falls on a request that was not served.
+    pub of_all: Option<Quantiles<MedianRange>>,
+    /// The mean latency of successful operations, which is the only latency that some load programs report.
+    pub mean: Option<MedianRange>,
+    /// The tail latencies that weight each second equally.
+    pub tail: Option<SteadyTail<MedianRange>>,
+}
+
+impl CellEvidence {
+    /// Combines the trials of the cell that `setup` names.
+    pub fn new(setup: &TrialSetup, trials: Vec<TrialAnalysis>) -> CellEvidence {
+        CellEvidence {
+            id: setup.id.cell.clone(),
+            target: setup.target.clone(),
+            parameters: setup.parameters.clone(),
+            phases: over_trials(&trials, TrialAnalysis::phase),
+            compared: over_trials(&trials, TrialAnalysis::compared),
+            tolerance: PairedRatios::of(
+                counted(&trials).map(|trial| (&trial.pairs[..], &trial.readings[..])),
+            ),
+            trials,
+        }
+    }
+
+    /// The trials whose numbers count.
+    pub fn valid_trials(&self) -> impl Iterator<Item = &TrialAnalysis> {
+        counted(&self.trials)
+    }
+
+    /// Returns sentences with caveats about the cell's windows.
+    pub fn window_notes(&self) -> Vec<String> {
+        if let Some(windows) = &self.tolerance {
+            return windows.notes();
+        }
+        let replaced = self
+            .trials
+            .iter()
+            .filter(|trial| trial.is_valid())
+            .flat_map(|trial| &trial.readings);
+        let why = replaced
+            .filter_map(|reading| reading.choice.outlasted)
+            .find(|why| why.needs_trials());
+        Vec::from_iter(why.map(|why| {
+            format!("The measurement moved from windows to whole trials, because {why}.")
+        }))
+    }
+
+    /// Returns the cell's crashes, or `None` if no trial crashed.
+    pub fn crashes(&self) -> Option<Crashes> {
+        let all = || {
+            self.trials
+                .iter()
+                .filter_map(|trial| trial.record.crash.as_ref())
+        };
+        Some(Crashes {
+            last_words: all().next()?.last_words.clone(),
+            count: all().count(),
+            of: all().count() + self.valid_trials().count(),
+        })
+    }
+
+    /// Returns the performance of the healthy nodes' disks and CPUs with and without the faults, over the valid trials.
+    pub fn healthy_nodes(&self) -> Vec<HealthyNodes> {
+        HealthyNodes::over(self.valid_trials().map(|trial| &trial.locality))
+    }
+
+    /// Returns a message for each resource that the faults slowed on nodes that were meant to be healthy.
+    pub fn not_local(&self) -> Vec<String> {
+        let all = self.healthy_nodes();
+        let slowed = all.iter().filter(|nodes| nodes.slowed_by_fault);
+        slowed.map(HealthyNodes::sentence).collect()
+    }
+
+    /// The valid trials, unless others crashed: the survivors alone would flatter the system.
+    pub fn representative_trials(&self) -> impl Iterator<Item = &TrialAnalysis> {
+        let has_crashed = self.crashes().is_some();
+        self.valid_trials().filter(move |_| !has_crashed)
+    }
+
+    /// Whether the trials were planned with this phase.
+    pub fn has_phase(&self, phase: Phase) -> bool {
+        let mut planned = self
+            .trials
+            .iter()
+            .flat_map(|trial| &trial.record.setup.phases);
+        planned.any(|span| span.phase == phase)
+    }
+
+    /// The values that tables and bars show: [`TrialAnalysis::compared`] over all valid trials, or the whole phase if it could not
+    /// be compared.
+    pub fn compared(&self, phase: Phase) -> Option<&CellPhase> {
+        let mut all = self.compared.iter().chain(&self.phases);
+        all.find(|summary| summary.phase == phase && summary.ops == Ops::All)
+    }
+
+    /// A whole phase over all valid trials, all operations together.
+    pub fn phase(&self, phase: Phase) -> Option<&CellPhase> {
+        let mut all = self.phases.iter().filter(|summary| summary.ops == Ops::All);
+        all.find(|summary| summary.phase == phase)
+    }
+
+    /// Returns the paired windows if `phase` is judged by them.
+    pub fn windows_in(&self, phase: Phase) -> Option<&PairedRatios> {
+        self.tolerance.as_ref().filter(|_| phase == Phase::Fault)
+    }
+
+    /// Returns the number and verdict of each trial whose history is not linearizable or is undecided.
+    pub fn doubtful_histories(&self) -> impl Iterator<Item = (u32, &HistoryVerdict)> {
+        self.trials.iter().filter_map(|trial| {
+            let verdict = trial.record.history.as_ref()?;
+            let fine = matches!(verdict, HistoryVerdict::Linearizable { .. });
+            (!fine).then_some((trial.record.setup.id.number, verdict))
+        })
+    }
+
+    /// Groups the invalid trials by reason, in pairs such as `("trials 1, 3", "an agent was lost")`.
+    pub fn invalid_by_reason(&self) -> Vec<(String, String)> {
+        let mut groups: Vec<(Vec<String>, String)> = Vec::new();
+        for (number, reason) in self.invalid() {
+            match groups.iter_mut().find(|(_, same)| *same == reason) {
+                Some((numbers, _)) => numbers.push(number.to_string()),
+                None => groups.push((vec![number.to_string()], reason)),
+            }
+        }
+        Vec::from_iter(groups.into_iter().map(|(numbers, reason)| {
+            let noun = if numbers.len() == 1 {
+                "trial"
+            } else {
+                "trials"
+            };
+            (format!("{noun} {}", numbers.join(", ")), reason)
+        }))
+    }
+
+    /// Returns the number and reason of each invalid trial, except those that [crashed](CellEvidence::crashes).
+    pub fn invalid(&self) -> Vec<(u32, String)> {
+        self.trials
+            .iter()
+            .filter(|trial| trial.record.crash.is_none())
+            .filter_map(|trial| {
+                let validity = trial.record.validity();
+                Some((trial.record.setup.id.number, validity.reason()?.to_owned()))
+            })
+            .collect()
+    }
+}
+
+/// The valid trials. Whole trials replace those with windows as soon as they have an interval, which takes two.
+fn counted(trials: &[TrialAnalysis]) -> impl Iterator<Item = &TrialAnalysis> {
+    let valid = || trials.iter().filter(|trial| trial.is_valid());
+    let by_windows = valid()
+        .filter(|trial| trial.windows.is_none())
+        .nth(1)
+        .is_none()
+        && valid().any(|trial| trial.windows.is_some());
+    valid().filter(move |trial| trial.windows.is_some() == by_windows)
+}
+
+/// Returns the schedule on which these trials are judged.
+pub(crate) fn looks<'a>(trials: impl IntoIterator<Item = &'a TrialAnalysis>) -> Looks {
+    let mut setups = trials.into_iter().map(|trial| &trial.record.setup);
+    Looks::of_trials(setups.any(|setup| setup.stopping.is_some()))
+}
+
+fn over_trials(
+    trials: &[TrialAnalysis],
+    summary: fn(&TrialAnalysis, Phase, Ops) -> Option<&PhaseSummary>,
+) -> Vec<CellPhase> {
+    let valid = || counted(trials);
+    let keys: BTreeSet<(Phase, Ops)> = valid()
+        .flat_map(|trial| {
+            trial
+                .phases
+                .iter()
+                .map(|summary| (summary.phase, summary.ops))
+        })
+        .collect();
+    keys.into_iter()
+        .filter_map(|(phase, ops)| {
+            let these: Vec<&PhaseSummary> = valid()
+                .filter_map(|trial| summary(trial, phase, ops))
+                .collect();
+            Some(CellPhase {
+                phase,
+                ops,
+                n: these.iter().map(|summary| summary.n).sum(),
+                errors: these.iter().map(|summary| summary.errors).sum(),
+                dropped: these.iter().map(|summary| summary.dropped).sum(),
+                rps: MedianRange::of(these.iter().map(|summary| summary.rps))?,
+                latency: Quantiles::over(these.iter().filter_map(|summary| summary.latency)),
+                of_all: Quantiles::over(these.iter().filter_map(|summary| summary.of_all)),
+                mean: MedianRange::of(these.iter().filter_map(|summary| summary.mean)),
+                tail: SteadyTail::over(
+                    &these
+                        .iter()
+                        .filter_map(|summary| summary.tail)
+                        .collect::<Vec<_>>(),
+                ),
+            })
+        })
+        .collect()
+}

@@ -1,0 +1,262 @@
+//! Compares two selections of samples. Whatever is judged, said or drawn about a ratio starts here.
+//!
+//! The selections alone determine the method, so the same samples give the same ratio, whichever command asks:
+//!
+//! | the subject and its reference | the method |
+//! |---|---|
+//! | a paired fault phase and its baseline | the windows with and without the faults (`paired`) |
+//! | any other phase and its baseline | the median ratio of the trials, allowing for a baseline that was not steady |
+//! | two cells of one run | the median ratio of the trials with the same number |
+//! | a candidate and its reference | the mean ratio of those trials, which were run as pairs to find small differences |
+//! | two runs | Welch's interval |
+
+mod selection;
+
+pub use selection::Selection;
+pub(crate) use selection::value;
+
+use records::{InvalidCause, Ops};
+use vocab::ids::Phase;
+use vocab::numbers::MedianRange;
+
+use crate::cell::CellEvidence;
+use crate::crashes::Crashes;
+use crate::failures::{FailureCount, Failures};
+use crate::metric::Metric;
+use crate::paired::{Outlasting, PairedRatios};
+use crate::ratio::{Looks, Ratio, TrialPair, Weakness};
+use crate::steadiness::{FURTHER_RISE, systematic};
+use crate::stored::welch;
+use crate::summary::judged_operations;
+use crate::trial::TrialAnalysis;
+
+/// The evidence of how a subject differs from its reference.
+#[derive(Debug, Clone, Copy)]
+pub struct Comparison<'a> {
+    subject: Selection<'a>,
+    reference: Selection<'a>,
+}
+
+impl<'a> Comparison<'a> {
+    /// The label that tells a candidate from its reference.
+    pub const SIDE: &'static str = "side";
+
+    /// Compares two selections.
+    pub fn of(subject: Selection<'a>, reference: Selection<'a>) -> Comparison<'a> {
+        Comparison { subject, reference }
+    }
+
+    /// Returns the ratio of the subject to the reference. For [`Metric::Errors`], it is the subject's share of failed requests.
+    pub fn ratio(self, metric: &Metric, ops: Ops) -> Option<Ratio> {
+        if let Some(windows) = self.windows() {
+            return windows.reading(metric, ops)?.ratio;
+        }
+        let sides = [self.subject, self.reference];
+        let ratio = match (sides.map(|side| side.stored(metric, ops)), self.own_cell()) {
+            ([Some(after), Some(before)], _) => {
+                welch::ratio(before, after, self.looks()).map(|mut ratio| {
+                    // What flatters both runs alike cancels.
+                    let harm = after
+                        .reservation
+                        .map(|harm| harm / before.reservation.unwrap_or(1.0));
+                    ratio.reserve_further(harm, Weakness::UnevenBaseline, metric);
+                    ratio
+                })
+            }
+            _ if *metric == Metric::Errors => {
+                Ratio::of_failures(&self.subject.not_served(ops)?, self.looks())
+            }
+            (_, Some(cell)) => self.to_own_baseline(cell, metric, ops),
+            (_, None) => self.to_other_cell(metric, ops),
+        };
+        Some(ratio?.based_on(sides.map(|side| side.requests(metric, ops)), metric))
+    }
+
+    /// Returns the typical values of the subject and of the reference.
+    pub fn values(self, metric: &Metric, ops: Ops) -> [Option<f64>; 2] {
+        let pairs = self.pairs(metric, ops);
+        [(0, self.subject), (1, self.reference)].map(|(index, side)| {
+            match side.stored(metric, ops) {
+                Some(samples) => samples.centre(),
+                None => MedianRange::of(pairs.iter().flatten().map(|pair| pair.values[index]))
+                    .map(|values| values.median),
+            }
+        })
+    }
+
+    /// Returns the failed requests of both sides.
+    ///
+    /// A baseline with very many failures makes its trial invalid. If the other side was valid, the set-up is not to blame, so
+    /// those failures count. Otherwise the worst candidates would escape the verdict.
+    pub fn failures(self, ops: Ops) -> Failures {
+        let trials = match [self.subject, self.reference] {
+            [
+                Selection::Phase(subject, phase),
+                Selection::Phase(reference, other_phase),
+            ] => {
+                let counts = subject.trials.iter().filter_map(|trial| {
+                    let other = same_number(reference.trials.iter(), trial)?;
+                    let counts = match [trial, other].map(|trial| trial.record.invalid_cause()) {
+                        [None, None] => true,
+                        [None, Some(InvalidCause::Unhealthy)]
+                        | [Some(InvalidCause::Unhealthy), None] => phase == Phase::Baseline,
+                        _ => false,
+                    };
+                    let own = FailureCount::of(trial.comparable(phase, ops)?).filter(|_| counts);
+                    own.zip(FailureCount::of(other.comparable(other_phase, ops)?))
+                });
+                counts.unzip().into()
+            }
+            sides => sides.map(|side| match side {
+                Selection::Stored { cell, phase, .. } => cell.failures(phase, ops).to_vec(),
+                Selection::Phase(..) | Selection::Line(..) => Vec::new(),
+            }),
+        };
+        Failures {
+            trials,
+            looks: self.looks(),
+        }
+    }
+
+    /// Returns the crashes of the subject and of the reference. A run that has stopped crashing is compared with the surviving
+    /// trials of the earlier run, because that can only be to its disadvantage.
+    pub fn crashes(self) -> [Option<Crashes>; 2] {
+        match (self.subject.crashes(), self.reference) {
+            (None, Selection::Stored { .. }) => [None, None],
+            (own, reference) => [own, reference.crashes()],
+        }
+    }
+
+    /// Returns all operations together, and then each kind of a mix that is frequent enough to be judged by itself.
+    pub fn kinds(self) -> Vec<Ops> {
+        match (self.windows(), self.reference) {
+            (Some(windows), _) => windows
+                .readings(&Metric::Throughput)
+                .map(|reading| reading.ops)
+                .collect(),
+            (None, Selection::Phase(cell, phase)) => {
+                let trials = cell.valid_trials().count().max(1) as u64;
+                let kinds = cell.phases.iter().filter(|summary| summary.phase == phase);
+                judged_operations(kinds.map(|summary| (summary.ops, summary.n / trials)))
+            }
+            _ => vec![Ops::All],
+        }
+    }
+
+    /// Returns the reason why paired windows may misrepresent a lasting fault, if there is one.
+    pub fn doubt(self, metric: &Metric, ops: Ops) -> Option<Outlasting> {
+        self.windows()?.reading(metric, ops)?.choice.outlasted
+    }
+
+    /// The cell, if it is compared with its own baseline.
+    fn own_cell(self) -> Option<&'a CellEvidence> {
+        match (self.subject, self.reference) {
+            (Selection::Phase(cell, _), Selection::Phase(other, Phase::Baseline))
+                if std::ptr::eq(cell, other) =>
+            {
+                Some(cell)
+            }
+            _ => None,
+        }
+    }
+
+    fn windows(self) -> Option<&'a PairedRatios> {
+        self.own_cell()?.windows_in(self.subject.phase())
+    }
+
+    fn looks(self) -> Looks {
+        Looks::of_trials(self.subject.is_sequential() || self.reference.is_sequential())
+    }
+
+    /// Returns a pair for each number of a trial that is valid on both sides. It is `None` if either lacks the metric.
+    fn pairs(self, metric: &Metric, ops: Ops) -> Vec<Option<TrialPair>> {
+        let references = self.reference.trials(metric, ops);
+        let pairs = self
+            .subject
+            .trials(metric, ops)
+            .into_iter()
+            .filter_map(|(number, own)| {
+                let both = own.zip(*references.get(&number)?);
+                Some(both.map(|(own, other)| TrialPair {
+                    values: [own.0, other.0],
+                    noise: [own.1, other.1],
+                }))
+            });
+        pairs.collect()
+    }
+
+    fn to_own_baseline(self, cell: &CellEvidence, metric: &Metric, ops: Ops) -> Option<Ratio> {
+        if self.subject.phase() <= Phase::Baseline || matches!(metric, Metric::Trace(_)) {
+            return None;
+        }
+        let mut ratio = Ratio::of_trials(self.pairs(metric, ops), metric, self.looks())?;
+        let dip = systematic(cell.valid_trials().filter_map(|trial| {
+            let [subject, baseline] =
+                [self.subject.phase(), Phase::Baseline].map(|phase| trial.phase(phase, Ops::All));
+            trial.steadiness.dip(metric, subject?, baseline?)
+        }));
+        let rise = systematic(
+            cell.valid_trials()
+                .filter_map(|trial| trial.steadiness.rise(metric)),
+        );
+        ratio.reserve_further(dip, Weakness::UnevenBaseline, metric);
+        ratio.reserve_further(
+            rise.map(|rise| rise.powi(FURTHER_RISE)),
+            Weakness::RisingBaseline,
+            metric,
+        );
+        Some(ratio)
+    }
+
+    /// The cells of a run come in random order, so noise cannot favour either.
+    fn to_other_cell(self, metric: &Metric, ops: Ops) -> Option<Ratio> {
+        let mut pairs = self.pairs(metric, ops);
+        // A pair that lacks only one kind of operation had no such request, so it hides nothing.
+        pairs.retain(|pair| ops == Ops::All || pair.is_some());
+        if self.subject.side() == self.reference.side() {
+            return Ratio::of_shuffled_trials(pairs, metric, self.looks());
+        }
+        let compared = Vec::from_iter(pairs.iter().flatten().map(|pair| pair.values.into()));
+        let mut ratio = Ratio::of_values(compared.iter().copied(), metric, self.looks())?;
+        ratio.not_compared += pairs.len() - compared.len();
+        Some(ratio)
+    }
+}
+
+fn same_number<'a>(
+    mut trials: impl Iterator<Item = &'a TrialAnalysis>,
+    trial: &TrialAnalysis,
+) -> Option<&'a TrialAnalysis> {
+    trials.find(|other| other.record.setup.id.number == trial.record.setup.id.number)
+}
+
+impl CellEvidence {
+    /// Compares a phase with the time without faults.
+    pub fn comparison(&self, phase: Phase) -> Comparison<'_> {
+        Comparison::of(
+            Selection::Phase(self, phase),
+            Selection::Phase(self, Phase::Baseline),
+        )
+    }
+
+    /// Returns a ratio of [`CellEvidence::comparison`] for all operations together.
+    pub fn ratio(&self, metric: &Metric, phase: Phase) -> Option<Ratio> {
+        self.comparison(phase).ratio(metric, Ops::All)
+    }
+
+    /// Divides a metric by that of `reference` in the same phase. Returns `None` if a trial crashed or could not be compared,
+    /// because the others alone would flatter its cell.
+    pub fn ratio_to(
+        &self,
+        reference: &CellEvidence,
+        metric: &Metric,
+        phase: Phase,
+    ) -> Option<Ratio> {
+        let comparison = Comparison::of(
+            Selection::Phase(self, phase),
+            Selection::Phase(reference, phase),
+        );
+        let ratio = comparison.ratio(metric, Ops::All)?;
+        (ratio.not_compared == 0 && comparison.crashes() == [None, None]).then_some(ratio)
+    }
+}

@@ -1,0 +1,84 @@
+//! The absolute values of a cell with their intervals.
+
+use records::Ops;
+use vocab::ids::Phase;
+use vocab::numbers::MedianRange;
+
+use crate::cell::{CellEvidence, looks};
+use crate::comparison::value;
+use crate::metric::Metric;
+use crate::ratio::{Looks, Ratio, TrialPair};
+
+/// The median of a metric over the trials of a cell, and its uncertainty.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Estimate {
+    /// The median, in the unit of the metric.
+    pub median: f64,
+    /// The 95 % interval; `None` for a single trial, or if no trial served enough requests to have a value.
+    pub interval: Option<(f64, f64)>,
+    /// The number of trials.
+    pub trials: usize,
+}
+
+impl Estimate {
+    fn of(values: &[f64], metric: &Metric, looks: Looks) -> Option<Estimate> {
+        // The interval of ratios counts an outage as a fixed factor from 1, so the values are scaled to lie around 1.
+        let served = values.iter().copied().filter(|value| value.is_normal());
+        let interval = MedianRange::of(served).and_then(|typical| {
+            let pairs = values.iter().map(|value| TrialPair {
+                values: [*value, typical.median],
+                noise: [0.0; 2],
+            });
+            let (low, high) = Ratio::of_shuffled_trials(pairs.map(Some), metric, looks)?.interval?;
+            Some((low * typical.median, high * typical.median))
+        });
+        Some(Estimate {
+            median: MedianRange::of(values.iter().copied())?.median,
+            interval,
+            trials: values.len(),
+        })
+    }
+}
+
+impl CellEvidence {
+    /// Returns the absolute value of a metric in a phase. A cell with crashes has none, because its survivors would flatter it.
+    pub fn estimate(&self, metric: &Metric, phase: Phase) -> Option<Estimate> {
+        let values = self
+            .representative_trials()
+            .filter_map(|trial| value(trial, phase, metric, Ops::All));
+        Estimate::of(&Vec::from_iter(values), metric, looks(&self.trials))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn interval(values: &[f64]) -> Option<(f64, f64)> {
+        let (low, high) = Estimate::of(values, &Metric::P99, Looks::Once)?.interval?;
+        Some((low.round(), high.round()))
+    }
+
+    #[test]
+    fn few_trials_get_students_interval_of_the_logarithms() {
+        // The ends are 200 × exp(± 4.303 × ln 2 / √3).
+        assert_eq!(interval(&[100.0, 200.0, 400.0]), Some((36.0, 1119.0)));
+    }
+
+    #[test]
+    fn six_trials_get_their_range() {
+        let values = [30.0, 10.0, 20.0, 60.0, 50.0, 40.0];
+        assert_eq!(interval(&values), Some((10.0, 60.0)));
+    }
+
+    #[test]
+    fn equal_trials_get_the_minimum_width() {
+        assert_eq!(interval(&[100.0; 2]), Some((80.0, 125.0)));
+    }
+
+    #[test]
+    fn one_trial_or_only_outages_give_no_interval() {
+        assert_eq!(interval(&[100.0]), None);
+        assert_eq!(interval(&[f64::INFINITY; 3]), None);
+    }
+}

@@ -1,0 +1,99 @@
+//! What the records of a run show, and how certain that is. Every ratio comes from a [`Comparison`].
+//!
+//! The statistics use these definitions:
+//!
+//! - **Counted intervals** of a phase are those in which its faults were active or, if it has no faults, those in which
+//!   none was active.
+//! - **Throughput** (rps) is the number of successful operations in the counted intervals, divided by the time that they cover.
+//! - **p50 … p99.9 and max** come from the merged histograms of those operations, and never from an average of
+//!   percentiles. Latencies have three significant digits.
+//! - **Latencies of all requests** also include the requests that were not served, as slower than any other. All
+//!   latency ratios use these.
+//! - **Median, min and max over trials** are computed from one value for each trial.
+//! - **The ratio to the baseline** divides each trial's phase by the baseline of the *same* trial, so that differences
+//!   between trials cancel. The median of these ratios is reported, with a 95 % interval if there are at least two
+//!   trials ([`Ratio`]).
+//! - **Degradation** is one minus the throughput ratio of the fault phase.
+//! - **Recovery time** runs from the clearing of the last fault to the start of the first whole interval with normal
+//!   throughput. Normal means above the mean of the baseline's intervals less one standard deviation, and above half of
+//!   that mean. Its resolution is one interval.
+//! - **An unavailability window** consists of consecutive intervals in which some kind of operation never succeeded.
+//! - **Time to leader change** runs from when the first fault took effect to the next change of leader.
+//! - **Paired windows** switch the faults on and off in random order. Windows with the faults are compared with those
+//!   without, pair by pair, over all valid trials ([`PairedRatios`]).
+//!
+//! A trial is invalid if its baseline had a long outage. Invalid and incomplete trials are
+//! listed with their reason, and are excluded from all statistics over trials. A trial in which a member crashed after
+//! a fault was injected is excluded too, but the crash is a result of its cell ([`Crashes`]).
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
+mod baseline;
+mod cell;
+mod comparison;
+mod cpu_usage;
+mod crashes;
+mod diagnosis;
+mod downtime;
+mod effects;
+mod estimate;
+mod failures;
+mod fault_activity;
+mod interference;
+mod locality;
+mod lost_time;
+mod metric;
+mod operation;
+mod paired;
+mod phase;
+mod ratio;
+mod resource_loss;
+mod scale;
+mod slot;
+mod starvation;
+mod steadiness;
+mod stored;
+mod storing;
+mod summary;
+mod trial;
+mod trial_data;
+mod warmup;
+
+// The tests of the intervals count wrong verdicts, so they borrow the bounds from the layer above.
+#[cfg(test)]
+extern crate self as evidence;
+#[cfg(test)]
+#[expect(
+    dead_code,
+    unreachable_pub,
+    reason = "the tests need only a part of it"
+)]
+#[path = "../../verdict/src/bound.rs"]
+mod bound;
+
+pub use cell::{CellEvidence, CellPhase};
+pub use comparison::{Comparison, Selection};
+pub use cpu_usage::BaselineCpu;
+pub use crashes::Crashes;
+pub use diagnosis::{Cause, DeadComparison, Diagnosis, LateService, Sighting, Symptom};
+pub use effects::{Effects, Outage, Recovery};
+pub use estimate::Estimate;
+pub use failures::{FailureCount, Failures};
+pub use interference::{Interference, InterferenceSource};
+pub use locality::{HealthyNodes, Locality, Resource};
+pub use metric::Metric;
+pub use paired::{
+    Gap, HELD_PAIRS, Outlasting, PairedRatios, Reading, WindowChoice, WindowLog, WindowPair,
+    p99_ms, summarise_window,
+};
+pub use ratio::{Looks, Ratio, Reservation, Weakness, student};
+pub use resource_loss::{LimitedResource, ResourceLoss};
+pub use scale::{NOTICEABLE_SPEED, SEVERE_THROUGHPUT};
+pub use slot::TimeSlot;
+pub use starvation::Starvation;
+pub use steadiness::Steadiness;
+pub use stored::{
+    CellMetrics, FailureSamples, MetricSamples, WindowsRatio, qualified_name, tolerated_harm,
+};
+pub use summary::{PhaseSummary, Quantiles, SteadyTail};
+pub use trial::TrialAnalysis;
+pub use trial_data::{TrialData, Turn};

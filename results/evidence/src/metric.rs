@@ -1,0 +1,232 @@
+//! The metrics that expectations, figures and comparisons share.
+
+use std::borrow::Cow;
+use std::fmt;
+use std::str::FromStr;
+
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+use sheet::thousands;
+use vocab::numbers::significant;
+
+/// The default share by which throughput may fall. A smaller tolerance takes more trials to decide. Users' verdicts depend
+/// on this released default.
+const THROUGHPUT_TOLERANCE: f64 = 0.05;
+
+/// The default share by which a latency may rise, which is released too. Queues make latency more sensitive to noise than
+/// throughput.
+const LATENCY_TOLERANCE: f64 = 0.1;
+
+/// A measured quantity. In all percentiles, a request that was not served counts as slower than any other.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Metric {
+    /// Successful operations per second.
+    #[default]
+    Throughput,
+    /// The mean latency of successful operations, plus their share of the time spent in requests that timed out. If
+    /// most requests were not served, it is infinite, as the median is.
+    Mean,
+    /// The median latency.
+    P50,
+    /// The 99th percentile of latency.
+    P99,
+    /// The median of the p99 of each second, which varies less from trial to trial.
+    P99Median,
+    /// The 95th percentile of the p99 of each second.
+    P99P95,
+    /// The p99 if every second weighs the same, however few requests it has.
+    P99TimeWeighted,
+    /// The share of the requests that failed or were never sent. Bounds apply to the share itself, and not to a ratio
+    /// to the baseline.
+    Errors,
+    /// The mean duration of the waits that the members traced under this label, over a whole trial.
+    Trace(String),
+}
+
+/// The names of the metrics in [`Metric::named`], in order, followed by the pattern for traces.
+const NAMES: [&str; 9] = [
+    "throughput",
+    "mean",
+    "p50",
+    "p99",
+    "p99-median",
+    "p99-p95",
+    "p99-time-weighted",
+    "errors",
+    "trace.LABEL",
+];
+
+impl Metric {
+    /// The metrics of a phase that are compared as ratios.
+    pub const OF_PHASES: [Metric; 7] = [
+        Metric::Throughput,
+        Metric::Mean,
+        Metric::P50,
+        Metric::P99,
+        Metric::P99Median,
+        Metric::P99P95,
+        Metric::P99TimeWeighted,
+    ];
+
+    /// The metrics that are available for a window, which may be shorter than a second.
+    pub const OF_WINDOWS: [Metric; 5] = [
+        Metric::Throughput,
+        Metric::Mean,
+        Metric::P50,
+        Metric::P99,
+        Metric::Errors,
+    ];
+
+    /// The metrics that a comparison judges by default. Each additional metric makes "undecided" more likely, and the
+    /// mean adds little, because in a closed loop it is the inverse of the throughput.
+    pub const COMPARED: [Metric; 3] = [Metric::Throughput, Metric::P50, Metric::P99];
+
+    fn named() -> impl Iterator<Item = (Metric, &'static str)> {
+        Metric::OF_PHASES
+            .into_iter()
+            .chain([Metric::Errors])
+            .zip(NAMES)
+    }
+
+    /// The worse of two values.
+    pub fn worse(&self, first: f64, second: f64) -> f64 {
+        if self.more_is_better() {
+            first.min(second)
+        } else {
+            first.max(second)
+        }
+    }
+
+    /// Converts a ratio to the factor by which the metric has become worse, or such a factor back to a ratio.
+    pub fn harm(&self, ratio: f64) -> f64 {
+        if self.more_is_better() {
+            ratio.recip()
+        } else {
+            ratio
+        }
+    }
+
+    /// Whether a larger value is the better one.
+    pub fn more_is_better(&self) -> bool {
+        *self == Metric::Throughput
+    }
+
+    /// Returns the default share by which the metric may get worse before that counts as a difference.
+    pub fn default_tolerance(&self) -> f64 {
+        if self.more_is_better() {
+            THROUGHPUT_TOLERANCE
+        } else {
+            LATENCY_TOLERANCE
+        }
+    }
+
+    /// Returns the name for use in a sentence, such as `throughput` or `mean latency`.
+    pub fn in_words(&self) -> String {
+        match self {
+            Metric::Throughput | Metric::P99 => self.to_string(),
+            Metric::Mean => "mean latency".to_owned(),
+            Metric::P50 => "median latency".to_owned(),
+            Metric::P99Median => "p99 of a typical second".to_owned(),
+            Metric::P99P95 => "p99 of a bad second".to_owned(),
+            Metric::P99TimeWeighted => "time-weighted p99".to_owned(),
+            Metric::Errors => "share of failures".to_owned(),
+            Metric::Trace(label) => format!("mean time of {label}"),
+        }
+    }
+
+    /// The name of the metric with its unit, for an axis or a column.
+    pub fn title(&self) -> String {
+        match self {
+            Metric::Throughput => "throughput (operations/s)".to_owned(),
+            Metric::Trace(label) => format!("{label} (ms)"),
+            latency => format!("{latency} latency (ms)"),
+        }
+    }
+
+    /// Formats a value of this metric with its unit.
+    pub fn show(&self, value: f64) -> String {
+        match self {
+            Metric::Throughput => format!("{}/s", thousands(value)),
+            Metric::Errors if value == 0.0 => "0 %".to_owned(),
+            Metric::Errors => format!("{} %", significant(100.0 * value.min(1.0))),
+            _ if value.is_infinite() => "not served".to_owned(),
+            _ if value < 1.0 => format!("{} µs", significant(value * 1e3)),
+            _ => format!("{} ms", significant(value)),
+        }
+    }
+}
+
+impl fmt::Display for Metric {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Metric::Trace(label) = self {
+            return write!(f, "trace.{label}");
+        }
+        let (_, name) = Metric::named()
+            .find(|(metric, _)| metric == self)
+            .expect("all but traces have names");
+        f.pad(name)
+    }
+}
+
+impl FromStr for Metric {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Metric, String> {
+        if let Some(label) = text.strip_prefix("trace.") {
+            return Ok(Metric::Trace(label.to_owned()));
+        }
+        Metric::named()
+            .find_map(|(metric, name)| (name == text).then_some(metric))
+            .ok_or_else(|| format!("`{text}` is not a metric, expected {}", NAMES.join(", ")))
+    }
+}
+
+impl Serialize for Metric {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for Metric {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Metric, D::Error> {
+        let text = String::deserialize(deserializer)?;
+        text.parse()
+            .map_err(|_| de::Error::unknown_variant(&text, &NAMES))
+    }
+}
+
+impl JsonSchema for Metric {
+    fn schema_name() -> Cow<'static, str> {
+        "Metric".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        let named = Metric::named().map(|(metric, _)| {
+            let description = format!("The {}.", metric.in_words());
+            json_schema!({"description": description, "type": "string", "const": metric.to_string()})
+        });
+        let traced = json_schema!({
+            "description": "In figures, `trace.LABEL` is the mean time of what the members traced under that label.",
+            "type": "string",
+            "pattern": "^trace\\.",
+        });
+        let all: Vec<Schema> = named.chain([traced]).collect();
+        json_schema!({"description": "What is measured.", "oneOf": all})
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn metric_names_round_trip() {
+        let traced = Metric::Trace("commit".to_owned());
+        for metric in Metric::OF_PHASES.into_iter().chain([traced]) {
+            let text = serde_json::to_string(&metric).unwrap();
+            assert_eq!(serde_json::from_str::<Metric>(&text).unwrap(), metric);
+        }
+        assert_eq!("p99-p95".parse(), Ok(Metric::P99P95));
+        assert!("latency".parse::<Metric>().is_err());
+    }
+}

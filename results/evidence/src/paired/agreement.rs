@@ -1,0 +1,301 @@
+//! The rule that all the evidence of a trial must agree.
+//!
+//! Short windows are precise, but they describe a lasting fault only if its effect begins and ends with it. Then a metric has
+//! just two levels, with the faults and without, and four comparisons must show no difference beyond the machine's noise:
+//!
+//! | if this is worse | than this | then |
+//! |---|---|---|
+//! | the holds | the short windows with the faults | the harm builds up |
+//! | the first hold | the later ones | the harm happens only once |
+//! | the short windows without the faults | the baseline and the rests | the harm lingers |
+//! | the rests | the baseline | the system does not recover |
+//!
+//! The effect of a lasting fault is the worst level with the faults over the best level without them, where levels that agree
+//! are pooled.
+
+use records::{Ops, WindowSeries};
+use vocab::numbers::MedianRange;
+
+use super::outlasting::{Gap, Outlasting};
+use super::parts::Part::{self, Baseline, Faulty, FirstHold, Free, LateFree, LaterHolds, Rests};
+use super::parts::{HOLDS, Sides};
+use super::pool::{Margin, Pool};
+use super::sample::Sample;
+use super::{HELD_PAIRS, WindowLog};
+use crate::metric::Metric;
+use crate::ratio::{Looks, Ratio};
+use crate::scale::NEGLIGIBLE_FACTOR;
+use crate::steadiness::FURTHER_RISE;
+
+/// The speed of a machine drifts, so a stretch that is `n` times as long varies less only by `n` to this power, and not by its
+/// square root. The recorded traces follow this from half a second to twenty seconds.
+const DRIFT_EXPONENT: f64 = 1.0 / 3.0;
+
+/// The margin for noise, in standard deviations. It is Student's 95 % point for the ten or so samples of a part.
+const NOISE_DEVIATIONS: f64 = 2.2;
+
+/// Levels that are this many noise margins apart are not pooled, which can only withhold a pass. They count as
+/// disagreeing if they are at least one whole margin apart.
+const SUSPECT_MARGINS: f64 = 0.6;
+
+/// The effect of a lasting fault on one metric, estimated from the whole trial.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) struct LastingEffect {
+    /// The ratio of the holds to the time without faults. Until there is a hold, the short windows stand in for it.
+    pub(super) estimate: f64,
+    /// The range of the estimate, allowing for the machine's noise.
+    pub(super) range: (f64, f64),
+    /// The parts of the trial that the estimate compares.
+    pub(super) sides: Sides,
+    /// The factors by which noise could hide further harm: in the holds and rests, and in the baseline.
+    pub(super) hidden: [f64; 2],
+    /// The ratio with an interval that can decide a bound, once there are several holds.
+    pub(super) replicated: Option<(Ratio, Sides)>,
+    /// The disagreement that is hardest to remedy.
+    pub(crate) disagreement: Option<Outlasting>,
+}
+
+/// The metric over a set of samples, and how far the noise may have moved it.
+#[derive(Clone, Copy)]
+struct Level {
+    parts: &'static [Part],
+    value: f64,
+    margin: Margin,
+}
+
+impl Level {
+    /// Returns the ratio to `reference` and its range. The ratio of two outages is 1.
+    fn over(self, reference: Level) -> (f64, (f64, f64)) {
+        let ratio = if self.value == reference.value {
+            1.0
+        } else {
+            self.value / reference.value
+        };
+        // A measurement that came out too high means that the truth is lower.
+        let factor = |own: f64, other: f64| own.hypot(other).exp().min(f64::MAX);
+        let down = factor(self.margin.1, reference.margin.0);
+        (
+            ratio,
+            (
+                ratio / down,
+                ratio * factor(self.margin.0, reference.margin.1),
+            ),
+        )
+    }
+
+    /// The gap, if this level is worse than the reference by more than noise is likely to cause.
+    fn worse_than(self, reference: Level, metric: &Metric) -> Option<Gap> {
+        let (ratio, (low, high)) = self.over(reference);
+        let (harm, least_harm) = if metric.more_is_better() {
+            (1.0 / ratio, 1.0 / high)
+        } else {
+            (ratio, low)
+        };
+        let margins = if harm.is_finite() {
+            harm.ln() / (harm / least_harm).ln().abs()
+        } else {
+            f64::INFINITY
+        };
+        (harm > NEGLIGIBLE_FACTOR && margins > SUSPECT_MARGINS)
+            .then(|| Gap::new(metric, ratio, margins))
+    }
+}
+
+/// The margin of a stretch of `seconds`, from the variation within each part of the trial. The harm itself makes some parts
+/// vary, such as a hold with an outage, and must not pass for noise. So the median part counts.
+fn noise(parts: &[Pool<'_>], seconds: f64) -> Margin {
+    let (mut down, mut up): (Vec<f64>, Vec<f64>) = parts
+        .iter()
+        .map(|part| {
+            part.margin(
+                NOISE_DEVIATIONS * (part.seconds / part.count() / seconds).powf(DRIFT_EXPONENT),
+            )
+        })
+        .unzip();
+    let median = |margins: &mut [f64]| {
+        margins.sort_by(f64::total_cmp);
+        margins.get(margins.len() / 2).copied().unwrap_or(0.0)
+    };
+    (median(&mut down), median(&mut up))
+}
+
+/// The ratio of several holds to the fault-free level. Its interval allows for the noise, and for how much the holds differ.
+fn replicated(
+    holds: &[Sample<'_>],
+    [pooled, reference]: [Level; 2],
+    metric: &Metric,
+    looks: Looks,
+) -> Option<Ratio> {
+    let values = holds
+        .iter()
+        .filter_map(|hold| Some((Pool::new([hold], metric)?.value, reference.value)));
+    let each = Ratio::of_values(values, metric, looks).filter(|_| reference.value.is_normal())?;
+    let ((low, high), estimate) = (each.undecided()?, pooled.value / reference.value);
+    let interval = if estimate.is_normal() {
+        let margin = (
+            pooled.margin.0.max((high / estimate).ln()),
+            pooled.margin.1.max((estimate / low).ln()),
+        );
+        Level { margin, ..pooled }.over(reference).1
+    } else {
+        (low.min(estimate), high.max(estimate))
+    };
+    Some(Ratio {
+        estimate,
+        interval: Some(interval),
+        // The holds share their reference, so their agreement must not narrow the interval further.
+        range: interval,
+        ..each
+    })
+}
+
+impl LastingEffect {
+    /// The disagreement with the ratio of the short windows. A worse effect only has to lie outside their interval, whereas a
+    /// milder one must do so with its whole range.
+    pub(super) fn contradicts(&self, short: Ratio, metric: &Metric) -> Option<Outlasting> {
+        let (low, high) = short.interval?;
+        let ratio = self.estimate / short.estimate;
+        let overlaps =
+            self.range.0 <= high * NEGLIGIBLE_FACTOR && low <= self.range.1 * NEGLIGIBLE_FACTOR;
+        // One stall of the machine can set the p99 of a hold.
+        let is_outside = *metric != Metric::P99 && !(low..=high).contains(&self.estimate);
+        if metric.harm(ratio) > NEGLIGIBLE_FACTOR && (is_outside || !overlaps) {
+            return Some(Outlasting::BuildsUp(Gap::new(metric, ratio, 1.0)));
+        } else if overlaps {
+            return None;
+        }
+        // A hold may just have met none of the rare events that make up the tail.
+        (*metric != Metric::P99).then(|| Outlasting::Fades(Gap::new(metric, ratio.recip(), 1.0)))
+    }
+
+    pub(super) fn of(log: &WindowLog, metric: &Metric, ops: Ops) -> Option<LastingEffect> {
+        let is_used =
+            |part: &Part| !(log.shifts(metric) && [Free, LateFree, Faulty].contains(part));
+        let seconds = [&[Baseline][..], &[Free], &[Faulty], HOLDS, &[Rests]].map(|parts| {
+            let stretches = parts
+                .iter()
+                .copied()
+                .filter(is_used)
+                .flat_map(|part| log.stretches(part));
+            Vec::from_iter(stretches.flat_map(|slices| Sample::each(slices, ops)))
+        });
+        let groups = seconds
+            .iter()
+            .filter_map(|samples| Pool::new(samples, metric));
+        let groups =
+            Vec::from_iter(groups.filter(|group| group.count() > 1.0 && group.value.is_normal()));
+        let level = |parts: &'static [Part]| {
+            let samples = parts.iter().all(is_used).then(|| log.samples(parts, ops))?;
+            let pool = Pool::new(&samples, metric)?;
+            Some(Level {
+                parts,
+                value: pool.value,
+                margin: noise(&groups, pool.seconds),
+            })
+        };
+        let gap =
+            |level: Option<Level>, reference: Option<Level>| level?.worse_than(reference?, metric);
+        let is_worse = |value: f64, reference: f64| metric.worse(value, reference) != reference;
+
+        let (all_holds, first_hold, briefly) =
+            (level(HOLDS), level(&[FirstHold]), level(&[Faulty]));
+        let (untouched, free, rests) = (level(&[Baseline]), level(&[Free]), level(&[Rests]));
+        let rested = level(&[Baseline, Rests]);
+        let builds_up = gap(all_holds, briefly);
+        let only_once = gap(first_hold, level(&[LaterHolds]));
+        let lingers = gap(free, rested);
+        // A disturbance of the machine can spoil one rest, but hardly all of them and the short windows as well.
+        let each_rest = log.samples(&[Rests], ops);
+        let all_rests_are_worse = each_rest.iter().all(|rest| {
+            Pool::new([rest], metric)
+                .zip(untouched)
+                .is_some_and(|(rest, untouched)| is_worse(rest.value, untouched.value))
+        });
+        let is_repeated = each_rest.len() > 1 || gap(free, untouched).is_some();
+        let stays = gap(rests, untouched).filter(|_| is_repeated && all_rests_are_worse);
+
+        let with_faults = only_once.and(first_hold).or(all_holds).or(briefly)?;
+        // A system that was still warming up has its best level at the end.
+        let latest = rests.or_else(|| level(&[LateFree]));
+        let was_cold = gap(untouched, latest);
+        let warmed_up = was_cold.filter(Gap::exceeds_noise).and(latest);
+        let rested = was_cold.and(latest).or(rested);
+        let without = stays.and(untouched).or(warmed_up).or(lingers.and(rested));
+        // A small lingering harm hides in the noise, so with enough rests the short windows may only improve the reference.
+        let without = without.or_else(|| {
+            let all = level(&[Baseline, Rests, Free]).or(rested)?;
+            let better = rested.filter(|rested| {
+                each_rest.len() >= HELD_PAIRS && is_worse(all.value, rested.value)
+            });
+            Some(better.unwrap_or(all))
+        })?;
+        let (estimate, range) = with_faults.over(without);
+        let hidden = |reference: Option<Level>| {
+            let (_, (low, high)) = with_faults.over(reference.unwrap_or(without));
+            metric.harm(metric.worse(low, high) / estimate).max(1.0)
+        };
+
+        let [early, late] = [
+            level(&[Part::BaselineThird { last: false }]),
+            level(&[Part::BaselineThird { last: true }]),
+        ];
+        let rise = gap(early, late)
+            .filter(Gap::exceeds_noise)
+            .and(early.zip(late));
+        let rise = rise.map_or(1.0, |(early, late)| metric.harm(early.value / late.value));
+        let each_second = seconds[0]
+            .iter()
+            .filter_map(|second| Some(Pool::new([second], metric)?.value));
+        let dip = untouched
+            .zip(MedianRange::of(each_second))
+            .map(|(whole, typical)| metric.harm(whole.value / typical.median));
+        // A single baseline shows only roughly how good a healthy one would have been, so a dip gets the same room as a rise.
+        let flattery = rise
+            .max(dip.filter(|dip| *dip > NEGLIGIBLE_FACTOR).unwrap_or(1.0))
+            .powi(FURTHER_RISE);
+        // A stall in the baseline can set the tail of any reference that includes it.
+        let of_baseline =
+            level(&[Rests, Free]).map_or(1.0, |later| metric.harm(without.value / later.value));
+        // A p99 that rests on a few stalls is no more certain than their number, however quiet the machine is.
+        let of_stalls = Pool::new(&seconds[3], metric)
+            .filter(|held| *metric == Metric::P99 && held.value.is_normal())
+            .map_or(1.0, |held| {
+                held.margin(NOISE_DEVIATIONS / held.count().sqrt()).1.exp()
+            });
+
+        let [stays, only_once, builds_up, lingers] =
+            [stays, only_once, builds_up, lingers].map(|gap| gap.filter(Gap::exceeds_noise));
+        // The baseline and the first hold are single observations, so they can withhold a pass but cannot break a bound.
+        let repeated = all_holds.zip(if stays.is_some() {
+            rested
+        } else {
+            Some(without)
+        });
+        let replicated = repeated.and_then(|(holds, reference)| {
+            let looks = Looks::of_series(WindowSeries::Held, log.sequential);
+            let ratio = replicated(&log.samples(HOLDS, ops), [holds, reference], metric, looks)?;
+            Some((ratio, [HOLDS, reference.parts]))
+        });
+        let [stays, only_once] = [stays, only_once].map(|gap| Some(gap?.as_part_of(estimate)));
+        let disagreements = [
+            stays.map(Outlasting::NoRecovery),
+            only_once.map(Outlasting::FirstHoldOnly),
+            builds_up.map(Outlasting::BuildsUp),
+            lingers.map(Outlasting::Lingers),
+        ];
+        Some(LastingEffect {
+            estimate,
+            range,
+            sides: [with_faults.parts, without.parts],
+            hidden: [
+                hidden(rested).max(of_stalls).max(of_baseline),
+                hidden(untouched.map(|level| Level {
+                    value: level.value / metric.harm(flattery),
+                    ..level
+                })),
+            ],
+            replicated,
+            disagreement: disagreements.into_iter().flatten().next(),
+        })
+    }
+}

@@ -1,0 +1,147 @@
+//! Summarises the phases of a trial.
+
+use std::collections::BTreeSet;
+
+use records::{ErrorKind, IntervalRow, Latency, Ops};
+use vocab::ids::Phase;
+
+use crate::downtime::{Downtime, length};
+use crate::metric::Metric;
+use crate::paired::{Reading, side_of};
+use crate::slot::TimeSlot;
+use crate::summary::{PhaseSummary, Quantiles, SteadyTail};
+use crate::trial_data::TrialData;
+
+/// Returns a summary for each phase and kind of operation. In a mixed load, a summary of all kinds together comes first.
+pub(crate) fn summarise(trial: &TrialData) -> Vec<PhaseSummary> {
+    let mut summaries = Vec::new();
+    for phase in Phase::ALL {
+        let of_phase = trial.slots.iter().filter(|slot| slot.phase == phase);
+        let (slots, left_out): (Vec<&TimeSlot>, Vec<&TimeSlot>) =
+            of_phase.partition(|slot| trial.counted.holds(slot.start));
+        let (covered, left_out) = (length(slots.iter()), length(left_out.iter()));
+        let planned = trial.planned(phase).map(|span| span.length.duration());
+        let without_intervals = planned
+            .unwrap_or_default()
+            .saturating_sub(covered + left_out);
+        let downtime = Downtime::of(&slots);
+        let rows = trial.intervals.iter().filter(|row| row.phase == phase);
+        let rows: Vec<&IntervalRow> = rows.filter(|row| trial.counted.holds(row.start)).collect();
+        let kinds: BTreeSet<Ops> = rows.iter().map(|row| row.op).collect();
+        let all = (!kinds.is_empty()).then_some(Ops::All);
+        let each = kinds.iter().copied();
+        let each = each.filter(|kind| kinds.len() > 1 && *kind != Ops::All);
+        for ops in all.into_iter().chain(each) {
+            let counts = |kind: Ops| ops == Ops::All || ops == kind;
+            let rows = || rows.iter().filter(|row| counts(row.op));
+            let mut latency = Latency::new();
+            for kind in kinds.iter().filter(|kind| counts(**kind)) {
+                if let Some(part) = trial.latencies.get(&(phase, *kind)) {
+                    latency.merge(part);
+                }
+            }
+            let n = rows().map(|row| row.ok).sum::<u64>();
+            let errors = rows().map(|row| row.known_errors()).sum::<Option<u64>>();
+            let dropped = rows().map(|row| row.known_dropped()).sum::<Option<u64>>();
+            let failed = errors.unwrap_or(0) + dropped.unwrap_or(0);
+            let not_served = downtime.not_served(n, failed);
+            let is_known = n == 0 || (errors.is_some() && !latency.is_empty());
+            let served = Quantiles::of(&latency);
+            let of_all = is_known.then(|| Quantiles::of_all(&latency, not_served));
+            let tail = match of_all.filter(|_| ops == Ops::All) {
+                Some(all) if all.p99.is_infinite() || !downtime.total.is_zero() => {
+                    Some(SteadyTail::NOT_SERVED)
+                }
+                Some(_) => trial.tails.get(&phase).copied(),
+                None => None,
+            };
+            let timeouts: u64 = rows()
+                .filter_map(|row| row.errors.get(&ErrorKind::Timeout))
+                .sum();
+            let wait = trial
+                .record
+                .timeout
+                .map_or(0.0, |timeout| timeout.duration().min(covered).as_secs_f64());
+            summaries.push(PhaseSummary {
+                timed_out: timeouts as f64 * wait * 1e3,
+                phase,
+                ops,
+                n,
+                errors,
+                late: rows().map(|row| row.known_late()).sum(),
+                dropped,
+                not_served,
+                covered: covered.into(),
+                rps: n as f64 / covered.as_secs_f64().max(1e-9),
+                latency: served,
+                mean: latency.mean_ms().or_else(|| mean_of_means(rows())),
+                max: served
+                    .map(|quantiles| quantiles.max)
+                    .or_else(|| longest(rows())),
+                of_all,
+                tail,
+                downtime: downtime.total.into(),
+                downtime_at_end: downtime.at_end.into(),
+                faulty: trial.counted.faulty(phase),
+                left_out: left_out.into(),
+                without_intervals: without_intervals.into(),
+                comparable: trial.counted.comparable(phase) && !trial.lacked_clients(phase),
+            });
+        }
+    }
+    summaries
+}
+
+/// Returns the mean latency of several intervals, or `None` if an interval with successes has no mean.
+fn mean_of_means<'a, 'b: 'a>(rows: impl Iterator<Item = &'a &'b IntervalRow>) -> Option<f64> {
+    let served = rows.filter(|row| row.ok > 0);
+    let (sum, n) = served.fold((Some(0.0), 0), |(sum, n), row| {
+        let part = row.figures.mean.map(|mean| mean * row.ok as f64);
+        (sum.zip(part).map(|(sum, part)| sum + part), n + row.ok)
+    });
+    sum.filter(|_| n > 0).map(|sum| sum / n as f64)
+}
+
+/// Returns the maximum latency of several intervals, or `None` if an interval with successes has no maximum.
+fn longest<'a, 'b: 'a>(rows: impl Iterator<Item = &'a &'b IntervalRow>) -> Option<f64> {
+    let served = rows.filter(|row| row.ok > 0);
+    let all = served
+        .map(|row| row.figures.max)
+        .collect::<Option<Vec<_>>>();
+    all?.into_iter().reduce(f64::max)
+}
+
+/// Summarises the requests that the windows have compared. The time without the faults takes the place of the baseline.
+pub(crate) fn compared(trial: &TrialData, phases: &[PhaseSummary]) -> Vec<PhaseSummary> {
+    let summaries = phases.iter().filter_map(|whole| {
+        let side = side_of(whole.phase)?;
+        let value = |metric| {
+            let reading = Reading::find(&trial.readings, &metric, whole.ops)?;
+            trial.log.value(reading, side)
+        };
+        let requests = trial.log.requests(&trial.readings, whole.ops, side);
+        let of_all = requests.as_ref().and_then(|requests| {
+            Some(Quantiles {
+                p50: value(Metric::P50)?,
+                p99: value(Metric::P99)?,
+                ..Quantiles::of_all(&requests.served, requests.not_served)
+            })
+        });
+        let mut summary = PhaseSummary {
+            rps: value(Metric::Throughput)?,
+            mean: value(Metric::Mean),
+            timed_out: 0.0,
+            of_all,
+            ..whole.clone()
+        };
+        if let Some(requests) = requests {
+            summary.not_served = requests.not_served;
+            // The fault phase keeps all its failures, in whichever window they happened.
+            if whole.phase == Phase::Baseline {
+                (summary.errors, summary.dropped, summary.tail) = (requests.failed, None, None);
+            }
+        }
+        Some(summary)
+    });
+    summaries.collect()
+}

@@ -1,0 +1,16 @@
+//! The words for the size of a harm, which mean the same wherever they are used.
+
+/// Smaller losses are not worth explaining, however steady the seconds are.
+pub const NOTICEABLE_SPEED: f64 = 0.85;
+
+/// In the recorded traces of busy machines, throughput does not stay below this share for more than a few seconds.
+pub const SEVERE_THROUGHPUT: f64 = 0.25;
+
+/// The factor by which latency must rise to count as severe. Queues make latency more sensitive to noise than throughput.
+pub(crate) const SEVERE_LATENCY: f64 = 10.0;
+
+/// If this many requests are due, the chance that none is made is below 1 in 20,000.
+pub(crate) const MIN_DUE_REQUESTS: f64 = 10.0;
+
+/// Levels within this factor agree, however quiet the machine is. Stores drift by about as much while their data grows.
+pub(crate) const NEGLIGIBLE_FACTOR: f64 = 1.05;

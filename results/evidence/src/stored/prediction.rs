@@ -1,0 +1,213 @@
+//! Predicts the worse end of a later run's confidence interval. A bound must lie beyond that end, and not only beyond the ratio.
+//!
+//! All calculations use the logarithm of the harm, which is the factor by which a fault makes a metric worse.
+
+use std::f64::consts::TAU;
+
+use super::samples::MetricSamples;
+use crate::metric::Metric;
+use crate::ratio::student::{critical_value, moments, satterthwaite_freedom};
+use crate::ratio::{Looks, allowance, rank};
+
+/// With fewer values, the standard deviation is too uncertain for a useful bound.
+const MIN_VALUES: usize = 5;
+
+/// The minimum factor between a bound and the predicted value, which matters if the values hardly vary.
+const MIN_MARGIN: f64 = 1.02;
+
+/// With this many degrees of freedom, Student's t is close enough to the normal distribution for a prediction.
+const NORMAL_DEGREES_OF_FREEDOM: f64 = 200.0;
+
+/// Returns the harm that a later run exceeds only with probability `error`, if it has as many trials or windows as the
+/// last of `runs`.
+///
+/// # Errors
+/// Fails with the reason if the runs allow no prediction.
+pub fn tolerated_harm(metric: &Metric, runs: &[&MetricSamples], error: f64) -> Result<f64, String> {
+    let count: usize = runs.iter().map(|run| run.count()).sum();
+    let is_paired = runs.iter().all(|run| run.windows.is_some());
+    if count < MIN_VALUES {
+        let what = if is_paired {
+            "pairs of windows"
+        } else {
+            "trials"
+        };
+        return Err(format!(
+            "has {count} of the {MIN_VALUES} {what} that are needed"
+        ));
+    }
+    // The limits are those of a factor in the experiment file.
+    let (sign, limit) = if metric.more_is_better() {
+        (-1.0, 100.0)
+    } else {
+        (1.0, 1000.0)
+    };
+    let log = if is_paired {
+        of_windows(runs, sign, error)
+    } else {
+        of_trials(runs, sign, error)
+    };
+    let reservation = runs
+        .iter()
+        .filter_map(|run| run.reservation)
+        .fold(1.0, f64::max);
+    log.map(|log| log.exp() * reservation)
+        .filter(|harm| *harm <= limit)
+        .ok_or_else(|| "had an outage, or varies too much".to_owned())
+}
+
+/// The value that t exceeds with the probability `error`.
+fn one_sided(error: f64, freedom: f64) -> f64 {
+    critical_value(2.0 * error, freedom)
+}
+
+/// Returns the factor by which to widen a distance that is based on an estimated standard deviation. It keeps the
+/// predictions conservative, and within a few per cent of the quantile of the noncentral t distribution.
+fn inflation(error: f64, freedom: f64) -> f64 {
+    (one_sided(error, freedom) / one_sided(error, NORMAL_DEGREES_OF_FREEDOM))
+        .max(1.0)
+        .powi(2)
+}
+
+fn of_trials(runs: &[&MetricSamples], sign: f64, error: f64) -> Option<f64> {
+    let values = runs.iter().flat_map(|run| run.values());
+    let logs: Vec<f64> = values.map(|value| sign * value.ln()).collect();
+    let (mean, variance) = moments(&logs).filter(|(mean, _)| mean.is_finite())?;
+    let later = runs.last()?.count().max(2);
+    let (past, freedom) = (logs.len() as f64, logs.len() as f64 - 1.0);
+    let deviations = match rank(later, Looks::Once.error(later)) {
+        // The worst trial decides, so each gets its part of the error.
+        0 | 1 => one_sided(error / later as f64, freedom) * (1.0 + 1.0 / past).sqrt(),
+        // The trial of this rank is a quantile, whose place and variance follow from the normal distribution.
+        rank => {
+            let beyond = rank as f64 / (later + 1) as f64;
+            let place = one_sided(beyond, NORMAL_DEGREES_OF_FREEDOM);
+            let density = (-place * place / 2.0).exp() / TAU.sqrt();
+            let of_rank = beyond * (1.0 - beyond) / later as f64 / density.powi(2);
+            let of_past = 1.0 / past + place * place / (2.0 * freedom);
+            place * inflation(error, freedom)
+                + one_sided(error, freedom) * (of_rank + of_past).sqrt()
+        }
+    };
+    // The interval of fewer than five trials is wide, so they must pass as a clear case.
+    let margin = allowance(later)
+        .filter(|_| later < MIN_VALUES)
+        .unwrap_or(MIN_MARGIN);
+    Some(mean + deviations * variance.sqrt() + margin.ln())
+}
+
+fn of_windows(runs: &[&MetricSamples], sign: f64, error: f64) -> Option<f64> {
+    let count = runs.len() as f64;
+    let (mut logs, mut reach, mut within, mut freedom) = (Vec::new(), 0.0, 0.0, 0.0);
+    for windows in runs.iter().filter_map(|run| run.windows) {
+        let [low, ratio, high] = windows.numbers().map(f64::ln);
+        let (half, own) = ((high - low) / 2.0, windows.pairs as f64 - 1.0);
+        logs.push(sign * ratio);
+        reach += half / count;
+        within += (half / critical_value(Looks::Once.error(windows.pairs), own)).powi(2) / count;
+        freedom += own;
+    }
+    let mean = logs.iter().sum::<f64>() / count;
+    // The variance between runs that their own sampling errors do not explain.
+    let between = moments(&logs).map_or(0.0, |(_, variance)| (variance - within).max(0.0));
+    let of_reach = reach * reach / (2.0 * freedom / count);
+    let parts = [
+        (between, (count - 1.0).max(1.0)),
+        (within + of_reach, freedom),
+    ];
+    let deviation = ((between + within + of_reach) * (1.0 + 1.0 / count)).sqrt();
+    let beyond = one_sided(error, satterthwaite_freedom(parts)) * deviation;
+    let reach = reach * inflation(error, freedom);
+    Some(mean + (reach + beyond).max(MIN_MARGIN.ln())).filter(|_| (mean + reach).is_finite())
+}
+
+#[cfg(test)]
+mod tests {
+    use rand::prelude::*;
+    use rand_distr::StandardNormal;
+    use vocab::ids::Phase;
+
+    use super::*;
+    use crate::bound::{Bound, BoundVerdict};
+    use crate::ratio::{Average, Pair, Ratio, TrialPair};
+
+    /// Simulates a run of one cell with six independent ratios, and returns its metrics and the ratios to judge.
+    fn run(
+        random: &mut StdRng,
+        count: usize,
+        paired: bool,
+    ) -> (Vec<MetricSamples>, Vec<Option<Ratio>>) {
+        let (mut metrics, mut ratios) = (Vec::new(), Vec::new());
+        for phase in [Phase::Fault, Phase::Recovery] {
+            for of in Metric::COMPARED {
+                let value = |_| (0.125 * random.sample::<f64, _>(StandardNormal)).exp();
+                let values: Vec<f64> = (0..count).map(value).collect();
+                let mut samples = MetricSamples {
+                    phase,
+                    of,
+                    ..MetricSamples::example(&values, &[])
+                };
+                let values = values.into_iter();
+                ratios.push(if paired {
+                    samples.join_windows(1);
+                    let pair = |value| Pair {
+                        value,
+                        reference: 1.0,
+                        group: 1,
+                    };
+                    let pairs = Vec::from_iter(values.map(pair));
+                    Ratio::of_pairs(&pairs, Average::Geometric, Looks::Once)
+                } else {
+                    let pair = |value| TrialPair {
+                        values: [value, 1.0],
+                        noise: [0.0; 2],
+                    };
+                    Ratio::of_trials(values.map(pair).map(Some), &samples.of, Looks::Once)
+                });
+                metrics.push(samples);
+            }
+        }
+        (metrics, ratios)
+    }
+
+    #[test]
+    fn a_later_run_keeps_all_bounds_together_about_95_times_in_100() {
+        let mut random = StdRng::seed_from_u64(3);
+        let mut found = Vec::new();
+        for (count, runs, paired) in [
+            (2, 3, false),
+            (3, 2, false),
+            (4, 5, false),
+            (5, 1, false),
+            (5, 4, false),
+            (7, 3, false),
+            (12, 1, false),
+            (20, 2, false),
+            (6, 1, true),
+            (20, 1, true),
+            (20, 4, true),
+        ] {
+            let passes = |_: &u32| {
+                let past = Vec::from_iter((0..runs).map(|_| run(&mut random, count, paired).0));
+                let bounds = (0..6).map(|index| {
+                    let runs = Vec::from_iter(past.iter().map(|run| &run[index]));
+                    let metric = &runs[0].of;
+                    let limit = metric.harm(tolerated_harm(metric, &runs, 0.05 / 6.0).unwrap());
+                    if metric.more_is_better() {
+                        Bound::AtLeast((100.0 * limit).floor() / 100.0)
+                    } else {
+                        Bound::AtMost((100.0 * limit).ceil() / 100.0)
+                    }
+                });
+                let mut judged = bounds.zip(run(&mut random, count, paired).1);
+                judged.all(|(bound, ratio)| bound.judge(ratio) == BoundVerdict::Inside)
+            };
+            found.push((count, runs, paired, (0..500).filter(passes).count() / 5));
+        }
+        println!("values a run, past runs, windows, passes in 100: {found:?}");
+        assert!(
+            found.iter().all(|row| (93..=99).contains(&row.3)),
+            "{found:?}"
+        );
+    }
+}

@@ -1,0 +1,143 @@
+//! Reduces the evidence of a cell to what `metrics.json` keeps.
+
+use records::{OpKind, WindowSummary};
+use serde_json::Value;
+use vocab::ids::Phase;
+
+use crate::cell::{CellEvidence, looks};
+use crate::failures::FailureCount;
+use crate::metric::Metric;
+use crate::ratio::Looks;
+use crate::stored::{CellMetrics, FailureSamples, MetricSamples, WindowsRatio, stored};
+use crate::trial::TrialAnalysis;
+
+/// The mix fixes each kind's share of the throughput, so only latencies tell the kinds apart.
+const METRICS_BY_KIND: [Metric; 3] = [Metric::Mean, Metric::P50, Metric::P99];
+
+impl CellMetrics {
+    /// Collects the numbers of a cell that has these `settings`.
+    pub fn of(cell: &CellEvidence, settings: Value) -> CellMetrics {
+        CellMetrics {
+            id: cell.id.clone(),
+            target: cell.target.clone(),
+            settings,
+            sequential: looks(&cell.trials) != Looks::Once,
+            crashes: cell.crashes(),
+            metrics: samples(cell, &Metric::OF_PHASES, None),
+            by_kind: OpKind::ALL
+                .map(|kind| samples(cell, &METRICS_BY_KIND, Some(kind)))
+                .concat(),
+            errors: failure_samples(cell),
+        }
+    }
+}
+
+fn failure_samples(cell: &CellEvidence) -> Vec<FailureSamples> {
+    let counted = cell
+        .phases
+        .iter()
+        .filter(|part| part.phase != Phase::Warmup);
+    let samples = counted.map(|part| {
+        let count =
+            |trial: &TrialAnalysis| FailureCount::of(trial.comparable(part.phase, part.ops)?);
+        FailureSamples {
+            phase: part.phase,
+            op: part.ops,
+            trials: cell.valid_trials().filter_map(count).collect(),
+        }
+    });
+    samples
+        .filter(|samples| !samples.trials.is_empty())
+        .collect()
+}
+
+fn samples(cell: &CellEvidence, metrics: &[Metric], op: Option<OpKind>) -> Vec<MetricSamples> {
+    let kinds = [
+        (Phase::Baseline, false),
+        (Phase::Fault, false),
+        (Phase::Fault, true),
+        (Phase::Recovery, true),
+    ];
+    let of_kind = |(phase, relative)| {
+        let metrics = metrics.iter().cloned();
+        metrics.filter_map(move |metric| MetricSamples::of(cell, metric, op, phase, relative))
+    };
+    kinds.into_iter().flat_map(of_kind).collect()
+}
+
+impl MetricSamples {
+    /// Collects the values of the valid trials of a cell; `None` if none of them has this metric.
+    fn of(
+        cell: &CellEvidence,
+        metric: Metric,
+        op: Option<OpKind>,
+        phase: Phase,
+        relative: bool,
+    ) -> Option<MetricSamples> {
+        let is_paired = relative && phase == Phase::Fault && cell.tolerance.is_some();
+        let windows = match is_paired {
+            // The ratio of the windows is that of all kinds together.
+            true if op.is_some() => return None,
+            true => Some(WindowsRatio::of(cell.ratio(&metric, phase)?)),
+            false => None,
+        };
+        let ratio = cell
+            .ratio(&metric, phase)
+            .filter(|_| relative && op.is_none());
+        let reservation = ratio.and_then(|ratio| {
+            stored(metric.harm(ratio.reservation?.ratio / ratio.worse_end(&metric)?))
+        });
+        let mut samples = MetricSamples {
+            reservation,
+            phase,
+            of: metric,
+            op,
+            relative,
+            quiet: Vec::new(),
+            disturbed: Vec::new(),
+            noise: Vec::new(),
+            windows,
+        };
+        for trial in cell.valid_trials() {
+            let own = trial.interference.noise(phase);
+            let baseline = if relative {
+                trial.interference.noise(Phase::Baseline)
+            } else {
+                0.0
+            };
+            for value in samples.values_in(trial).into_iter().map(stored) {
+                if own + baseline > 0.0 {
+                    samples.disturbed.push(value);
+                    samples
+                        .noise
+                        .push(((own - baseline) * 100.0).round() / 100.0);
+                } else {
+                    samples.quiet.push(value);
+                }
+            }
+        }
+        samples.median().map(|_| samples)
+    }
+
+    fn values_in(&self, trial: &TrialAnalysis) -> Vec<f64> {
+        let of_phase = |phase| trial.comparable(phase, self.ops())?.value(&self.of);
+        let of_window = |window: &WindowSummary| match self.of {
+            Metric::Throughput => Some(window.rps),
+            Metric::P99 => window.p99_of_all,
+            _ => None,
+        };
+        let ratio = |value: Option<f64>, baseline: Option<f64>| {
+            Some(value? / baseline.filter(|value| value.is_normal())?)
+        };
+        if !self.relative {
+            Vec::from_iter(of_phase(self.phase))
+        } else if self.windows.is_some() {
+            let pairs = trial.pairs.iter();
+            pairs
+                .filter_map(|pair| ratio(of_window(&pair.fault), of_window(&pair.free)))
+                .collect()
+        } else {
+            Vec::from_iter(ratio(of_phase(self.phase), of_phase(Phase::Baseline)))
+        }
+    }
+}

@@ -1,0 +1,127 @@
+use std::collections::BTreeMap;
+
+use records::{Environment, Ops, TrialRecord, Validity, WaitGraph};
+use vocab::ids::Phase;
+
+use crate::cpu_usage::BaselineCpu;
+use crate::diagnosis::Diagnosis;
+use crate::effects::Effects;
+use crate::failures::FailureCount;
+use crate::interference::Interference;
+use crate::locality::Locality;
+use crate::paired::{Reading, WindowChoice, WindowPair};
+use crate::phase::{compared, summarise};
+use crate::resource_loss::ResourceLoss;
+use crate::starvation::Starvation;
+use crate::steadiness::Steadiness;
+use crate::summary::PhaseSummary;
+use crate::trial_data::{TrialData, Turn};
+
+/// The statistics of one trial.
+#[derive(Debug, Clone, PartialEq)]
+pub struct TrialAnalysis {
+    /// The content of `trial.json`.
+    pub record: TrialRecord,
+    /// A summary for each phase and kind of operation.
+    pub phases: Vec<PhaseSummary>,
+    /// The requests that the windows have compared, if the fault phase is paired.
+    compared: Vec<PhaseSummary>,
+    /// How the service changed within the baseline.
+    pub steadiness: Steadiness,
+    /// Which windows give the answer, if the fault phase is paired.
+    pub windows: Option<WindowChoice>,
+    /// The pairs of those windows.
+    pub pairs: Vec<WindowPair>,
+    /// The result of the windows for each metric.
+    pub readings: Vec<Reading>,
+    /// The results of a fault that is applied to each follower in turn, the worst first.
+    pub turns: Vec<Turn>,
+    /// The effects of the fault on the service.
+    pub effects: Effects,
+    /// The CPU usage of the members and the load generators in the baseline.
+    pub cpu: BaselineCpu,
+    /// The resources that the faults took from their members.
+    pub losses: Vec<ResourceLoss>,
+    /// Interference from other work on the machines.
+    pub interference: Interference,
+    /// The machine that lost most CPU time to its hypervisor, if any was starved.
+    pub starvation: Option<Starvation>,
+    /// The longest measured window with the faults, if the fault phase is paired.
+    pub longest_window: Option<vocab::units::Span>,
+    /// The flush times and CPU waits of the healthy nodes, with and without the faults.
+    pub locality: Locality,
+    /// The evidence for causes and symptoms.
+    pub diagnosis: Diagnosis,
+    /// How long the load took to reach the throughput that it had at the end of the baseline.
+    pub warmed_up_after: Option<vocab::units::Span>,
+    /// The patterns of the files that were synced under a delay of the disk, the most frequent first.
+    pub synced_files: Vec<String>,
+    /// The mean duration of the members' traced waits by label, in milliseconds.
+    pub traced_ms: BTreeMap<String, f64>,
+}
+
+impl TrialAnalysis {
+    /// Analyses one trial of a run that was made in this environment.
+    pub fn of(trial: &TrialData, environment: &Environment) -> TrialAnalysis {
+        let phases = summarise(trial);
+        let compared = compared(trial, &phases);
+        let interference = Interference::of(trial, environment);
+        TrialAnalysis {
+            record: trial.record.clone(),
+            effects: Effects::of(trial, &phases),
+            windows: trial.windows,
+            pairs: trial.pairs.clone(),
+            readings: trial.readings.clone(),
+            turns: trial.turns.clone(),
+            cpu: BaselineCpu::of(trial),
+            losses: ResourceLoss::all(&trial.probes),
+            diagnosis: Diagnosis::of(trial, &[&compared[..], &phases].concat(), &interference),
+            interference,
+            starvation: Starvation::of(trial, environment),
+            longest_window: trial.log.longest_fault(),
+            steadiness: Steadiness::of(&trial.slots),
+            compared,
+            locality: Locality::of(trial),
+            warmed_up_after: crate::warmup::length(&trial.slots),
+            synced_files: Vec::from_iter(
+                trial.probes.iter().filter_map(|reading| {
+                    Some(reading.probe.strip_prefix("syncs_of:")?.to_owned())
+                }),
+            ),
+            traced_ms: trial
+                .waits
+                .as_ref()
+                .map(WaitGraph::means_ms)
+                .unwrap_or_default(),
+            phases,
+        }
+    }
+
+    /// Whether the trial's measurements may be used.
+    pub fn is_valid(&self) -> bool {
+        self.record.validity() == Validity::Valid
+    }
+
+    /// Returns the results on which the effect of the faults is judged. With paired windows, the baseline stands for the time
+    /// without the faults that they were compared with.
+    pub fn compared(&self, phase: Phase, ops: Ops) -> Option<&PhaseSummary> {
+        let mut all = self.compared.iter().chain(&self.phases);
+        all.find(|summary| summary.phase == phase && summary.ops == ops)
+            .filter(|summary| summary.comparable)
+    }
+
+    /// Returns the numbers of a whole phase, if they can be compared. A rare kind of operation may have had no request in it.
+    pub(crate) fn comparable(&self, phase: Phase, ops: Ops) -> Option<&PhaseSummary> {
+        let summary = self
+            .phase(phase, ops)
+            .filter(|summary| summary.comparable)?;
+        (ops == Ops::All || summary.n > 0 || FailureCount::of(summary).is_some()).then_some(summary)
+    }
+
+    /// Returns the clients' results in a whole phase.
+    pub fn phase(&self, phase: Phase, ops: Ops) -> Option<&PhaseSummary> {
+        self.phases
+            .iter()
+            .find(|summary| summary.phase == phase && summary.ops == ops)
+    }
+}

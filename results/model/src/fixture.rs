@@ -1,0 +1,111 @@
+//! A run written through the real writer.
+
+use std::collections::BTreeMap;
+use std::ops::Deref;
+
+use records::{
+    Environment, EventKind, Interval, OpKind, Parameters, PhaseSpan, ProgramVersion, RunDir, Topic,
+    TrialEvent, TrialSetup,
+};
+use tempfile::TempDir;
+use vocab::ids::{CellId, Phase, TrialId};
+use vocab::time::{TrialTime, Wall};
+use vocab::units::Span;
+
+/// Describes a local cluster without any nodes.
+pub fn environment() -> Environment {
+    Environment {
+        run: "slow-follower-20261120T101502Z".parse().unwrap(),
+        experiment: "slow-follower".parse().unwrap(),
+        began: Wall::from_unix_nanos(1_795_000_000_123_456_789),
+        seed: 42,
+        command: vec!["depbench".to_owned(), "run".to_owned()],
+        program: ProgramVersion {
+            version: "0.1.0".to_owned(),
+            hash: "sha256:00".to_owned(),
+        },
+        provider: "local".to_owned(),
+        topics: vec![Topic::NoBudgets],
+        limitations: vec!["no CPU budgets: not root".to_owned()],
+        machines: Vec::new(),
+        nodes: Vec::new(),
+        versions: BTreeMap::new(),
+    }
+}
+
+/// A new run in a temporary directory, which is removed on drop.
+pub struct TempRun {
+    run: RunDir,
+    _dir: TempDir,
+}
+
+impl Deref for TempRun {
+    type Target = RunDir;
+
+    fn deref(&self) -> &RunDir {
+        &self.run
+    }
+}
+
+/// Creates an empty run.
+pub fn run() -> TempRun {
+    run_in(&environment())
+}
+
+/// Creates an empty run in this environment.
+pub fn run_in(environment: &Environment) -> TempRun {
+    // The writer syncs its files, which would take most of the time of a simulation.
+    let dir = tempfile::tempdir_in("/dev/shm")
+        .or_else(|_| tempfile::tempdir())
+        .unwrap();
+    let path = dir.path().join("run");
+    TempRun {
+        run: RunDir::create(&path, "name: slow-follower\n", environment).unwrap(),
+        _dir: dir,
+    }
+}
+
+/// Describes a trial with a baseline of 4 s, a fault of 2 s and a recovery of 3 s.
+pub fn setup(cell: &str, number: u32) -> TrialSetup {
+    TrialSetup {
+        stopping: None,
+        id: TrialId {
+            cell: CellId::new(cell),
+            number,
+        },
+        cell_index: 0,
+        target: "etcd".to_owned(),
+        parameters: Parameters::new(),
+        seed: 7,
+        phases: PhaseSpan::in_turn([
+            (Phase::Baseline, Span::seconds(4)),
+            (Phase::Fault, Span::seconds(2)),
+            (Phase::Recovery, Span::seconds(3)),
+        ]),
+    }
+}
+
+/// Converts seconds since the start of the load.
+pub fn seconds(seconds: f64) -> TrialTime {
+    TrialTime::from_nanos((seconds * 1e9).round() as i64)
+}
+
+/// Returns a fixed time of day.
+pub fn wall() -> Wall {
+    Wall::from_unix_nanos(1_795_000_001_000_000_001)
+}
+
+/// Creates an event at this second.
+pub fn event(at: f64, kind: EventKind) -> TrialEvent {
+    TrialEvent::new(seconds(at), wall(), kind)
+}
+
+/// A second of writes with the given latencies.
+pub fn second(phase: Phase, start: f64, micros: &[u64]) -> Interval {
+    let mut interval = Interval::new(phase, seconds(start), Span::seconds(1), OpKind::Write);
+    for latency in micros {
+        interval.latency.record_micros(*latency);
+    }
+    interval.ok = micros.len() as u64;
+    interval
+}

@@ -1,0 +1,83 @@
+//! The speed of a simulated machine over time.
+
+use std::sync::LazyLock;
+
+use rand::RngExt;
+use rand::rngs::StdRng;
+use rand_distr::StandardNormal;
+
+/// The number of half seconds that are generated. The sequence then repeats.
+const STEPS: usize = 500;
+
+/// The recorded throughputs of real stores, each relative to its mean.
+static TRACES: LazyLock<Vec<Vec<f64>>> = LazyLock::new(|| {
+    let text = include_str!("traces.txt");
+    let trace = |block: &str| {
+        let words = block.lines().skip(1).flat_map(str::split_whitespace);
+        let values: Vec<f64> = words.map(|word| word.parse().unwrap()).collect();
+        let mean = values.iter().sum::<f64>() / values.len() as f64;
+        values
+            .iter()
+            .map(|value| (value / mean).max(0.02))
+            .collect()
+    };
+    text.split("\n\n").skip(1).map(trace).collect()
+});
+
+/// How the speed of a machine varies.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Machine {
+    /// A machine whose speed varies by 2 %.
+    Quiet,
+    /// A machine whose speed varies by 8 %.
+    Shared,
+    /// A background job takes 40 % of the machine for 2 to 6 s, after pauses of 5 to 15 s.
+    Neighbour,
+    /// A recording of a machine that was also running compilers. Its speed varies by over 40 %.
+    Overloaded,
+}
+
+impl Machine {
+    /// All machines, the quietest first.
+    pub const ALL: [Machine; 4] = [
+        Machine::Quiet,
+        Machine::Shared,
+        Machine::Neighbour,
+        Machine::Overloaded,
+    ];
+
+    /// Returns the machine's speed in each half second.
+    pub fn speeds(self, random: &mut StdRng) -> Vec<f64> {
+        let mut speeds = match self {
+            Machine::Quiet => drifting(0.02, random),
+            Machine::Shared => drifting(0.08, random),
+            Machine::Neighbour => {
+                let mut shares = Vec::new();
+                while shares.len() < STEPS {
+                    shares.extend(vec![1.0; random.random_range(10..=30)]);
+                    shares.extend(vec![0.6; random.random_range(4..=12)]);
+                }
+                drifting(0.04, random)
+                    .iter()
+                    .zip(shares)
+                    .map(|(speed, share)| speed * share)
+                    .collect()
+            }
+            Machine::Overloaded => TRACES[random.random_range(0..TRACES.len())].clone(),
+        };
+        let from = random.random_range(0..speeds.len());
+        speeds.rotate_left(from);
+        speeds
+    }
+}
+
+/// Half of the variance is new in every step, and half fades within a few seconds.
+fn drifting(deviation: f64, random: &mut StdRng) -> Vec<f64> {
+    let mut normal = || random.sample::<f64, _>(StandardNormal);
+    let mut drift = normal();
+    let step = |_| {
+        drift = 0.8 * drift + 0.6 * normal();
+        (deviation * (drift + normal()) / 2_f64.sqrt()).exp()
+    };
+    (0..STEPS).map(step).collect()
+}

@@ -1,0 +1,6 @@
+//! Measures how often the verdicts on model stores are wrong. `docs/evidence/error-rates.md` has the results.
+#![expect(clippy::unwrap_used, reason = "a test may fail anywhere")]
+
+mod baselines;
+mod diagnosis;
+mod windows;

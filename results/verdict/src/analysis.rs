@@ -1,0 +1,146 @@
+//! Joins the statistics of a run's cells with the comparisons, searches and figures that are derived from them.
+
+mod assertions;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use evidence::{LateService, Symptom, TrialAnalysis, TrialData};
+use records::{ResultsError, RunDir, Topic, TrialRecord};
+use vocab::ids::{CellId, Phase};
+
+use crate::candidate::CandidateComparison;
+use crate::cell::CellAnalysis;
+use crate::expect::{Absence, Expectation};
+use crate::figure::FigureData;
+use crate::search::Search;
+
+/// The results of a run, on which its verdict, its answer and its report are based.
+#[derive(Debug, Default, Clone, PartialEq)]
+pub struct Analysis {
+    /// The cells in the order of the experiment.
+    pub cells: Vec<CellAnalysis>,
+    /// Each candidate against its reference, if the experiment compares two sides.
+    pub comparisons: Vec<CandidateComparison>,
+    /// The searches that came before the trials.
+    pub searches: Vec<Search>,
+    /// Limitations of the machines that affect all numbers of the run, in words.
+    pub limitations: Vec<String>,
+    /// The topic of each limitation, if the run has stored them.
+    pub topics: Vec<Topic>,
+    /// The figures that the experiment describes. The verdict needs them, because a claim may expect a crash.
+    pub figures: Vec<FigureData>,
+    /// The faults of each cell in each phase, in words that can follow "With". It is empty if the experiment is not known.
+    pub faults: BTreeMap<(CellId, Phase), String>,
+    /// The cells for which those words name the nodes, and not only their roles.
+    pub faults_name_nodes: BTreeSet<CellId>,
+    /// Cells with the same number ran under the same conditions, and may be compared. A cell without one is not compared.
+    pub conditions: BTreeMap<CellId, usize>,
+    /// How many trials the experiment has, if it is known.
+    pub planned: Option<usize>,
+}
+
+impl Analysis {
+    /// Analyses the files of a run, loading one trial at a time.
+    ///
+    /// # Errors
+    /// Fails if a file cannot be read.
+    pub fn of(run: &RunDir) -> Result<Analysis, ResultsError> {
+        Analysis::continued(run, None)
+    }
+
+    /// Like [`Analysis::of`], but reuses the complete trials of an `earlier` analysis of the same run.
+    ///
+    /// # Errors
+    /// Fails if a file cannot be read.
+    pub fn continued(run: &RunDir, earlier: Option<Analysis>) -> Result<Analysis, ResultsError> {
+        let earlier = earlier.into_iter().flat_map(|earlier| earlier.cells);
+        let key = |record: &TrialRecord| (record.setup.id.clone(), record.began.unix_nanos());
+        let mut known: BTreeMap<_, _> = earlier
+            .flat_map(|cell| cell.evidence.trials)
+            .filter(|trial| trial.record.is_complete())
+            .map(|trial| (key(&trial.record), trial))
+            .collect();
+        let mut cells: Vec<Vec<TrialAnalysis>> = Vec::new();
+        for dir in run.trials()? {
+            let trial = match known.remove(&key(dir.record())) {
+                Some(trial) => trial,
+                None => TrialAnalysis::of(&TrialData::load(&dir)?, run.environment()),
+            };
+            match cells.last_mut() {
+                Some(cell) if cell[0].record.setup.id.cell == trial.record.setup.id.cell => {
+                    cell.push(trial);
+                }
+                _ => cells.push(vec![trial]),
+            }
+        }
+        let cells = cells.into_iter().filter_map(|trials| {
+            let setup = trials.first()?.record.setup.clone();
+            Some(CellAnalysis::new(&setup, trials))
+        });
+        Ok(Analysis {
+            cells: cells.collect(),
+
+            searches: Search::all_of(run)?,
+            limitations: run.environment().limitations.clone(),
+            topics: run.environment().topics.clone(),
+            ..Analysis::default()
+        })
+    }
+
+    /// Judges each expectation in every cell to which it applies.
+    pub fn expect(&mut self, expectations: &[Expectation]) {
+        for cell in &mut self.cells {
+            let judged = expectations
+                .iter()
+                .filter_map(|expectation| expectation.judge(cell));
+            cell.expectations = judged.collect();
+        }
+    }
+
+    /// Adds [`Symptom::WorseThanDead`] to the trials of `cell`, given the cell in which the same member is `dead`.
+    pub fn compare_with_dead(&mut self, cell: &CellId, dead: &CellId) {
+        let dead = self.cells.iter().filter(|other| other.id == *dead);
+        let dead = dead.flat_map(|cell| cell.valid_trials());
+        let dead = Vec::from_iter(dead.filter_map(|trial| trial.diagnosis.late_service.clone()));
+        let cells = self.cells.iter_mut().filter(|other| other.id == *cell);
+        for trial in cells.flat_map(|cell| &mut cell.trials) {
+            let diagnosis = &mut trial.diagnosis;
+            if !diagnosis.symptoms.is_empty() {
+                let sighting =
+                    LateService::judge(diagnosis.late_service.as_ref(), &Vec::from_iter(&dead));
+                diagnosis.symptoms.insert(Symptom::WorseThanDead, sighting);
+            }
+        }
+    }
+
+    /// Judges the `never` expectations in every cell.
+    pub fn expect_absences(&mut self, absences: &[Absence]) {
+        for cell in &mut self.cells {
+            cell.absences = absences
+                .iter()
+                .filter_map(|absence| absence.judge(cell))
+                .collect();
+        }
+    }
+
+    /// Partitions the indices of all cells into groups that may be compared, in the order of the experiment. A cell
+    /// without results forms a group by itself, so that it is never the reference of others.
+    pub fn comparable_groups(&self) -> Vec<Vec<usize>> {
+        let mut groups: Vec<Vec<usize>> = Vec::new();
+        let mut positions = BTreeMap::new();
+        for (index, cell) in self.cells.iter().enumerate() {
+            let has_results = cell.representative_trials().next().is_some();
+            let position = match self.conditions.get(&cell.id) {
+                Some(conditions) if has_results => {
+                    *positions.entry(conditions).or_insert(groups.len())
+                }
+                _ => groups.len(),
+            };
+            match groups.get_mut(position) {
+                Some(group) => group.push(index),
+                None => groups.push(vec![index]),
+            }
+        }
+        groups
+    }
+}

@@ -1,0 +1,61 @@
+//! The evidence of a cell together with the verdicts on it.
+
+use std::ops::{Deref, DerefMut};
+
+use evidence::{CellEvidence, Starvation, TrialAnalysis};
+use records::TrialSetup;
+
+use crate::bound::BoundVerdict;
+use crate::expect::{AbsenceResult, ExpectationResult};
+
+/// A cell with the results of its expectations. It dereferences to its evidence.
+#[derive(Debug, Clone, PartialEq)]
+pub struct CellAnalysis {
+    /// The trials of the cell, and their statistics.
+    pub evidence: CellEvidence,
+    /// The results of the expectations on ratios.
+    pub expectations: Vec<ExpectationResult>,
+    /// The results of the `never` expectations.
+    pub absences: Vec<AbsenceResult>,
+}
+
+impl CellAnalysis {
+    /// Combines the trials of the cell that `setup` names, without judging them yet.
+    pub fn new(setup: &TrialSetup, trials: Vec<TrialAnalysis>) -> CellAnalysis {
+        CellAnalysis {
+            evidence: CellEvidence::new(setup, trials),
+            expectations: Vec::new(),
+            absences: Vec::new(),
+        }
+    }
+
+    /// Returns the verdicts of all expectations of the cell.
+    pub fn verdicts(&self) -> Vec<BoundVerdict> {
+        let absences = self.absences.iter().map(|result| result.verdict);
+        self.expectations
+            .iter()
+            .map(|result| result.verdict)
+            .chain(absences)
+            .collect()
+    }
+
+    /// Says in a sentence how many trials of these cells ran on a starved machine, if any did.
+    pub fn starvation(cells: &[CellAnalysis]) -> Option<String> {
+        let trials = cells.iter().flat_map(|cell| &cell.trials);
+        Starvation::summary(trials.map(|trial| trial.starvation.as_ref()))
+    }
+}
+
+impl Deref for CellAnalysis {
+    type Target = CellEvidence;
+
+    fn deref(&self) -> &CellEvidence {
+        &self.evidence
+    }
+}
+
+impl DerefMut for CellAnalysis {
+    fn deref_mut(&mut self) -> &mut CellEvidence {
+        &mut self.evidence
+    }
+}

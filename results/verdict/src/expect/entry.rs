@@ -1,0 +1,94 @@
+//! An entry of `expect` as it is written.
+
+use evidence::{Metric, Symptom};
+use records::Ops;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize, Serializer};
+use vocab::ids::Phase;
+use vocab::problem::{FieldPath, Problems, Validate};
+use vocab::units::Factor;
+
+use super::{Absence, Expectation, Limit};
+
+/// With `of`, how a phase must compare with the baseline of the same trial; in paired windows, how those with the faults must
+/// compare with those without. With `never`, trouble that the fault must not cause.
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "Expectation")]
+pub struct ExpectEntry {
+    /// What is compared.
+    pub of: Option<Metric>,
+    /// The least ratio to the baseline.
+    pub at_least: Option<Factor>,
+    /// The greatest ratio to the baseline. For `errors`, it is the greatest share of the requests, such as `1%`.
+    pub at_most: Option<Limit>,
+    /// Judges only one kind of operation, or with `all` only their total. By default, the total and each kind must keep the bound.
+    #[schemars(
+        with = "Option<String>",
+        regex(pattern = "^(all|read|write|scan|modify)$")
+    )]
+    pub op: Option<Ops>,
+    /// The phase that is compared: `fault` or `recovery`.
+    #[serde(default = "super::fault")]
+    pub during: Phase,
+    /// Of which target it is expected; of every one otherwise.
+    pub target: Option<String>,
+    /// Instead of a comparison: what must not happen.
+    pub never: Option<Symptom>,
+}
+
+impl ExpectEntry {
+    /// Returns the expectation on a ratio, if the entry has `of`.
+    pub fn ratio(&self) -> Option<Expectation> {
+        Some(Expectation {
+            of: self.of.clone()?,
+            at_least: self.at_least,
+            at_most: self.at_most,
+            op: self.op,
+            during: self.during,
+            target: self.target.clone(),
+        })
+    }
+
+    /// Returns the expectation on a symptom, if the entry has `never`.
+    pub fn absence(&self) -> Option<Absence> {
+        Some(Absence {
+            never: self.never?,
+            target: self.target.clone(),
+        })
+    }
+}
+
+/// Writes only the fields that belong to this kind of entry, including their defaults.
+impl Serialize for ExpectEntry {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self.ratio() {
+            Some(ratio) => ratio.serialize(serializer),
+            None => self.absence().serialize(serializer),
+        }
+    }
+}
+
+impl Validate for ExpectEntry {
+    fn validate(&self, at: &FieldPath, problems: &mut Problems) {
+        let compares = self.of.is_some()
+            || self.at_least.is_some()
+            || self.at_most.is_some()
+            || self.op.is_some()
+            || self.during != Phase::Fault;
+        match (self.ratio(), self.never) {
+            (_, Some(_)) if compares => problems.add_with_help(
+                at.key("never"),
+                "`never` cannot be combined with `of`, `at_least`, `at_most`, `op` or `during`",
+                "write it as an entry of its own",
+            ),
+            (Some(ratio), _) => ratio.validate(at, problems),
+            (None, None) => problems.add_with_help(
+                at.clone(),
+                "`of` or `never` is missing",
+                "write `{of: throughput, at_least: 0.9x}` or `{never: memory-growth}`",
+            ),
+            (None, Some(_)) => {}
+        }
+    }
+}

@@ -1,0 +1,19 @@
+//! Figures that an experiment describes: their numbers, the published ones, and whether the published claims hold.
+//!
+//! A cell of the run and a row of published data are both a `Subject`: labels, and values of metrics. A panel selects and
+//! groups subjects by their labels, so one description arranges both alike.
+
+mod chart;
+mod claim;
+mod data;
+mod labels;
+mod proofs;
+mod published;
+mod spec;
+mod subject;
+mod waits;
+
+pub use chart::{Chart, Gap, Mark, Series};
+pub use claim::{ClaimComparison, ClaimResult, ClaimSpec, ClaimTally, ClaimVerdict, Observation};
+pub use data::{FigureData, PanelContent, PanelData};
+pub use spec::{Axis, Claim, ClaimScope, FigureSpec, PanelKind, PanelSpec, PublishedSpec};

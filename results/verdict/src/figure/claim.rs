@@ -1,0 +1,246 @@
+//! The claims of a publication, in a form that a run can test.
+//!
+//! A claim selects cells by their labels and bounds a ratio in each of them. Bounds are one-sided, so a system that
+//! does better than promised satisfies the claim. `judge` makes the comparisons, and `verdict` holds their results.
+//! `implied` derives claims from the panels of a figure that states none.
+
+mod caveat;
+mod grade;
+mod implied;
+mod judge;
+mod verdict;
+
+use evidence::Metric;
+use records::Ops;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use vocab::ids::Phase;
+use vocab::problem::{FieldPath, Problems, Validate};
+use vocab::units::{Factor, Span};
+
+use crate::bound::Bound;
+use crate::expect::Limit;
+
+pub(super) use self::implied::ImpliedClaim;
+pub(super) use self::judge::ClaimJudge;
+pub use self::verdict::{ClaimComparison, ClaimResult, ClaimTally, ClaimVerdict};
+use records::{Parameters, string_enum};
+
+use super::labels;
+use crate::expect::Expectation;
+
+/// A statement of a publication. Unless a field says otherwise, it bounds what the faults do to each cell that it selects.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ClaimSpec {
+    /// The statement, as a sentence.
+    pub says: String,
+    /// Where the publication makes it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub section: String,
+    /// Selects the cells with these labels. Each label takes one value or a list.
+    #[serde(default, skip_serializing_if = "Parameters::is_empty")]
+    pub r#where: Parameters,
+    /// The metric that is compared.
+    #[serde(default)]
+    pub of: Metric,
+    /// The lowest ratio that the publication allows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_least: Option<Factor>,
+    /// The highest ratio that the publication allows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_most: Option<Factor>,
+    /// A more lenient bound that short runs can decide. A claim that meets only this one "holds within the wider margin".
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accept: Option<Factor>,
+    /// Compares each cell with the one that has these labels instead, and not with its own baseline.
+    #[serde(default, skip_serializing_if = "Parameters::is_empty")]
+    pub against: Parameters,
+    /// With `against`: of the cells that differ only in this label, the one with the highest value stands for all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub peak_over: Option<String>,
+    /// Of the cells that differ only in this label, one that meets the bound is enough.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub for_some: Option<String>,
+    /// Compares each cell with the straight line between those with the least and the greatest number in this label.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub linear_in: Option<String>,
+    /// Selects other cells as `where` does. Their ratio is shown beside the verdict, and is not judged.
+    #[serde(default, skip_serializing_if = "Parameters::is_empty")]
+    pub beside: Parameters,
+    /// For a claim of harm or of a crash: how long the faults must last before the absence of harm refutes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub min_fault: Option<Span>,
+    /// What the cells must show, for a claim without a bound.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shows: Option<Observation>,
+}
+
+string_enum! {
+    /// What a claim without a number is about.
+    pub enum Observation {
+        /// A member ends by itself under the faults.
+        Crash = "crash",
+        /// Members wait for the published kinds of quorum, and for no others.
+        Quorums = "quorums",
+        /// The probes prove the faults.
+        Proof = "proof",
+    }
+}
+
+impl ClaimSpec {
+    /// Converts the claim to an expectation, if it bounds the effect of the faults in a cell with these labels.
+    pub fn expectation(&self, labels: &Parameters) -> Option<Expectation> {
+        (self.is_about_faults() && self.selects(labels)).then(|| self.judged())
+    }
+
+    /// Whether the claim applies to a cell with these labels.
+    pub fn selects(&self, labels: &Parameters) -> bool {
+        labels::select(&self.r#where, labels)
+    }
+
+    /// Returns the bounds by which the claim is judged.
+    pub fn bounds(&self) -> Vec<Bound> {
+        self.judged().bounds().collect()
+    }
+
+    /// The ratios that the publication allows.
+    fn published_range(&self) -> (f64, f64) {
+        (
+            self.at_least.map_or(0.0, Factor::ratio),
+            self.at_most.map_or(f64::INFINITY, Factor::ratio),
+        )
+    }
+
+    fn judged(&self) -> Expectation {
+        let lenient = |bound: Option<Factor>| bound.map(|bound| self.accept.unwrap_or(bound));
+        Expectation {
+            of: self.of.clone(),
+            at_least: lenient(self.at_least),
+            at_most: lenient(self.at_most).map(Limit::Ratio),
+            op: Some(Ops::All),
+            during: Phase::Fault,
+            target: None,
+        }
+    }
+
+    fn is_about_faults(&self) -> bool {
+        self.shows.is_none() && self.against.is_empty() && self.linear_in.is_none()
+    }
+
+    /// Whether the claim states only that the faults harm the system.
+    fn is_about_harm(&self) -> bool {
+        self.shows == Some(Observation::Crash)
+            || (self.is_about_faults() && self.sides().0.is_none())
+    }
+
+    /// Returns the published bounds: first the one that a slower system misses, then the one that a faster system misses.
+    fn sides(&self) -> (Option<Factor>, Option<Factor>) {
+        if self.of.more_is_better() {
+            (self.at_least, self.at_most)
+        } else {
+            (self.at_most, self.at_least)
+        }
+    }
+
+    /// Describes the required result, such as `throughput at least 0.94x (wider margin: 0.85x)`.
+    pub fn condition(&self) -> String {
+        let bound = match (self.shows, self.at_least, self.at_most) {
+            (Some(Observation::Crash), ..) => return "a crash".to_owned(),
+            (Some(Observation::Quorums), ..) => return "the published quorums".to_owned(),
+            (Some(Observation::Proof), ..) => return "proof by the probes".to_owned(),
+            (None, Some(least), Some(most)) => format!("from {least} to {most}"),
+            (None, Some(least), None) => format!("at least {least}"),
+            (None, None, Some(most)) => format!("at most {most}"),
+            (None, None, None) => return "the published shape".to_owned(),
+        };
+        let accepted = self.accept.map(|bound| format!(" (wider margin: {bound})"));
+        format!("{} {bound}{}", self.of, accepted.unwrap_or_default())
+    }
+
+    /// Checks that every label named in the claim exists in some cell.
+    pub fn check_labels(&self, cells: &[Parameters], at: &FieldPath, problems: &mut Problems) {
+        let named = [
+            ("where", Vec::from_iter(self.r#where.keys())),
+            ("against", Vec::from_iter(self.against.keys())),
+            ("beside", Vec::from_iter(self.beside.keys())),
+            ("peak_over", Vec::from_iter(&self.peak_over)),
+            ("for_some", Vec::from_iter(&self.for_some)),
+            ("linear_in", Vec::from_iter(&self.linear_in)),
+        ];
+        labels::check_known(&named, cells, at, problems);
+    }
+}
+
+impl Validate for ClaimSpec {
+    fn validate(&self, at: &FieldPath, problems: &mut Problems) {
+        let mut refuse = |is_wrong: bool, field: &str, problem: &str| {
+            if is_wrong {
+                problems.add(at.key(field), problem);
+            }
+        };
+        refuse(
+            self.of == Metric::Errors,
+            "of",
+            "`errors` can be bounded only in `expect`",
+        );
+        let (least, most) = (self.at_least, self.at_most);
+        let (has_bound, has_other) = (least.or(most).is_some(), !self.against.is_empty());
+        refuse(
+            self.shows.is_none() && !has_bound,
+            "says",
+            "nothing could refute this claim, expected `at_least`, `at_most` or `shows`",
+        );
+        refuse(
+            self.shows.is_some() && (has_bound || has_other || self.linear_in.is_some()),
+            "shows",
+            "a claim with `shows` compares no numbers, so it has no bound, `against` or `linear_in`",
+        );
+        refuse(
+            least.zip(most).is_some_and(|(least, most)| least > most),
+            "at_most",
+            "`at_most` is less than `at_least`",
+        );
+        refuse(
+            self.accept.is_some_and(|accept| match (least, most) {
+                (Some(least), None) => accept > least,
+                (None, Some(most)) => accept < most,
+                _ => true,
+            }),
+            "accept",
+            "`accept` needs either `at_least` or `at_most`, and must be more lenient than that bound",
+        );
+        refuse(
+            has_other && self.linear_in.is_some(),
+            "linear_in",
+            "a cell is compared either with another one (`against`) or with a line, not with both",
+        );
+        refuse(
+            self.min_fault.is_some() && !self.is_about_harm(),
+            "min_fault",
+            "`min_fault` is only for a claim that the faults slow the system or crash it",
+        );
+        refuse(
+            self.shows.is_some() && !self.beside.is_empty(),
+            "beside",
+            "a claim with `shows` has no ratio to show beside it",
+        );
+        refuse(
+            self.peak_over.is_some() && !has_other,
+            "peak_over",
+            "a peak is compared with another peak, so it needs `against`",
+        );
+        refuse(
+            self.for_some.is_some() && (has_other || self.linear_in.is_some()),
+            "for_some",
+            "`for_some` cannot be combined with `against` or `linear_in`",
+        );
+        refuse(
+            self.against
+                .values()
+                .any(|value| value.is_array() || value.is_object()),
+            "against",
+            "expected a single value for each label",
+        );
+    }
+}

@@ -1,0 +1,35 @@
+//! What a claim that holds could hide from its reader.
+
+use evidence::{Comparison, Metric, Ratio};
+use records::Ops;
+
+use super::ClaimSpec;
+use crate::bound::{Bound, BoundVerdict};
+use crate::judge::judge;
+
+/// From this share of failed requests on, the p99 is infinite, but other metrics may still look normal.
+const NOTABLE_FAILURES: f64 = 0.01;
+
+/// Describes harm that the metric of all operations together does not show.
+pub(super) fn hidden_harm(claim: &ClaimSpec, evidence: Comparison<'_>) -> Option<String> {
+    if let Some(failed) = evidence.ratio(&Metric::Errors, Ops::All)
+        && failed.estimate >= NOTABLE_FAILURES
+    {
+        let share = Metric::Errors.show(failed.estimate);
+        return Some(format!("{share} of the requests failed"));
+    }
+    let worst = judge(evidence, &claim.of, None, &claim.bounds());
+    let ratio = worst.ratio?.show(2);
+    (worst.verdict == BoundVerdict::Outside).then(|| format!("it is {ratio}{}", worst.for_kind()))
+}
+
+/// Describes a curve that leaves the straight line on the side that the claim does not bound.
+pub(super) fn unbounded_bend(claim: &ClaimSpec, ratio: Option<Ratio>) -> Option<String> {
+    let (mirrored, direction) = match claim.bounds()[..] {
+        [Bound::AtMost(most)] => (Bound::AtLeast(most.recip().min(1.0)), "upwards"),
+        [Bound::AtLeast(least)] => (Bound::AtMost(least.recip().max(1.0)), "downwards"),
+        _ => return None,
+    };
+    (mirrored.judge(ratio) == BoundVerdict::Outside)
+        .then(|| format!("the curve is not linear but bends {direction}"))
+}

@@ -1,0 +1,361 @@
+//! Makes the comparisons of a claim.
+
+use std::collections::BTreeMap;
+
+use evidence::{Comparison, Selection};
+use records::{Ops, ResultsError};
+
+use super::grade::{grade, is_between};
+use super::{ClaimComparison, ClaimResult, ClaimSpec, ClaimVerdict, Observation, caveat};
+use crate::bound::BoundVerdict;
+use crate::figure::labels::{self, label_text};
+use crate::figure::subject::Subject;
+use crate::figure::{proofs, waits};
+use crate::judge::judge;
+use crate::outcome::{ComparisonOutcome, FailureComparison};
+
+/// This many trials without a crash refute the claim that a system crashes. A system that crashes in a third of its
+/// trials survives them all with a probability below 5 %.
+const MIN_TRIALS_TO_REFUTE_CRASH: usize = 8;
+
+/// The part of `min_fault` that must have been measured. The seconds in which a fault is switched do not count in a phase.
+const MIN_MEASURED_SHARE: f64 = 0.9;
+
+pub(in crate::figure) struct ClaimJudge<'a> {
+    pub(in crate::figure) claim: &'a ClaimSpec,
+    /// All cells of the experiment. Those that were never begun keep a claim from holding.
+    pub(in crate::figure) ours: &'a [Subject<'a>],
+    pub(in crate::figure) published: &'a [Subject<'a>],
+}
+
+impl<'a> ClaimJudge<'a> {
+    pub(in crate::figure) fn result(&self) -> Result<ClaimResult, ResultsError> {
+        Ok(ClaimResult {
+            claim: self.claim.clone(),
+            comparisons: self.comparisons()?,
+            beside: self.beside()?,
+        })
+    }
+
+    fn beside(&self) -> Result<Vec<ClaimComparison>, ResultsError> {
+        if self.claim.beside.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut claim = ClaimSpec {
+            r#where: self.claim.beside.clone(),
+            ..self.claim.clone()
+        };
+        // A case is named by the labels that may vary, so these must include the labels that distinguish it from the judged case.
+        for (label, value) in &mut claim.r#where {
+            if !value.is_array() && self.claim.r#where.get(label) != Some(value) {
+                *value = vec![value.take()].into();
+            }
+        }
+        ClaimJudge {
+            claim: &claim,
+            ..*self
+        }
+        .comparisons()
+    }
+
+    fn comparisons(&self) -> Result<Vec<ClaimComparison>, ResultsError> {
+        let claim = self.claim;
+        let mut comparisons = Vec::new();
+        if let Some(label) = &claim.linear_in {
+            for group in self.groups(Some(label)) {
+                comparisons.extend(self.to_line(&group, label));
+            }
+        } else if claim.against.is_empty() {
+            for group in self.groups(claim.for_some.as_ref()) {
+                let each = group.iter().map(|cell| {
+                    self.of_cell(cell)
+                        .map(|comparison| self.unless_too_short(cell, comparison))
+                });
+                comparisons.extend(self.best(each.collect::<Result<_, _>>()?));
+            }
+        } else {
+            let groups = self.groups(claim.peak_over.as_ref());
+            comparisons.extend(groups.iter().filter_map(|group| self.to_other(group)));
+        }
+        Ok(comparisons)
+    }
+
+    /// Returns the selected cells in order, grouping those that differ only in the label `apart_from`.
+    fn groups(&self, apart_from: Option<&String>) -> Vec<Vec<&'a Subject<'a>>> {
+        let (mut groups, mut places) = (Vec::<Vec<_>>::new(), BTreeMap::new());
+        for subject in self
+            .ours
+            .iter()
+            .filter(|subject| self.claim.selects(&subject.labels))
+        {
+            let place = *places
+                .entry(subject.key(apart_from))
+                .or_insert(groups.len());
+            groups.resize(groups.len().max(place + 1), Vec::new());
+            groups[place].push(subject);
+        }
+        groups
+    }
+
+    /// Returns the comparison that is most favourable to the claim, for a group in which only one needs to hold.
+    fn best(&self, all: Vec<ClaimComparison>) -> Option<ClaimComparison> {
+        let cells = Vec::from_iter(all.iter().flat_map(|comparison| comparison.cells.clone()));
+        let sign = if self.claim.at_most.is_some() {
+            1.0
+        } else {
+            -1.0
+        };
+        let distance = |comparison: &ClaimComparison| {
+            comparison
+                .ratio
+                .map_or(f64::MAX, |ratio| sign * ratio.estimate)
+        };
+        // Prefer an undecided comparison to an impossible one, and the published bound to the wider margin.
+        let rank = |comparison: &ClaimComparison| {
+            (
+                comparison.verdict.agreement(),
+                matches!(
+                    comparison.verdict,
+                    ClaimVerdict::Impossible | ClaimVerdict::WithinMargin
+                ),
+            )
+        };
+        let best = all.into_iter().min_by(|a, b| {
+            let by_verdict = rank(a).cmp(&rank(b));
+            by_verdict.then(distance(a).total_cmp(&distance(b)))
+        })?;
+        Some(ClaimComparison { cells, ..best })
+    }
+
+    /// Turns a refuted claim of harm into an undecided one if the faults were too short to cause the harm.
+    fn unless_too_short(
+        &self,
+        cell: &Subject<'_>,
+        mut comparison: ClaimComparison,
+    ) -> ClaimComparison {
+        if let Some(needed) = self.claim.min_fault
+            && comparison.verdict == ClaimVerdict::Fails
+            && cell.fault_length().as_secs_f64() < needed.as_secs_f64() * MIN_MEASURED_SHARE
+        {
+            let found = comparison
+                .ratio
+                .map_or(comparison.found, |ratio| ratio.show(2));
+            comparison.found =
+                format!("{found}, but only a fault of at least {needed} can refute this claim");
+            comparison.verdict = ClaimVerdict::Undecided;
+        }
+        comparison
+    }
+
+    pub(super) fn of_cell(&self, subject: &Subject<'_>) -> Result<ClaimComparison, ResultsError> {
+        let open = self.open(&[subject]);
+        let valid = subject.valid_trials().count();
+        let (verdict, found) = match self.claim.shows {
+            None => return Ok(self.to_baseline(subject)),
+            Some(_) if open.verdict == ClaimVerdict::Impossible => return Ok(open),
+            Some(Observation::Crash) if subject.crashes().is_some() => {
+                (BoundVerdict::Inside, subject.gap())
+            }
+            Some(Observation::Crash | Observation::Quorums) if valid == 0 => return Ok(open),
+            Some(Observation::Crash) => {
+                let verdict = if valid >= MIN_TRIALS_TO_REFUTE_CRASH {
+                    BoundVerdict::Outside
+                } else {
+                    BoundVerdict::Undecided
+                };
+                (verdict, format!("survived, {valid} of {valid}"))
+            }
+            Some(Observation::Quorums) => {
+                let published = waits::published(&Vec::from_iter(self.published));
+                waits::compare(&waits::measured(false, &[subject])?, &published)
+            }
+            Some(Observation::Proof) => {
+                let proof = proofs::Proof::of(subject)?;
+                (proof.verdict, proof.probes)
+            }
+        };
+        Ok(ClaimComparison {
+            verdict: verdict.into(),
+            found,
+            ..open
+        })
+    }
+
+    fn to_baseline(&self, subject: &Subject<'_>) -> ClaimComparison {
+        let metric = &self.claim.of;
+        let mut rows = self.published.iter();
+        let row = rows.find(|row| labels::select(&row.labels, &subject.labels));
+        let published = row.and_then(|row| Some(row.to_baseline(metric)?.estimate));
+        let mut comparison = self.bounded(&[subject], subject.comparison(None), published);
+
+        // A bound that was rounded from the authors' worst case can lie closer to it than any run resolves.
+        if comparison.verdict == ClaimVerdict::Undecided
+            && comparison.reason.is_none()
+            && subject.starvation().is_none()
+            && let Some((mean, deviation)) =
+                published.zip(row.and_then(|row| row.ratio_deviation(metric)))
+            && is_between(comparison.ratio, (mean - deviation, mean + deviation))
+        {
+            comparison.found = format!(
+                "{}, which agrees with the published {mean:.3}x ± {deviation:.3} but is too close to the bound",
+                comparison.found
+            );
+        }
+        comparison
+    }
+
+    /// Compares a group with the cell that `against` selects. Returns `None` if the experiment has no such cell.
+    fn to_other(&self, group: &[&'a Subject<'a>]) -> Option<ClaimComparison> {
+        let claim = self.claim;
+        let mut wanted = group[0].labels.clone();
+        wanted.extend(claim.against.clone());
+        wanted.retain(|label, _| Some(label) != claim.peak_over.as_ref());
+        let others = self.ours.iter();
+        let others =
+            Vec::from_iter(others.filter(|subject| labels::select(&wanted, &subject.labels)));
+        let (subject, other) = (self.peak(group)?, self.peak(&others)?);
+        let published = claim.sides().0.map(vocab::units::Factor::ratio);
+        (!std::ptr::eq(subject, other)).then(|| {
+            self.bounded(
+                &[subject, other],
+                subject.comparison(Some(other)),
+                published,
+            )
+        })
+    }
+
+    /// Returns the cell with the highest value in its first valid trial, so that the choice is stable as trials are
+    /// added. A cell without a value, or with only starved trials, ranks highest because it may be the peak.
+    fn peak(&self, group: &[&'a Subject<'a>]) -> Option<&'a Subject<'a>> {
+        let first = |subject: &Subject<'_>| {
+            let values = subject.values(&self.claim.of, subject.phase());
+            values
+                .first()
+                .filter(|_| subject.starvation().is_none())
+                .map_or(f64::INFINITY, |value| *value)
+        };
+        let all = group.iter().copied();
+        all.max_by(|a, b| first(a).total_cmp(&first(b)))
+    }
+
+    fn to_line(&self, group: &[&Subject<'_>], label: &str) -> Vec<ClaimComparison> {
+        let mut points = Vec::from_iter(group.iter().filter_map(|subject| {
+            Some((
+                label_text(subject.labels.get(label)?).parse::<f64>().ok()?,
+                *subject,
+            ))
+        }));
+        points.sort_by(|a, b| a.0.total_cmp(&b.0));
+        let [(start, first), between @ .., (end, last)] = points.as_slice() else {
+            return Vec::new();
+        };
+        let compare = |(at, subject): &(f64, &Subject<'_>)| {
+            let part = (at - start) / (end - start);
+            let line = first
+                .cell()
+                .zip(last.cell())
+                .map(|(a, b)| Selection::Line([a, b], first.phase(), part));
+            let evidence = subject
+                .selection()
+                .zip(line)
+                .map(|(point, line)| Comparison::of(point, line));
+            let comparison = self.bounded(&[subject, first, last], evidence, None);
+            let bend = caveat::unbounded_bend(self.claim, comparison.ratio);
+            comparison.with_caveat(bend)
+        };
+        between.iter().map(compare).collect()
+    }
+
+    /// Judges the evidence on the first of these cells.
+    pub(super) fn bounded(
+        &self,
+        cells: &[&Subject<'_>],
+        evidence: Option<Comparison<'_>>,
+        published: Option<f64>,
+    ) -> ClaimComparison {
+        let claim = self.claim;
+        let mut comparison = ClaimComparison {
+            published,
+            ..self.open(cells)
+        };
+        let (promise, _) = claim.sides();
+        let Some(evidence) = evidence else {
+            return comparison;
+        };
+        let judgement = judge(evidence, &claim.of, Some(Ops::All), &claim.bounds());
+        if let Some(crashed) = cells.iter().find(|cell| cell.crashes().is_some()) {
+            // A crash breaks any promise. It does not tell how much the clients lost, which a claim of harm is about.
+            comparison.verdict =
+                promise.map_or(ClaimVerdict::Undecided, |_| judgement.verdict.into());
+            comparison.found = crashed.gap();
+            return comparison;
+        }
+        let ratio @ Some(measured) = judgement.ratio else {
+            return comparison;
+        };
+        if let Some(starvation) = cells.iter().find_map(|cell| cell.starvation()) {
+            return ClaimComparison {
+                ratio,
+                found: format!("{}, but {starvation}", measured.show(2)),
+                ..comparison
+            };
+        }
+        let failures = FailureComparison::of(evidence, cells[0].phase(), Ops::All, None)
+            .filter(|failures| promise.is_some() && failures.result == ComparisonOutcome::Worse);
+        let failed = failures.map(|failures| failures.clause(""));
+        // A claim cannot bound the failures as `expect` can, and failing quickly must not count as being fast.
+        if let Some(failed) = failed.as_ref().filter(|_| !claim.of.more_is_better()) {
+            return ClaimComparison {
+                ratio,
+                found: format!("{}, but {failed}", measured.show(2)),
+                verdict: ClaimVerdict::Fails,
+                ..comparison
+            };
+        }
+        let hidden = failed
+            .or_else(|| caveat::hidden_harm(claim, evidence))
+            .filter(|_| promise.is_some());
+        let (verdict, remark) = grade(claim, &judgement, published.filter(|_| hidden.is_none()));
+        ClaimComparison {
+            ratio,
+            found: format!("{}{remark}", measured.show(2)),
+            verdict,
+            reason: judgement.reason,
+            ..comparison
+        }
+        .with_caveat(hidden)
+    }
+
+    /// Creates a comparison for the first of `cells` that has no ratio and is not decided yet.
+    pub(super) fn open(&self, cells: &[&Subject<'_>]) -> ClaimComparison {
+        let is_fixed = |label: &String| {
+            let wanted = self.claim.r#where.get(label);
+            wanted.is_some_and(|wanted| !wanted.is_array())
+        };
+        let mut named = Vec::from_iter(cells[0].labels.keys().cloned());
+        if !named.iter().all(is_fixed) {
+            named.retain(|label| !is_fixed(label));
+        }
+        named.sort_by_key(|label| label != "target");
+        let impossible = cells.iter().find(|subject| subject.is_impossible());
+        let lacking = impossible.or(cells
+            .iter()
+            .find(|subject| subject.valid_trials().count() == 0));
+        let gap = lacking.unwrap_or(&cells[0]).gap();
+        ClaimComparison {
+            case: cells[0].name(&named),
+            cells: Vec::from_iter(
+                cells
+                    .iter()
+                    .filter_map(|subject| Some(subject.cell()?.id.clone())),
+            ),
+            needs: self.claim.condition(),
+            ratio: None,
+            reason: None,
+            // Further lines quote a log, which the report shows.
+            found: gap.lines().next().unwrap_or_default().to_owned(),
+            published: None,
+            verdict: impossible.map_or(ClaimVerdict::Undecided, |_| ClaimVerdict::Impossible),
+        }
+    }
+}

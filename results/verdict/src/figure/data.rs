@@ -1,0 +1,339 @@
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+use evidence::Metric;
+use records::{Environment, Parameters, ResultsError, RunDir, WaitGraph};
+use sheet::Sheet;
+use vocab::numbers::significant;
+
+use super::claim::{ClaimJudge, ImpliedClaim, Observation};
+use super::subject::{
+    Categories, Grid, MAX_PLACES, MAX_SERIES, Origin, Subject, without_starved_trials,
+};
+use super::{
+    Chart, ClaimComparison, ClaimResult, ClaimSpec, ClaimTally, ClaimVerdict, FigureSpec,
+    PanelKind, PanelSpec, proofs, published, waits,
+};
+use crate::bound::BoundVerdict;
+use crate::cell::CellAnalysis;
+
+/// The data of a figure that the experiment describes.
+#[derive(Debug, Clone, PartialEq)]
+pub struct FigureData {
+    /// The figure as the experiment describes it.
+    pub spec: FigureSpec,
+    /// The data of each panel.
+    pub panels: Vec<PanelData>,
+    /// The result of each claim, whether it is stated or implied by a panel.
+    pub claims: Vec<ClaimResult>,
+    /// The machines of the run, in a sentence.
+    pub setup: String,
+    /// A sentence about the starved trials, if there are any.
+    pub starvation: Option<String>,
+    /// How many other starved trials were set aside.
+    pub set_aside: usize,
+}
+
+/// The measured and the published data of a panel.
+#[derive(Debug, Clone, PartialEq)]
+pub struct PanelData {
+    /// The data measured in this run.
+    pub ours: PanelContent,
+    /// The published data in the same arrangement, if there is any.
+    pub published: Option<PanelContent>,
+}
+
+/// The content of a panel.
+#[derive(Debug, Clone, PartialEq)]
+pub enum PanelContent {
+    /// A chart with two axes.
+    Chart(Chart),
+    /// Rows of text.
+    Table(Sheet),
+    /// A graph of which members wait for which.
+    Waits(WaitGraph),
+    /// A claim, or why there is nothing to draw.
+    Words(String),
+}
+
+impl FigureData {
+    /// Computes the figure's data from a run and its cells. `planned` has the labels of all cells of the experiment.
+    ///
+    /// # Errors
+    /// Fails if a file or the published data cannot be read.
+    pub fn of(
+        spec: &FigureSpec,
+        run: &RunDir,
+        cells: &[CellAnalysis],
+        planned: &[Parameters],
+    ) -> Result<FigureData, ResultsError> {
+        let dirs = run.trials()?;
+        let dirs: BTreeMap<_, _> = dirs
+            .iter()
+            .map(|dir| (&dir.record().setup.id, dir))
+            .collect();
+        let counted = spec.counted(cells);
+        let mut ours = Vec::from_iter(counted.iter().map(|cell| Subject::of_cell(cell, &dirs)));
+        let begun = BTreeSet::from_iter(ours.iter().map(|subject| subject.key(None)));
+        let planned = planned.iter().map(|labels| Subject {
+            labels: labels.clone(),
+            origin: Origin::Planned,
+        });
+        ours.extend(planned.filter(|subject| !begun.contains(&subject.key(None))));
+        let rows = published::rows(spec).map_err(|problem| {
+            ResultsError::malformed(&run.path().join("experiment.yaml"), None, &problem)
+        })?;
+        let theirs = rows.iter().map(|row| Subject {
+            labels: row.labels.clone(),
+            origin: Origin::Published(row),
+        });
+        let both: [Vec<_>; 2] = [ours, theirs.collect()];
+        let (mut panels, mut claims) = (Vec::new(), Vec::new());
+        for (letter, panel) in ('a'..).zip(&spec.panels) {
+            let [ours, theirs] = both.each_ref().map(|all| {
+                Vec::from_iter(all.iter().filter(|subject| panel.selects(&subject.labels)))
+            });
+            panels.push(PanelData::of(panel, &spec.claims, &ours, &theirs)?);
+            if spec.claims.is_empty() && spec.published.is_some() {
+                claims.extend(ImpliedClaim::result(letter, panel, &ours, &theirs)?);
+            }
+        }
+        let [ours, published] = &both;
+        for claim in &spec.claims {
+            claims.push(
+                ClaimJudge {
+                    claim,
+                    ours,
+                    published,
+                }
+                .result()?,
+            );
+        }
+        Ok(FigureData {
+            spec: spec.clone(),
+            panels,
+            claims,
+            setup: setup(run.environment()),
+            starvation: CellAnalysis::starvation(cells),
+            set_aside: run.trials_set_aside(),
+        })
+    }
+
+    /// The verdict of the worst claim that can run here.
+    pub fn verdict(&self) -> ClaimVerdict {
+        ClaimVerdict::of_all(self.claims.iter().map(ClaimResult::verdict))
+    }
+
+    /// Whether the shape is the published one, with the count of each verdict; `None` if nothing is published.
+    pub fn same_shape(&self) -> Option<String> {
+        self.spec.published.as_ref()?;
+        let is_partial = self
+            .claims
+            .iter()
+            .any(|claim| claim.verdict() == ClaimVerdict::Impossible);
+        let scope = if is_partial && self.verdict().agreement() == BoundVerdict::Inside {
+            ", as far as it can run here"
+        } else {
+            ""
+        };
+        Some(format!(
+            "{}{scope} ({})",
+            self.verdict().same_shape(),
+            ClaimTally::of(&self.claims)
+        ))
+    }
+
+    /// Returns [`FigureData::same_shape`], prefixed with the name of the figure.
+    pub fn sentence(&self) -> Option<String> {
+        Some(format!(
+            "{}: same shape: {}",
+            self.spec.name,
+            self.same_shape()?
+        ))
+    }
+
+    /// Each claim with its number and its answer.
+    pub fn answers(&self) -> impl Iterator<Item = String> {
+        (1..)
+            .zip(&self.claims)
+            .map(|(number, claim)| format!("Claim {number}. {}", claim.sentences()))
+    }
+
+    /// A table with a row for every comparison.
+    pub fn comparisons(&self) -> Sheet {
+        ClaimResult::sheet(&self.claims)
+    }
+
+    /// The source, and how the set-ups differ.
+    pub fn notes(&self) -> Vec<String> {
+        let Some(published) = &self.spec.published else {
+            return Vec::new();
+        };
+        [
+            vec![format!("Published: {}", published.source)],
+            published.differences.clone(),
+            vec![self.setup.clone()],
+            Vec::from_iter((self.set_aside > 0).then(|| format!("Starved trials were set aside to be measured again. The folder `starved` holds {} of them.", self.set_aside))),
+            Vec::from_iter(self.starvation.as_ref().map(|_| "Starved trials decide no bound of a claim, and are drawn only where a cell has no others.".to_owned())),
+        ]
+        .concat()
+    }
+}
+
+impl FigureSpec {
+    /// Returns the cells to use for this figure. A comparison with published data leaves out starved trials where it can.
+    fn counted<'a>(&self, cells: &'a [CellAnalysis]) -> Vec<Cow<'a, CellAnalysis>> {
+        match self.published {
+            Some(_) => cells.iter().map(without_starved_trials).collect(),
+            None => cells.iter().map(Cow::Borrowed).collect(),
+        }
+    }
+
+    /// Returns the current comparisons of the claims that further trials can decide, without reading any file.
+    pub fn comparisons(&self, cells: &[CellAnalysis]) -> Vec<ClaimComparison> {
+        let cells = self.counted(cells);
+        let ours = &Vec::from_iter(
+            cells
+                .iter()
+                .map(|cell| Subject::of_cell(cell, &BTreeMap::new())),
+        );
+        let by_trials =
+            |claim: &&ClaimSpec| claim.shows.is_none_or(|shows| shows == Observation::Crash);
+        let judged = self.claims.iter().filter(by_trials).flat_map(|claim| {
+            ClaimJudge {
+                claim,
+                ours,
+                published: &[],
+            }
+            .result()
+        });
+        let comparisons = judged.flat_map(|mut result| {
+            // The cells that are shown beside a verdict get as many trials as the judged ones, so that their ratio has
+            // an interval too.
+            for comparison in &mut result.comparisons {
+                comparison.cells.extend(
+                    result
+                        .beside
+                        .iter()
+                        .filter(|other| other.ratio.is_some())
+                        .flat_map(|other| other.cells.clone()),
+                );
+            }
+            result.comparisons
+        });
+        comparisons.collect()
+    }
+}
+
+fn setup(environment: &Environment) -> String {
+    let server = environment
+        .nodes
+        .iter()
+        .find(|node| node.purpose.contains("server"));
+    let machine = server.and_then(|node| {
+        environment
+            .machines
+            .iter()
+            .find(|machine| machine.host == node.host)
+    });
+    let machine = machine.map(|machine| format!(", {} CPUs ({})", machine.cpus, machine.processor));
+    let budget = server
+        .and_then(|node| node.budget.as_ref())
+        .map(|budget| format!("; each server has {budget}"));
+    format!(
+        "This run: {}{}{}.",
+        environment.provider,
+        machine.unwrap_or_default(),
+        budget.unwrap_or_default()
+    )
+}
+
+impl PanelData {
+    fn of<'a>(
+        panel: &PanelSpec,
+        claims: &[ClaimSpec],
+        ours: &[&'a Subject<'a>],
+        theirs: &[&'a Subject<'a>],
+    ) -> Result<PanelData, ResultsError> {
+        let names = Categories::new(&[ours, theirs].concat(), &panel.series, &panel.by);
+        let grids = [ours, theirs].map(|subjects| Grid::new(subjects, &panel.series, &panel.by));
+        if !names.fit_in_a_panel() {
+            let words = format!(
+                "More than {MAX_SERIES} series or {MAX_PLACES} groups: choose some with `where`."
+            );
+            return Ok(PanelData {
+                ours: PanelContent::Words(words),
+                published: None,
+            });
+        }
+        let [measured, published] = match panel.draw {
+            PanelKind::Faults => {
+                return Ok(PanelData {
+                    ours: PanelContent::Table(proofs::of(panel, ours)?),
+                    published: None,
+                });
+            }
+            PanelKind::Waits => {
+                let graphs = [
+                    waits::measured(panel.clients_at_leader, ours)?,
+                    waits::published(theirs),
+                ];
+                graphs.map(PanelContent::Waits)
+            }
+            PanelKind::Table => {
+                [ours, theirs].map(|subjects| PanelContent::Table(table(panel, subjects)))
+            }
+            _ => [
+                Chart::of(panel, &names, &grids[0], claims, "not measured")?,
+                Chart::of(panel, &names, &grids[1], claims, "not published")?,
+            ]
+            .map(PanelContent::Chart),
+        };
+        let claim = panel
+            .claim
+            .as_ref()
+            .map(|claim| PanelContent::Words(claim.says.clone()));
+        Ok(PanelData {
+            ours: if ours.is_empty() {
+                PanelContent::Words("Not measured: no cell has the labels of `where`.".to_owned())
+            } else {
+                measured
+            },
+            published: (!theirs.is_empty()).then_some(published).or(claim),
+        })
+    }
+}
+
+fn table(panel: &PanelSpec, subjects: &[&Subject<'_>]) -> Sheet {
+    let names = panel.columns.iter().map(|metric| match metric {
+        Metric::Trace(label) => format!("{label} (µs)"),
+        _ => metric.title(),
+    });
+    let number = |metric: &Metric, value: f64| {
+        significant(if matches!(metric, Metric::Trace(_)) {
+            value * 1e3
+        } else {
+            value
+        })
+    };
+    let mut sheet = Sheet::new(["cell".to_owned()].into_iter().chain(names));
+    for subject in subjects {
+        let mut name = subject.name(&[&panel.series[..], &panel.by].concat());
+        let values: Vec<_> = panel
+            .columns
+            .iter()
+            .map(|metric| Some(number(metric, subject.value(metric)?.median)))
+            .collect();
+        if values.iter().all(Option::is_none) {
+            name = format!("{name}: {}", subject.gap());
+        }
+        sheet.push(
+            [name].into_iter().chain(
+                values
+                    .into_iter()
+                    .map(|value| value.unwrap_or_else(|| "–".to_owned())),
+            ),
+        );
+    }
+    sheet
+}

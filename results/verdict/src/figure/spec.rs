@@ -1,0 +1,300 @@
+//! The `figures:` part of the experiment file.
+
+use evidence::Metric;
+use records::{Parameters, string_enum};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use vocab::ids::ExperimentName;
+use vocab::problem::{FieldPath, Problems, Validate};
+use vocab::units::Factor;
+
+use super::labels::{self, label_text};
+use super::{ClaimSpec, published};
+
+const MAX_PANELS: usize = 16;
+const MAX_CLAIMS: usize = 100;
+
+/// A figure of panels, each drawn from some of the cells.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct FigureSpec {
+    /// The name of the figure, which is used for its files: `figures/figure-NAME.svg`.
+    pub name: ExperimentName,
+    /// The title of the figure.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub title: Option<String>,
+    /// The panels, from left to right with four in each row.
+    pub panels: Vec<PanelSpec>,
+    /// The published measurement that the figure is compared with.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub published: Option<PublishedSpec>,
+    /// What the publication claims. Without any, each panel claims to have the shape of the published one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub claims: Vec<ClaimSpec>,
+}
+
+/// The published measurement that the figure is compared with.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PublishedSpec {
+    /// Who published it, and where.
+    pub source: String,
+    /// The name of data that ship with depbench, or the text of a CSV file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data: Option<String>,
+    /// How their set-up differs from that of this experiment.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub differences: Vec<String>,
+}
+
+/// A panel. Cells are named by their labels: `target`, swept paths, and the labels of their case.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PanelSpec {
+    /// The title of the panel.
+    #[serde(default)]
+    pub title: String,
+    /// The kind of panel to draw.
+    pub draw: PanelKind,
+    /// Draws only the cells with these labels. Each label takes one value or a list.
+    #[serde(default, skip_serializing_if = "Parameters::is_empty")]
+    pub r#where: Parameters,
+    /// The labels that tell bars of a group, curves or lines apart.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub series: Vec<String>,
+    /// The labels that make groups of bars, places along a line, or rows of a table.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub by: Vec<String>,
+    /// The metric on the horizontal axis, for `curves`.
+    #[serde(default)]
+    pub x: Metric,
+    /// The metric on the vertical axis.
+    #[serde(default)]
+    pub y: Metric,
+    /// The columns of a `table`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub columns: Vec<Metric>,
+    /// In `bars`, the ratio to the baseline of the same trial.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub relative: bool,
+    /// The axes that are logarithmic.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub log: Vec<Axis>,
+    /// In `waits`, adds the clients, which wait for the leader once a request.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub clients_at_leader: bool,
+    /// What a publication says in words, where it gives no data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub claim: Option<Claim>,
+    /// The factor by which a ratio may differ from the published one and still count as the same shape.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub within: Option<Factor>,
+}
+
+string_enum! {
+    /// What a panel shows.
+    pub enum PanelKind {
+        /// `y` in groups of bars.
+        Bars = "bars",
+        /// `y` against `x`, with a point for each cell of a series.
+        Curves = "curves",
+        /// `y` against the labels of `by`.
+        Lines = "lines",
+        /// The distribution of latency.
+        Cdf = "cdf",
+        /// The metrics of `columns`.
+        Table = "table",
+        /// Each cell's faults, and what their probes measured.
+        Faults = "faults",
+        /// The slowness propagation graph, with a group for each trial.
+        Waits = "waits",
+    }
+}
+
+string_enum! {
+    /// An axis of a panel.
+    pub enum Axis {
+        /// The horizontal axis.
+        X = "x",
+        /// The vertical axis.
+        Y = "y",
+    }
+}
+
+/// A published range of ratios: of `bars` to their baseline, or of the end of `lines` to their start.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Claim {
+    /// The statement, which stands in the place of the published panel.
+    pub says: String,
+    /// The bars that the claim applies to. The default is every bar.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub of: Option<ClaimScope>,
+    /// The lowest ratio that the publication allows.
+    pub at_least: Factor,
+    /// The highest ratio that the publication allows.
+    pub at_most: Factor,
+}
+
+string_enum! {
+    /// Which bars of a group a claim is about.
+    pub enum ClaimScope {
+        /// Every bar.
+        Each = "each",
+        /// The bar with the lowest throughput or the highest latency.
+        Worst = "worst",
+    }
+}
+
+impl Validate for FigureSpec {
+    fn validate(&self, at: &FieldPath, problems: &mut Problems) {
+        if !(1..=MAX_PANELS).contains(&self.panels.len()) {
+            problems.add(
+                at.key("panels"),
+                format!("expected 1 to {MAX_PANELS} panels"),
+            );
+        }
+        if let Err(problem) = published::rows(self) {
+            problems.add(at.key("published").key("data"), problem);
+        }
+        if self.claims.len() > MAX_CLAIMS {
+            problems.add(
+                at.key("claims"),
+                format!("expected at most {MAX_CLAIMS} claims"),
+            );
+        } else if !self.claims.is_empty() && self.published.is_none() {
+            problems.add_with_help(
+                at.key("claims"),
+                "claims need a source",
+                "add `published: {source: …}` to the figure",
+            );
+        }
+        for (index, claim) in self.claims.iter().enumerate() {
+            claim.validate(&at.key("claims").index(index), problems);
+        }
+        for (index, panel) in self.panels.iter().enumerate() {
+            let at = at.key("panels").index(index);
+            panel.validate(&at, problems);
+            if panel.claim.is_some() && self.published.is_none() {
+                problems.add_with_help(
+                    at.key("claim"),
+                    "a claim needs a source",
+                    "add `published: {source: …}` to the figure",
+                );
+            }
+        }
+    }
+}
+
+impl Validate for PanelSpec {
+    fn validate(&self, at: &FieldPath, problems: &mut Problems) {
+        use PanelKind::Bars;
+        use PanelKind::Cdf;
+        use PanelKind::Curves;
+        use PanelKind::Faults;
+        use PanelKind::Lines;
+        use PanelKind::Table;
+        use PanelKind::Waits;
+        if [&self.x, &self.y]
+            .into_iter()
+            .chain(&self.columns)
+            .any(|metric| *metric == Metric::Errors)
+        {
+            problems.add(
+                at.clone(),
+                "`errors` can be bounded in `expect`, but not drawn",
+            );
+        }
+        let fields: [(&str, bool, &[PanelKind]); 9] = [
+            (
+                "series",
+                !self.series.is_empty(),
+                &[Bars, Curves, Lines, Cdf, Table],
+            ),
+            ("by", !self.by.is_empty(), &[Bars, Lines, Table, Faults]),
+            ("x", self.x != Metric::default(), &[Curves]),
+            ("y", self.y != Metric::default(), &[Bars, Curves, Lines]),
+            ("columns", !self.columns.is_empty(), &[Table]),
+            ("relative", self.relative, &[Bars]),
+            ("log", !self.log.is_empty(), &[Bars, Curves, Lines, Cdf]),
+            ("clients_at_leader", self.clients_at_leader, &[Waits]),
+            ("claim", self.claim.is_some(), &[Bars, Lines]),
+        ];
+        for (field, is_set, kinds) in fields {
+            if is_set && !kinds.contains(&self.draw) {
+                problems.add(
+                    at.key(field),
+                    format!("`draw: {}` has no `{field}`", self.draw),
+                );
+            }
+        }
+        match self.draw {
+            Curves if self.x == self.y => {
+                problems.add_with_help(at.key("y"), "`x` and `y` are the same", "write `y: p50`");
+            }
+            Table if self.columns.is_empty() => problems.add_with_help(
+                at.key("draw"),
+                "a table without columns",
+                "add `columns: [throughput, p99]`",
+            ),
+            _ => {}
+        }
+        if self.within.is_some_and(|within| within.ratio() < 1.0) {
+            problems.add(at.key("within"), "expected at least 1x");
+        }
+        if self
+            .claim
+            .as_ref()
+            .is_some_and(|claim| claim.at_least > claim.at_most)
+        {
+            problems.add(at.key("claim"), "`at_most` is less than `at_least`");
+        }
+    }
+}
+
+impl PanelSpec {
+    /// Checks that every label named in the panel exists in some cell, and that no two cells are drawn in the same place.
+    pub fn check_labels(&self, cells: &[Parameters], at: &FieldPath, problems: &mut Problems) {
+        let known = || cells.iter().flat_map(Parameters::keys).map(String::as_str);
+        let named = [
+            ("where", Vec::from_iter(self.r#where.keys())),
+            ("series", Vec::from_iter(&self.series)),
+            ("by", Vec::from_iter(&self.by)),
+        ];
+        if !labels::check_known(&named, cells, at, problems) {
+            return;
+        }
+        if matches!(
+            self.draw,
+            PanelKind::Curves | PanelKind::Faults | PanelKind::Waits
+        ) {
+            return;
+        }
+        // Drawing two cells as one mark would mix separate measurements.
+        let mut places = std::collections::BTreeMap::new();
+        for cell in cells.iter().filter(|cell| self.selects(cell)) {
+            let place: Vec<_> = self
+                .series
+                .iter()
+                .chain(&self.by)
+                .map(|label| cell.get(label).map(label_text))
+                .collect();
+            if let Some(other) = places.insert(place, cell) {
+                let label = known()
+                    .find(|label| cell.get(*label) != other.get(*label))
+                    .unwrap_or_default();
+                let problem =
+                    format!("cells that differ in `{label}` would be drawn in the same place");
+                return problems.add_with_help(
+                    at.key("draw"),
+                    problem,
+                    format!("add `{label}` to `where` or `series`"),
+                );
+            }
+        }
+    }
+
+    pub(super) fn selects(&self, labels: &Parameters) -> bool {
+        labels::select(&self.r#where, labels)
+    }
+}

@@ -1,0 +1,8 @@
+//! The rules that decide when an experiment has measured enough.
+
+mod blocks;
+mod goal;
+
+pub use self::blocks::Blocks;
+pub(crate) use self::blocks::{are_twins, took};
+pub(crate) use self::goal::{effort_to_decide, is_precise_enough, more_time};
