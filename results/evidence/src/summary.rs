@@ -35,7 +35,7 @@ impl Quantiles {
         (!latency.is_empty()).then(|| Quantiles::of_all(latency, 0))
     }
 
-    /// Computes a single quantile in the same way as [`Quantiles::of_all`].
+    /// Computes one quantile of a distribution plus `not_served` requests, which count as infinitely slow.
     pub fn one(latency: &Latency, not_served: u64, quantile: f64) -> f64 {
         let total = latency.count().saturating_add(not_served);
         let rank = ((quantile * total as f64).ceil() as u64).max(1);
