@@ -38,7 +38,7 @@ pub fn report(run: &RunDir, analysis: &Analysis) -> Result<ReportFiles, PlotErro
     CiSummary {
         name: run.environment().experiment.as_str(),
         outcome: answer.outcome(),
-        assertions: &analysis.assertions(),
+        assertions: &answer.assertions,
         lead: answer.markdown(),
         table: &results::table::sheet(analysis),
     }

@@ -1,4 +1,4 @@
-//! The findings of a run in plain words. The terminal, the report and `summary.md` all show the same [`Answer`].
+//! The findings of a run in plain words. The terminal, the report, `summary.md` and `junit.xml` all show the same [`Answer`].
 
 mod candidates;
 mod caveats;
@@ -31,6 +31,8 @@ pub(crate) use finding::rank;
 pub struct Answer {
     /// Whether the run has passed.
     pub verdict: BoundVerdict,
+    /// The conditions behind the verdict.
+    pub assertions: Vec<Assertion>,
     /// The reasons for the verdict, the most important first.
     pub reasons: Vec<String>,
     /// Findings about the run as a whole, which are shown before the cells.
@@ -101,6 +103,7 @@ impl Answer {
             overview: Overview::of(analysis, &assertions, &names, &findings),
             estimates: EstimateTable::all_of(analysis, &names),
             paragraphs: findings.iter().map(finding::Finding::paragraph).collect(),
+            assertions,
         }
     }
 

@@ -67,9 +67,17 @@ pub fn text(analysis: &Analysis) -> String {
             )));
         }
         let windows = cell.tolerance.iter().map(|windows| {
-let [throughput, p99] = [Metric::Throughput, Metric::P99].map(|metric| windows.ratio(&metric).map_or("-".to_owned(), |ratio| ratio.show(2)));
-format!("  windows with the faults against those without, {} pairs: throughput {throughput}, p99 {p99}", windows.pairs)
-});
+            let [throughput, p99] = [Metric::Throughput, Metric::P99].map(|metric| {
+                windows
+                    .ratio(&metric)
+                    .map_or("-".to_owned(), |ratio| ratio.show(2))
+            });
+            format!(
+                "  windows with the faults against those without, {} pairs: \
+                 throughput {throughput}, p99 {p99}",
+                windows.pairs
+            )
+        });
         let judged = cell.expectations.iter();
         let invalid = cell.invalid_by_reason().into_iter();
         let histories = cell.doubtful_histories();

@@ -6,13 +6,14 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use results::bench::{AtRate, Conditions, SystemComparison, SystemResult, WithClients};
-use results::stats::CellAnalysis;
+use results::stats::{CellAnalysis, CellEvidence};
 use results::{Analysis, RunDir};
 use serde::Deserialize as _;
 use serde::de::IntoDeserializer as _;
 use serde_json::json;
 use targets::{Durability, TargetSpec};
 use trials::run::RunError;
+use vocab::ids::Phase;
 use vocab::units::{Bytes, Span};
 use workloads::Workload;
 
@@ -124,6 +125,7 @@ impl SystemsArgs {
                 })
                 .collect(),
             open: None,
+            cells: [fastest(&all.cells(spec, &closed)), None],
         };
         let mut systems: Vec<SystemResult> = all.specs().map(system).collect();
         let peaks = systems.iter().map(SystemResult::peak);
@@ -156,6 +158,7 @@ impl SystemsArgs {
             )?;
             for (spec, system) in all.specs().zip(&mut systems) {
                 system.open = paced.cells(spec, &open).into_iter().find_map(AtRate::of);
+                system.cells[1] = fastest(&paced.cells(spec, &open));
             }
             runs.push(open_dir);
         }
@@ -233,6 +236,20 @@ impl SystemsArgs {
     }
 }
 
+fn fastest(cells: &[&CellAnalysis]) -> Option<CellEvidence> {
+    let rps = |cell: &CellAnalysis| {
+        cell.phase(Phase::Baseline)
+            .map_or(0.0, |phase| phase.rps.median)
+    };
+    Some(
+        cells
+            .iter()
+            .max_by(|a, b| rps(a).total_cmp(&rps(b)))?
+            .evidence
+            .clone(),
+    )
+}
+
 /// Runs an experiment all of whose trials must be valid.
 fn measure(text: &str, dir: &Path, program: &Path) -> Result<Analysis, RunError> {
     let analysis = run_experiment(text, dir, program)?;
@@ -257,7 +274,8 @@ mod tests {
 
     #[test]
     fn a_target_keeps_its_durability_unless_the_option_is_given() {
-        use Durability::{Fsync, Memory};
+        use Durability::Fsync;
+        use Durability::Memory;
         let line = [
             "targets",
             "--target=redis",

@@ -7,6 +7,7 @@
 //! - `reading` joins all of that into the ratio by which bounds are judged.
 
 mod agreement;
+mod failures;
 mod log;
 mod outlasting;
 mod parts;
@@ -15,6 +16,7 @@ mod ratios;
 mod reading;
 mod rebuild;
 mod sample;
+mod trials;
 
 use std::collections::BTreeMap;
 use std::time::Duration;

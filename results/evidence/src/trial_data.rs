@@ -302,7 +302,8 @@ fn judged(
                 format!("the faults that were planned for the {phase} phase were not active in it");
             *validity = Validity::invalid(InvalidCause::FaultLate, reason);
         } else if log.has_nothing_measured() {
-            let reason = "injecting or clearing the faults took up so much of every window that nothing could be compared; lengthen the windows";
+            let reason = "injecting or clearing the faults took up so much of every window that \
+                          nothing could be compared; lengthen the windows";
             *validity = Validity::invalid(InvalidCause::FaultLate, reason);
         } else if record.takes_turns && turns.is_empty() {
             let reason = "the turn of a follower was too short to be measured".to_owned();

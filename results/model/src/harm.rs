@@ -125,7 +125,7 @@ impl Harm {
                 (metric, store.delay) = (Metric::Throughput, random.random_range(1..5));
             }
             Harm::StalledBaseline if random.random() => {
-                store.start = Start::Dipped(2.0..random.random_range(3.0..6.0))
+                store.start = Start::Dipped(2.0..random.random_range(3.0..6.0));
             }
             Harm::StalledBaseline => {
                 let from = random.random_range(0.0..8.0);

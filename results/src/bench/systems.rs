@@ -3,12 +3,11 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use evidence::Metric;
+use evidence::{CellEvidence, Metric};
+use sheet::thousands;
 use verdict::{Analysis, CellAnalysis};
 use vocab::ids::Phase;
 use vocab::numbers::{MedianRange, significant};
-
-use sheet::thousands;
 
 /// If the largest number of clients raises the throughput by more than this factor, the peak has not been reached. A
 /// smaller rise is within the default tolerance of throughput.
@@ -40,6 +39,8 @@ pub struct SystemResult {
     pub closed: Vec<WithClients>,
     /// The result at the common rate, if the system's client supports an open loop.
     pub open: Option<AtRate>,
+    /// The cell with the highest throughput, and the one at the common rate.
+    pub cells: [Option<CellEvidence>; 2],
 }
 
 /// The medians of a system's trials in a closed loop.
@@ -164,6 +165,16 @@ impl SystemResult {
             .fold(0.0, f64::max)
     }
 
+    /// Compares the throughput of two systems at their peaks, or their latency at the common rate.
+    fn ratio_to(&self, other: &SystemResult, metric: &Metric) -> String {
+        let [own, other] = [self, other]
+            .map(|system| system.cells[usize::from(!metric.more_is_better())].as_ref());
+        let ratio = own
+            .zip(other)
+            .and_then(|(own, other)| own.ratio_to(other, metric, Phase::Baseline));
+        ratio.map_or("not comparable".to_owned(), |ratio| ratio.show(2))
+    }
+
     /// Returns a hint if more clients might reach a higher throughput.
     fn beyond(&self) -> Option<String> {
         let mut points: Vec<(u32, f64)> = (self.closed.iter())
@@ -227,15 +238,19 @@ impl fmt::Display for SystemComparison {
             };
             write!(
                 f,
-                "\n{} / {}: {what} {:.2}x",
+                "\n{} / {}: {what} {}",
                 first.name,
                 other.name,
-                first.peak() / other.peak()
+                first.ratio_to(other, &Metric::Throughput)
             )?;
             if let (Some(ours), Some(theirs)) = (&first.open, &other.open) {
                 let offered = thousands(self.offered);
                 if self.is_sustained(ours) && self.is_sustained(theirs) {
-                    write!(f, ", p99 at {offered}/s {:.2}x", ours.p99 / theirs.p99)
+                    write!(
+                        f,
+                        ", p99 at {offered}/s {}",
+                        first.ratio_to(other, &Metric::P99)
+                    )
                 } else {
                     write!(
                         f,
@@ -251,10 +266,28 @@ impl fmt::Display for SystemComparison {
 
 #[cfg(test)]
 mod tests {
+    use model::fixture::setup;
+    use model::{Machine, Simulation, Store};
+    use rand::prelude::*;
+    use vocab::units::Span;
+
     use super::*;
 
     fn system(name: &str, closed: &[(u32, f64)]) -> SystemResult {
+        let peak = closed.iter().map(|(_, rps)| *rps).fold(0.0, f64::max);
+        let mut simulation = Simulation::new(
+            Store::sound(peak * 1e3),
+            Machine::Quiet,
+            StdRng::seed_from_u64(1),
+        );
+        let trials = (1..=3).map(|number| {
+            simulation
+                .trial(&[(Phase::Baseline, Span::seconds(1))], |_| (false, 1.0))
+                .summary(setup(name, number))
+        });
+        let cell = Some(CellEvidence::new(&setup(name, 1), trials.collect()));
         SystemResult {
+            cells: [cell.clone(), cell],
             name: name.to_owned(),
             closed: closed
                 .iter()
@@ -319,7 +352,7 @@ mod tests {
         comparison.systems[0] = system("one", &[(64, 20.0), (256, 20.0)]);
         let text = comparison.to_string();
         assert!(
-            text.contains("one / two: peak throughput 2.00x, p99 at 6/s 1.00x"),
+            text.contains("one / two: peak throughput 2.00x [1.92, 2.08], p99 at 6/s 1.00x ["),
             "{text}"
         );
         comparison.systems[1].open = Some(AtRate {

@@ -152,17 +152,42 @@ impl fmt::Display for Reason {
             Reason::Crashed(crashes) => crashes.fmt(f),
             Reason::ReferenceCrashed(crashes) => write!(f, "the reference {crashes}"),
             Reason::SingleValue => f.write_str("a single value has no interval"),
-            Reason::Disturbed => f.write_str("the machines were not quiet, and disturbed one phase so much more than the other that this could be the cause"),
-            Reason::TooFewRequests([measured, reference]) => write!(f,
-                "this compares {measured} requests with a reference of {reference}, but a p99 needs {} on each side, so lengthen \
-                 the phases or raise the load", Ratio::MIN_TAIL_REQUESTS),
-            Reason::Windows(doubt) if doubt.needs_trials() => write!(f, "{doubt}, so deciding it takes whole trials, which `measure` adds if its `longest` leaves time"),
+            Reason::Disturbed => f.write_str(
+                "the machines were not quiet, and disturbed one phase so much more than the \
+                 other that this could be the cause",
+            ),
+            Reason::TooFewRequests([measured, reference]) => write!(
+                f,
+                "this compares {measured} requests with a reference of {reference}, but a p99 \
+                 needs {} on each side, so lengthen the phases or raise the load",
+                Ratio::MIN_TAIL_REQUESTS
+            ),
+            Reason::Windows(doubt) if doubt.needs_trials() => write!(
+                f,
+                "{doubt}, so deciding it takes whole trials, which `measure` adds if its \
+                 `longest` leaves time"
+            ),
             Reason::Windows(doubt) => write!(f, "{doubt}, so deciding it takes more holds"),
-            Reason::Weak(Weakness::UnevenBaseline) => f.write_str("the service dipped in the baseline, which makes the fault look milder, so lengthen `phases.warmup` or `phases.baseline`"),
-            Reason::Weak(Weakness::RisingBaseline) => f.write_str("the system was still getting faster in the baseline, which makes the fault look milder, so lengthen `phases.warmup`"),
-            Reason::Weak(Weakness::ShortBaseline) => f.write_str("the baseline is too short or too noisy to rule out permanent harm, so lengthen `phases.baseline`"),
-            Reason::Weak(Weakness::FewHolds) => f.write_str("the holds were too noisy to prove it for a lasting fault, so deciding it takes more holds"),
-            Reason::ClearCase(count) => write!(f, "this is decided because all {count} values are far from the bound"),
+            Reason::Weak(Weakness::UnevenBaseline) => f.write_str(
+                "the service dipped in the baseline, which makes the fault look milder, so \
+                 lengthen `phases.warmup` or `phases.baseline`",
+            ),
+            Reason::Weak(Weakness::RisingBaseline) => f.write_str(
+                "the system was still getting faster in the baseline, which makes the fault \
+                 look milder, so lengthen `phases.warmup`",
+            ),
+            Reason::Weak(Weakness::ShortBaseline) => f.write_str(
+                "the baseline is too short or too noisy to rule out permanent harm, so lengthen \
+                 `phases.baseline`",
+            ),
+            Reason::Weak(Weakness::FewHolds) => f.write_str(
+                "the holds were too noisy to prove it for a lasting fault, so deciding it takes \
+                 more holds",
+            ),
+            Reason::ClearCase(count) => write!(
+                f,
+                "this is decided because all {count} values are far from the bound"
+            ),
         }
     }
 }

@@ -47,8 +47,10 @@ pub(super) struct LastingEffect {
     pub(super) range: (f64, f64),
     /// The parts of the trial that the estimate compares.
     pub(super) sides: Sides,
-    /// The factors by which noise could hide further harm: in the holds and rests, and in the baseline.
-    pub(super) hidden: [f64; 2],
+    /// The factor by which the noise of the holds and rests could hide further harm.
+    pub(super) hidden_by_holds: f64,
+    /// The factor by which a noisy or flattering baseline could hide permanent harm.
+    pub(super) hidden_by_baseline: f64,
     /// The ratio with an interval that can decide a bound, once there are several holds.
     pub(super) replicated: Option<(Ratio, Sides)>,
     /// The disagreement that is hardest to remedy.
@@ -287,13 +289,11 @@ impl LastingEffect {
             estimate,
             range,
             sides: [with_faults.parts, without.parts],
-            hidden: [
-                hidden(rested).max(of_stalls).max(of_baseline),
-                hidden(untouched.map(|level| Level {
-                    value: level.value / metric.harm(flattery),
-                    ..level
-                })),
-            ],
+            hidden_by_holds: hidden(rested).max(of_stalls).max(of_baseline),
+            hidden_by_baseline: hidden(untouched.map(|level| Level {
+                value: level.value / metric.harm(flattery),
+                ..level
+            })),
             replicated,
             disagreement: disagreements.into_iter().flatten().next(),
         })

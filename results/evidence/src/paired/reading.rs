@@ -4,14 +4,12 @@ use records::{Ops, WindowSeries};
 use vocab::units::Span;
 
 use super::agreement::LastingEffect;
-use super::outlasting::Gap;
-use super::parts::{HOLDS, PAIRS, Part, Sides};
+use super::parts::{PAIRS, Part, Sides};
 use super::pool::ROUNDING;
-use super::ratios::failed_share;
 use super::sample::Sample;
 use super::{HELD_PAIRS, Outlasting, WindowLog};
 use crate::metric::Metric;
-use crate::ratio::{Looks, Ratio, Weakness};
+use crate::ratio::{Ratio, Weakness};
 
 /// A pass must rule out that noise hides a lasting harm which exceeds its bound by this factor. Ruling out every excess would
 /// leave nearly all runs on shared machines undecided.
@@ -144,34 +142,16 @@ impl WindowLog {
             reading.adopt(lasting);
         }
         if let Some(median) = guide {
-            reading.sides = median.sides;
-            let values = self
-                .value(&reading, 0)
-                .zip(self.value(&reading, 1).filter(|value| value.is_normal()));
-            if let Some((ratio, (value, reference))) = reading.ratio.as_mut().zip(values) {
-                ratio.estimate = value / reference;
-                ratio.include(ratio.estimate);
-            }
+            reading.select(self, median.sides);
         }
         if let Some(ratio) = &mut reading.ratio {
             if is_unmeasured || self.leader_changed || (outlasted.is_some() && lasting.is_none()) {
                 ratio.include(metric.worse(0.0, f64::INFINITY));
             }
             *ratio = ratio.based_on(self.served(ops), metric);
-            if let Some(mut lasting) = lasting {
-                // A baseline has too few requests to show a permanent change of the mean or the tail, so the median stands for them.
-                if let Some(median) = median.and_then(|median| median.held) {
-                    lasting.hidden[1] = median.hidden[1];
-                }
-
-                let possible = |index: usize| {
-                    lasting.estimate * metric.harm(lasting.hidden[index] / HIDDEN_EXCESS)
-                };
-                if is_held {
-                    ratio.reserve(possible(0), Weakness::FewHolds, metric);
-                }
-                ratio.reserve(possible(1), Weakness::ShortBaseline, metric);
-            }
+        }
+        if let Some(lasting) = lasting {
+            reading.reserve(lasting, median.and_then(|median| median.held));
         }
         Some(reading)
     }
@@ -188,59 +168,13 @@ impl WindowLog {
         });
         [with, without + count(self.before_first_fault())]
     }
-
-    /// The share of failures has no reference, so only the holds and the short windows with the faults must agree.
-    fn lasting_failures(&self, ops: Ops, of_short: Option<Ratio>) -> Option<LastingEffect> {
-        let holds = || self.after_first_fault(WindowSeries::Held, true);
-        let share = |skipped, taken| {
-            let seconds = holds()
-                .skip(skipped)
-                .take(taken)
-                .flat_map(|slices| Sample::each(slices, ops));
-            failed_share(Vec::from_iter(seconds).iter(), Looks::Once)
-        };
-        let gap = |share: Ratio, reference: Option<Ratio>| {
-            let is_higher = share.interval?.0 > reference?.interval?.1;
-            is_higher.then_some(Gap::new(
-                &Metric::Errors,
-                share.estimate / reference?.estimate,
-                1.0,
-            ))
-        };
-        let first = share(0, 1)?;
-        let only_once = gap(first, share(1, usize::MAX)).map(Outlasting::FirstHoldOnly);
-        let held = only_once.map_or_else(|| share(0, usize::MAX), |_| Some(first))?;
-        // Only a hold as a whole shows the requests that an outage at its end left unanswered.
-        let whole = failed_share(
-            Vec::from_iter(holds().map(|slices| Sample::of(slices, ops))).iter(),
-            Looks::Once,
-        )?;
-        let (low, high) = held.interval?;
-        let unanswered = (whole.estimate - held.estimate).max(0.0);
-        let range = (low + unanswered, high + unanswered);
-        let held = Ratio {
-            estimate: held.estimate + unanswered,
-            interval: Some(range),
-            ..held
-        };
-        Some(LastingEffect {
-            estimate: held.estimate,
-            range,
-            sides: [HOLDS, &[]],
-            hidden: [(range.1 / held.estimate).max(1.0), 1.0],
-            replicated: self
-                .paired_ratio(WindowSeries::Held, &Metric::Errors, ops)
-                .map(|ratio| (ratio, [HOLDS, &[]])),
-            disagreement: only_once.or(gap(held, of_short).map(Outlasting::BuildsUp)),
-        })
-    }
 }
 
 impl Reading {
     /// The worst lasting effect that the holds and rests so far leave open.
     pub fn worst_case(&self) -> Option<f64> {
         self.held
-            .map(|held| held.estimate * self.metric.harm(held.hidden[0]))
+            .map(|held| held.estimate * self.metric.harm(held.hidden_by_holds))
     }
 
     pub(crate) fn find<'a>(
@@ -251,6 +185,39 @@ impl Reading {
         readings
             .iter()
             .find(|reading| (&reading.metric, reading.ops) == (metric, ops))
+    }
+
+    /// Takes the estimate from other parts of the trial.
+    fn select(&mut self, log: &WindowLog, sides: Sides) {
+        self.sides = sides;
+        let values = log
+            .value(self, 0)
+            .zip(log.value(self, 1).filter(|value| value.is_normal()));
+        if let Some((ratio, (value, reference))) = self.ratio.as_mut().zip(values) {
+            ratio.estimate = value / reference;
+            ratio.include(ratio.estimate);
+        }
+    }
+
+    /// Notes the harm that noise could hide. A baseline has too few requests to show a permanent change of the mean or the
+    /// tail, so the `median` stands for them.
+    fn reserve(&mut self, lasting: LastingEffect, median: Option<LastingEffect>) {
+        let (Some(ratio), metric) = (&mut self.ratio, &self.metric) else {
+            return;
+        };
+        let possible = |hidden: f64| lasting.estimate * metric.harm(hidden / HIDDEN_EXCESS);
+        if self.held.is_some() {
+            ratio.reserve(
+                possible(lasting.hidden_by_holds),
+                Weakness::FewHolds,
+                metric,
+            );
+        }
+        ratio.reserve(
+            possible(median.unwrap_or(lasting).hidden_by_baseline),
+            Weakness::ShortBaseline,
+            metric,
+        );
     }
 
     /// Where the lasting effect differs from what the pairs show, it becomes the estimate, with its own range. The interval keeps
@@ -286,64 +253,5 @@ impl Reading {
         if self.held.is_some() && (is_worse || self.metric != Metric::P99) {
             ratio.include(lasting.estimate);
         }
-    }
-
-    /// Combines the readings of one metric in several trials. The windows of a trial share its servers, so each trial counts as
-    /// a single measurement.
-    pub(crate) fn over_trials(trials: &[&Reading]) -> Option<Reading> {
-        let least_trusted = trials.iter().max_by_key(|trial| {
-            let WindowChoice {
-                outlasted, series, ..
-            } = trial.choice;
-            (outlasted.map(Outlasting::needs_trials), series)
-        });
-        let mut all = Reading::clone(least_trusted?);
-        if trials.len() == 1 {
-            return Some(all);
-        }
-        let ratios = Vec::from_iter(trials.iter().filter_map(|trial| trial.ratio));
-        let average = |value: &dyn Fn(&Reading, Ratio) -> f64| {
-            let values = trials
-                .iter()
-                .filter_map(|trial| Some((value(trial, trial.ratio?), 1.0)));
-            Ratio::of_values(values, &all.metric, Looks::Once)
-        };
-        let held = average(&|trial, ratio| trial.held.map_or(ratio.estimate, |held| held.estimate));
-        let possible = average(&|_, ratio| {
-            ratio
-                .reservation
-                .map_or(ratio.estimate, |possible| possible.ratio)
-        });
-        let weakness = ratios
-            .iter()
-            .find_map(|ratio| Some(ratio.reservation?.weakness));
-        all.held = None;
-        all.ratio = average(&|_, ratio| ratio.estimate).map(|mut ratio| {
-            if let Some(held) =
-                held.filter(|held| all.metric != Metric::P99 || held.estimate > ratio.estimate)
-            {
-                ratio.include(held.estimate);
-            }
-            ratio.not_compared = trials
-                .iter()
-                .map(|trial| trial.ratio.map_or(1, |ratio| ratio.not_compared))
-                .sum();
-            let doubted = trials
-                .iter()
-                .filter(|trial| trial.choice.outlasted.is_some());
-            for (low, high) in doubted.filter_map(|trial| trial.ratio?.interval) {
-                ratio.include(
-                    all.metric
-                        .worse(all.metric.worse(low, high), ratio.estimate),
-                );
-            }
-            if let Some((possible, weakness)) = possible.zip(weakness) {
-                ratio.reserve(possible.estimate, weakness, &all.metric);
-            }
-            let counts = || ratios.iter().filter_map(|ratio| ratio.tail_requests);
-            let requests = [0, 1].map(|side| counts().map(|sides| sides[side]).sum());
-            ratio.based_on(requests, &all.metric)
-        });
-        Some(all)
     }
 }
