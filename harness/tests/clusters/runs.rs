@@ -163,12 +163,12 @@ fn a_full_disk_makes_a_trial_invalid() {
     let Some(lab) = Lab::as_root("full") else {
         return;
     };
-    // etcd does not find room for its log even when it starts.
+    // etcd does not find room for its log even when it starts. Beside other clusters, Raft can take many seconds to fill the disk.
     let run = lab.start(
         "cluster: {local: {servers: 1, clients: 1, budget: none, disk: {own: 64MiB}}}
 targets: [{depfast-raft: {}}, {etcd: {}}]
 workload: {clients: 8, connections: 4, value: 1MiB}
-phases: {warmup: 2s, baseline: 3s}
+phases: {warmup: 2s, baseline: 20s}
 ",
     );
     run.end().expect(2);

@@ -55,7 +55,7 @@ impl Caveats {
 
 fn in_words(topic: Topic) -> &'static str {
     match topic {
-        Topic::NoBudgets => "the nodes have no CPU budgets",
+        Topic::NoBudgets => "no CPU budgets; no separate disks",
         Topic::Cluster => "the cluster has limitations",
         Topic::Ycsb => "the load differs from that of YCSB",
         Topic::SpreadClients => "clients also connect to slow members",

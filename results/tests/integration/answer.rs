@@ -99,14 +99,14 @@ fn the_answer_names_the_fault_and_comes_first() {
         &[
             start,
             "Verdict: measured. All 6 trials are valid",
-            "Caveats: the nodes have no CPU budgets. See the report.",
+            "Caveats: no CPU budgets; no separate disks. See the report.",
             "cell ",
         ],
     );
     assert!(answer.ends_with("); p99 rose about fourfold."), "{answer}");
     let markdown = Answer::of(&analysis).markdown();
     assert!(markdown.starts_with(answer), "{markdown}");
-    let caveats = "<details><summary>Caveats: the nodes have no CPU budgets.</summary>\n\n- no CPU budgets: not root.\n\n</details>";
+    let caveats = "<details><summary>Caveats: no CPU budgets; no separate disks.</summary>\n\n- no CPU budgets: not root.\n\n</details>";
     assert!(markdown.contains(caveats), "{markdown}");
 }
 

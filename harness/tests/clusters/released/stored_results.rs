@@ -220,11 +220,12 @@ fn catalogues_are_accepted_and_keep_their_scenarios() {
 /// Version 0.2.0 kept no histograms of its windows. The archive has its raw results of the tutorial's `guard.yaml`, with other paths.
 #[test]
 fn windows_without_histograms_give_the_same_throughput() {
+    // That version printed 1.014 as the upper end, which left out the ratio of the hold.
     let lab = unpack("windows-0.2.0");
     lab.depbench(&["report", "guard"])
         .end()
         .expect(0)
-        .says(&["holds: throughput", "0.987x [0.961, 1.014]"]);
+        .says(&["holds: throughput", "0.987x [0.961, 1.018]"]);
 }
 
 /// Earlier versions stored each pair of windows as if it were a trial.

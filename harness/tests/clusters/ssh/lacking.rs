@@ -59,7 +59,7 @@ fn reports_a_full_state_directory() {
             "size=4k",
             2,
             [
-                "Caveats: no CPU budget, no memory limits",
+                "note: h1: no CPU budget, no memory limits",
                 "in the undo journal",
             ],
         ),

@@ -121,6 +121,14 @@ fn noise(parts: &[Pool<'_>], seconds: f64) -> Margin {
     (median(&mut down), median(&mut up))
 }
 
+/// The factor by which some seconds together are worse than their median.
+fn dip(seconds: &[Sample<'_>], metric: &Metric) -> Option<f64> {
+    let each = seconds
+        .iter()
+        .filter_map(|second| Some(Pool::new([second], metric)?.value));
+    Some(metric.harm(Pool::new(seconds, metric)?.value / MedianRange::of(each)?.median))
+}
+
 /// The ratio of several holds to the fault-free level. Its interval allows for the noise, and for how much the holds differ.
 fn replicated(
     holds: &[Sample<'_>],
@@ -245,12 +253,9 @@ impl LastingEffect {
             .filter(Gap::exceeds_noise)
             .and(early.zip(late));
         let rise = rise.map_or(1.0, |(early, late)| metric.harm(early.value / late.value));
-        let each_second = seconds[0]
-            .iter()
-            .filter_map(|second| Some(Pool::new([second], metric)?.value));
-        let dip = untouched
-            .zip(MedianRange::of(each_second))
-            .map(|(whole, typical)| metric.harm(whole.value / typical.median));
+        // Dips that the holds have too come from the machine, and flatter nothing.
+        let dip = dip(&seconds[0], metric)
+            .map(|own| own / dip(&seconds[3], metric).unwrap_or(1.0).max(1.0));
         // A single baseline shows only roughly how good a healthy one would have been, so a dip gets the same room as a rise.
         let flattery = rise
             .max(dip.filter(|dip| *dip > NEGLIGIBLE_FACTOR).unwrap_or(1.0))
