@@ -10,6 +10,7 @@ use super::sample::Sample;
 use super::{HELD_PAIRS, Outlasting, WindowLog};
 use crate::metric::Metric;
 use crate::ratio::{Ratio, Weakness};
+use crate::scale::NOTICEABLE_SPEED;
 
 /// A pass must rule out that noise hides a lasting harm which exceeds its bound by this factor. Ruling out every excess would
 /// leave nearly all runs on shared machines undecided.
@@ -205,16 +206,24 @@ impl Reading {
         let (Some(ratio), metric) = (&mut self.ratio, &self.metric) else {
             return;
         };
-        let possible = |hidden: f64| lasting.estimate * metric.harm(hidden / HIDDEN_EXCESS);
+        let possible = |level: f64, hidden: f64| level * metric.harm(hidden / HIDDEN_EXCESS);
         if self.held.is_some() {
             ratio.reserve(
-                possible(lasting.hidden_by_holds),
+                possible(lasting.estimate, lasting.hidden_by_holds),
                 Weakness::FewHolds,
                 metric,
             );
         }
+        let median = median.unwrap_or(lasting);
+        // A fault that seems to shorten the tail more likely met a reference with a stall in it.
+        let is_flattered = metric.harm(ratio.estimate) < NOTICEABLE_SPEED;
+        let level = if is_flattered {
+            metric.worse(lasting.estimate, median.estimate)
+        } else {
+            lasting.estimate
+        };
         ratio.reserve(
-            possible(median.unwrap_or(lasting).hidden_by_baseline),
+            possible(level, median.hidden_by_baseline),
             Weakness::ShortBaseline,
             metric,
         );
