@@ -87,7 +87,7 @@ pub(in crate::cluster) async fn start(
     let (outgoing, queue) = mpsc::channel(MAX_QUEUED_REQUESTS);
     let (gone, ended) = watch::channel(());
     let lease = options.lease.duration();
-    tokio::spawn(write(stdin, queue, lease));
+    tokio::spawn(write(stdin, queue, shared.lost.subscribe(), lease));
     tokio::spawn(read(
         stdout,
         process,
@@ -109,7 +109,12 @@ pub(in crate::cluster) async fn start(
 }
 
 /// Sends requests and heartbeats. Ends when the last [`AgentLink`] is dropped, which closes the agent's standard input.
-async fn write(mut stdin: ToNode, mut queue: mpsc::Receiver<(ToAgent, Vec<u8>)>, lease: Duration) {
+async fn write(
+    mut stdin: ToNode,
+    mut queue: mpsc::Receiver<(ToAgent, Vec<u8>)>,
+    mut lost: watch::Receiver<Option<String>>,
+    lease: Duration,
+) {
     let mut beat = interval(lease / BEATS_PER_LEASE);
     beat.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
@@ -121,7 +126,9 @@ async fn write(mut stdin: ToNode, mut queue: mpsc::Receiver<(ToAgent, Vec<u8>)>,
             return;
         };
         if write_frame(&mut stdin, &message, &payload).await.is_err() {
-            // The reading task reports the cause.
+            // The queue stays open until the reading task has reported the cause, or requests would fail without it.
+            drop(stdin);
+            let _reported = lost.wait_for(Option::is_some).await;
             return;
         }
     }
