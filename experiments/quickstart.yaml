@@ -1,18 +1,19 @@
 # yaml-language-server: $schema=depbench.schema.json
 #
-# This experiment starts three replicas of DepFast-Raft and limits one follower to 5 % of its usual CPU time. The fault is switched on
-# and off in half-second windows until its effect on throughput is known to within 5 %. That takes one to three minutes,
-# depending on how steady the machine is.
+# Every write to Raft goes through its one leader, whereas Copilot has two leaders, so that either of them may be slow.
+# This experiment slows down one leader of each. It needs no root, and takes less than two minutes.
 
 name: quickstart
-description: A three-replica DepFast-Raft cluster while one follower has 5 % of its usual CPU time.
+description: DepFast-Raft and DepFast-Copilot while a leader has a tenth of its usual CPU time.
 
-cluster: {local: {servers: 3, clients: 1}}
-targets: [{depfast-raft: {}}]
-workload: {clients: 64, connections: 16}
-phases: {warmup: 2s, baseline: 3s, paired: {on: 500ms, off: 500ms}, recovery: 3s}
+cluster: {local: {servers: 3}}
+# Without disks, and with a pause after each request, both systems have about the same throughput on any machine.
+targets: [{depfast-raft: {durability: memory}}, {depfast-copilot: {durability: memory}}]
+workload: {clients: 64, think: 20ms}
 faults:
-  - name: slow-follower
-    type: {cpu.quota: {share: 5%, of: usage}}
-    on: {role: follower}
-measure: {until: {precision: 5%}, longest: 3m}
+  - type: cpu.quota=10%,of=usage
+    on: leader
+
+# These two lines fix how long the run takes. Without them, depbench would measure until the result is clear.
+phases: {warmup: 1s, baseline: 3s, fault: 6s}
+trials: 4

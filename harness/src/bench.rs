@@ -26,6 +26,8 @@ use trials::trial::AfterTrial;
 use vocab::terminal::not_one_of;
 use vocab::time::Wall;
 
+use crate::flags::Verbose;
+
 /// Parses a `--target`, which is a name, or a name with settings as in an experiment file.
 fn target(name: &str) -> Result<TargetSpec, String> {
     if name.contains(':') {
@@ -63,7 +65,8 @@ fn run_experiment(text: &str, dir: &Path, program: &Path) -> Result<Analysis, Ru
             dir: Some(dir.to_owned()),
         },
         program: program.to_owned(),
-        verbosity: Verbosity::Live,
+        verbosity: Verbosity::usual(Verbose::default().detail(), false),
+        detail: Verbose::default().detail(),
         afterwards: AfterTrial::Down,
     })?;
     Ok(RunReport::of(&RunDir::open(dir)?)?.analysis)

@@ -21,6 +21,7 @@ mod logs;
 mod man;
 mod output;
 mod plan;
+mod question;
 #[cfg(test)]
 mod reference;
 mod report;
@@ -46,6 +47,7 @@ pub use error::{CliError, Exit};
     version,
     max_term_width = groups::MAX_WIDTH,
     after_help = "Start here:
+  depbench run --target depfast-raft --fault net.delay=40ms --on leader
   depbench init my.yaml           write a commented experiment
   depbench run my.yaml            run it
   depbench audit my.yaml          find its system's fail-slow weaknesses

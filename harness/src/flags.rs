@@ -5,6 +5,8 @@ use std::num::NonZeroU32;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
 
+use trials::run::Detail;
+
 /// Returns a parser for the whole numbers in `range`.
 pub(crate) fn whole<T>(range: RangeInclusive<T>) -> impl Fn(&str) -> Result<T, String> + Clone
 where
@@ -34,4 +36,23 @@ pub(crate) fn count(text: &str) -> Result<NonZeroU32, String> {
 pub(crate) fn ratio(text: &str) -> Result<f64, String> {
     let ratio = text.parse().ok().filter(|ratio| *ratio >= 0.0);
     ratio.ok_or_else(|| "expected a number that is not negative, such as 1.1".to_owned())
+}
+
+#[derive(Debug, Default, clap::Args)]
+pub(crate) struct Verbose {
+    /// Print every second and event of a run, and the full tables and findings. Setting `DEPBENCH_VERBOSE=1` does the same.
+    #[arg(long, short)]
+    verbose: bool,
+}
+
+impl Verbose {
+    pub(crate) fn detail(&self) -> Detail {
+        let is_set = std::env::var_os("DEPBENCH_VERBOSE")
+            .is_some_and(|value| !value.is_empty() && value != "0");
+        if self.verbose || is_set {
+            Detail::Full
+        } else {
+            Detail::Brief
+        }
+    }
 }

@@ -19,6 +19,8 @@ pub(crate) struct CiSummary<'a> {
     pub(crate) name: &'a str,
     /// The verdict in one word.
     pub(crate) outcome: &'a str,
+    /// The result in a sentence.
+    pub(crate) headline: &'a str,
     pub(crate) assertions: &'a [Assertion],
     /// The Markdown that precedes the tables.
     pub(crate) lead: String,
@@ -57,10 +59,11 @@ impl CiSummary<'_> {
         });
         format!(
             "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites time=\"0\">\n\
-             <testsuite name=\"{}\" tests=\"{}\" failures=\"{failures}\" errors=\"{errors}\" time=\"0\">\n{}</testsuite>\n</testsuites>\n",
+             <testsuite name=\"{}\" tests=\"{}\" failures=\"{failures}\" errors=\"{errors}\" time=\"0\">\n{}<system-out>{}</system-out>\n</testsuite>\n</testsuites>\n",
             escape(self.name),
             self.assertions.len(),
-            cases.collect::<String>()
+            cases.collect::<String>(),
+            escape(self.headline)
         )
     }
 
@@ -90,14 +93,11 @@ impl CiSummary<'_> {
             ("What failed or is undecided", unmet),
             ("The numbers", self.table.clone()),
         ];
-        for (title, mut sheet) in tables
+        for (title, sheet) in tables
             .into_iter()
             .filter(|(_, sheet)| !sheet.rows.is_empty())
         {
-            if sheet.rows.len() > MAX_ROWS {
-                let more = sheet.rows.split_off(MAX_ROWS).len();
-                sheet.push([format!("{more} more in the report")]);
-            }
+            let sheet = limited(sheet);
             parts.push(if sheet.rows.len() > MAX_UNFOLDED_ROWS {
                 folded(title, &sheet.markdown())
             } else {
@@ -106,4 +106,13 @@ impl CiSummary<'_> {
         }
         parts.join("\n")
     }
+}
+
+/// Leaves out the rows that a summary has no room for.
+pub(crate) fn limited(mut sheet: Sheet) -> Sheet {
+    if sheet.rows.len() > MAX_ROWS {
+        let more = sheet.rows.split_off(MAX_ROWS).len();
+        sheet.push([format!("{more} more in the report")]);
+    }
+    sheet
 }

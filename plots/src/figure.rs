@@ -7,8 +7,10 @@ mod curve;
 mod described;
 mod distribution;
 pub(crate) mod file_name;
+mod lineup;
 mod multiples;
 mod search;
+mod sweep;
 mod systems;
 mod throughput;
 mod timeline;
@@ -20,8 +22,10 @@ pub(crate) use changes::changes;
 pub(crate) use curve::latency_throughput;
 pub(crate) use described::{described, write_claim_table};
 pub(crate) use distribution::{LatencyDistribution, PooledLatency, latency_cdf};
+pub(crate) use lineup::Lineup;
 pub(crate) use multiples::{RelativeThroughput, multiples};
 pub(crate) use search::searches;
+pub(crate) use sweep::sweeps;
 pub(crate) use systems::systems;
 pub(crate) use throughput::throughput;
 pub(crate) use timeline::timeline;
@@ -42,6 +46,9 @@ pub(crate) struct Figure {
 
 /// The width of a figure for one column.
 pub(crate) const WIDTH: f64 = 460.0;
+
+/// The width of a figure across a page, which is seven inches.
+const PAGE_WIDTH: f64 = 672.0;
 /// The maximum height of all panels together, so that a figure fits on a page with its legend and caption.
 const MAX_PANEL_HEIGHT: f64 = 760.0;
 
@@ -59,13 +66,6 @@ fn cells_shown(first: usize, shown: usize, all: usize) -> String {
     let thousands = |number: usize| results::table::thousands(number as f64);
     let (from, to) = (thousands(first + 1), thousands(first + shown));
     format!(" Cells {from} to {to} of {}.", thousands(all))
-}
-
-/// The limitations as footnotes.
-fn notes(limitations: &[String]) -> impl Iterator<Item = String> {
-    limitations
-        .iter()
-        .map(|limitation| format!("Note: {limitation}"))
 }
 
 /// A number in the data of a figure; empty if there is none.

@@ -6,11 +6,13 @@ mod claims;
 mod comparison;
 mod explanation;
 mod index;
+pub(crate) mod journal;
 mod summary;
 mod trial;
 
 use askama::Template;
 use results::answer::Answer;
+use results::answer::Digest;
 use results::figure::FigureData;
 use results::stats::CellDiagnosis;
 use results::{Analysis, Environment, NodeClock, RunDir, TrialOutcome};
@@ -33,7 +35,7 @@ pub(crate) use trial::DrawnTrial;
 pub(crate) fn page(
     run: &RunDir,
     analysis: &Analysis,
-    answer: &Answer,
+    (answer, digest): (&Answer, &Digest),
     labels: &[CellLabel],
     mut pictures: Vec<WrittenFigure>,
     trials: Vec<DrawnTrial>,
@@ -54,8 +56,16 @@ pub(crate) fn page(
                 .next(),
         )
     });
+    let published = Vec::from_iter(published);
+    let lead = pictures
+        .extract_if(.., |picture| {
+            published.is_empty() && ["sweep", "systems", "faults"].contains(&picture.name.as_str())
+        })
+        .next();
     let page = Page {
-        published: published.collect(),
+        published,
+        lead,
+        digest,
         analysis,
         answer,
         environment: run.environment(),
@@ -94,6 +104,9 @@ fn render(page: &impl Template) -> Result<String, PlotError> {
 struct Page<'a> {
     analysis: &'a Analysis,
     answer: &'a Answer,
+    digest: &'a Digest,
+    /// The figure that compares the cells, if there is one.
+    lead: Option<WrittenFigure>,
     environment: &'a Environment,
     command: String,
     experiment: &'a str,
@@ -124,10 +137,6 @@ fn clock(clock: &Option<NodeClock>) -> String {
             )
         },
     )
-}
-
-fn or_empty(value: &Option<impl ToString>) -> String {
-    value.as_ref().map(ToString::to_string).unwrap_or_default()
 }
 
 fn gibibytes(bytes: &u64) -> String {

@@ -9,8 +9,8 @@ use crate::scene::{Anchor, Point, Scene, Stroke, Style, ThemeColor};
 pub(crate) const SMALL: f64 = 10.5;
 /// The font size of axis titles.
 pub(crate) const MEDIUM: f64 = 11.5;
-/// The font size of footnotes.
-pub(crate) const NOTE: f64 = 8.5;
+/// The smallest font size, which is 7.1 points.
+pub(crate) const NOTE: f64 = 9.5;
 
 const GRID: Stroke = Stroke::solid(ThemeColor::Grid, 0.6);
 const AXIS: Stroke = Stroke::solid(ThemeColor::Axis, 0.8);

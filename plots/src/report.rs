@@ -2,16 +2,20 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use results::answer::Answer;
+use results::answer::Digest;
+use results::sheet::{Sheet, folded};
 use results::stats::{CellAnalysis, TrialData};
 use results::{Analysis, RunDir, TrialDir, replace_file};
 use vocab::ids::TrialId;
 
 use crate::ci::CiSummary;
+use crate::ci::limited;
 use crate::error::PlotError;
 use crate::figure::{
     self, LatencyDistribution, PooledLatency, RelativeThroughput, cell_labels, file_name,
 };
 use crate::files::{WrittenFigure, figures_folder};
+use crate::html::journal::{self, Journal};
 use crate::html::{self, DrawnTrial};
 use crate::parallel::try_map;
 
@@ -35,12 +39,21 @@ pub struct ReportFiles {
 /// Fails if the run's files cannot be read, or a file cannot be written.
 pub fn report(run: &RunDir, analysis: &Analysis) -> Result<ReportFiles, PlotError> {
     let answer = Answer::of(analysis);
+    let digest = Digest::of(analysis, &answer, run.path());
     CiSummary {
         name: run.environment().experiment.as_str(),
         outcome: answer.outcome(),
         assertions: &answer.assertions,
-        lead: answer.markdown(),
-        table: &results::table::sheet(analysis),
+        headline: &digest.headline,
+        lead: format!(
+            "{}\n{}",
+            digest.markdown(),
+            folded(
+                "All findings and numbers",
+                &(answer.markdown() + &limited(results::table::sheet(analysis)).markdown())
+            )
+        ),
+        table: &Sheet::default(),
     }
     .write(run.path())?;
     let folder = figures_folder(run.path())?;
@@ -58,7 +71,6 @@ pub fn report(run: &RunDir, analysis: &Analysis) -> Result<ReportFiles, PlotErro
             .paragraphs
             .first()
             .and_then(|worst| example(&analysis.cells[worst.cell])),
-        limitations: &analysis.limitations,
     };
     let cells: Vec<_> = analysis.cells.iter().zip(&labels).zip(&names).collect();
     let drawn = try_map(&cells, |((cell, label), name)| {
@@ -70,18 +82,16 @@ pub fn report(run: &RunDir, analysis: &Analysis) -> Result<ReportFiles, PlotErro
     for data in &analysis.figures {
         figure::write_claim_table(&folder, data, &analysis.limitations)?;
     }
+    let lineups = figure::Lineup::all_of(analysis, &labels);
     let mut pictures = Vec::new();
     for figures in [
-        analysis
-            .figures
-            .iter()
-            .map(|data| figure::described(data, &analysis.limitations))
-            .collect(),
+        analysis.figures.iter().map(figure::described).collect(),
         figure::searches(analysis),
-        figure::systems(analysis, &labels),
+        figure::sweeps(analysis, &labels),
+        figure::systems(analysis, &lineups, &distributions),
         figure::multiples(analysis, &labels, &relative),
         figure::throughput(analysis, &labels),
-        figure::latency_cdf(analysis, &labels, &distributions),
+        figure::latency_cdf(analysis, &lineups, &distributions),
         figure::latency_throughput(analysis, &labels),
     ] {
         let mut written = try_map(&figures, |figure| WrittenFigure::write(&folder, figure))?;
@@ -99,7 +109,7 @@ pub fn report(run: &RunDir, analysis: &Analysis) -> Result<ReportFiles, PlotErro
         .chain(of_trials)
         .flat_map(WrittenFigure::files);
     let figures = files.map(|name| folder.join(name)).collect();
-    let page = html::page(run, analysis, &answer, &labels, pictures, trials)?;
+    let page = html::page(run, analysis, (&answer, &digest), &labels, pictures, trials)?;
     let html = run.path().join("report.html");
     replace_file(&html, page.as_bytes())?;
     Ok(ReportFiles { html, figures })
@@ -125,7 +135,6 @@ struct TrialFiles<'a> {
     folder: &'a Path,
     /// The trial whose timeline stands beside the answer.
     opening: Option<&'a TrialId>,
-    limitations: &'a [String],
 }
 
 impl TrialFiles<'_> {
@@ -152,7 +161,7 @@ impl TrialFiles<'_> {
             }
             let title = format!("{label}, trial {}", setup.id.number);
             let named = |kind| file_name::of_trial(kind, name, setup);
-            let timeline = figure::timeline(&data, named("timeline"), &title, self.limitations);
+            let timeline = figure::timeline(&data, named("timeline"), &title, 0.0);
             let waits = data.waits.as_ref();
             let waits = waits.and_then(|graph| figure::waits(graph, named("waits"), &title));
             let opens = timeline.is_some() && self.opening == Some(&setup.id);
@@ -161,6 +170,14 @@ impl TrialFiles<'_> {
             let pictures = pictures.collect::<Result<_, _>>()?;
             let mut trial = DrawnTrial::new(title, &data, analysis, pictures);
             trial.opening = opens.then(|| trial.pictures.remove(0));
+            if opens || *place < TRIALS_SHOWN {
+                let sharers = if opens {
+                    1
+                } else {
+                    self.dirs.len().min(TRIALS_SHOWN)
+                };
+                trial.journal = Some(Journal::of(&dir.log_lines()?, journal::MAX_BYTES / sharers));
+            }
             if *place >= TRIALS_SHOWN {
                 trial.leave_out_details();
             }

@@ -21,6 +21,21 @@ pub(crate) struct Scene {
     pub(crate) hints: Vec<(Point, Point, String)>,
     /// The numbers that are drawn.
     pub(crate) data: Sheet,
+    /// Where the time of a trial runs, if the figure is a timeline.
+    pub(crate) time_axis: Option<TimeAxis>,
+}
+
+/// The area of a timeline in which a page lets the reader select a stretch.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct TimeAxis {
+    pub(crate) left: f64,
+    pub(crate) right: f64,
+    pub(crate) top: f64,
+    pub(crate) bottom: f64,
+    /// The seconds at the right edge.
+    pub(crate) end: f64,
+    /// The second at which the longest fault began.
+    pub(crate) onset: f64,
 }
 
 /// Replaces terminal control characters and bidirectional overrides with a visible placeholder.
@@ -48,6 +63,7 @@ impl Scene {
             items: Vec::new(),
             hints: Vec::new(),
             data: Sheet::default(),
+            time_axis: None,
         }
     }
 
@@ -101,8 +117,17 @@ impl Scene {
     }
 
     pub(crate) fn rectangle(&mut self, from: Point, to: Point, color: ThemeColor, opacity: f64) {
+        self.shade(
+            vec![from, Point(to.0, from.1), to, Point(from.0, to.1)],
+            color,
+            opacity,
+        );
+    }
+
+    /// Fills a polygon so that what lies beneath shows through.
+    pub(crate) fn shade(&mut self, points: Vec<Point>, color: ThemeColor, opacity: f64) {
         self.items.push(Item::Area {
-            points: vec![from, Point(to.0, from.1), to, Point(from.0, to.1)],
+            points,
             color,
             opacity,
             edge: None,
@@ -112,13 +137,7 @@ impl Scene {
 
     /// Fills a polygon.
     pub(crate) fn area(&mut self, points: Vec<Point>, color: ThemeColor) {
-        self.items.push(Item::Area {
-            points,
-            color,
-            opacity: 1.0,
-            edge: None,
-            hint: None,
-        });
+        self.shade(points, color, 1.0);
     }
 
     pub(crate) fn mark(

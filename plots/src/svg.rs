@@ -31,6 +31,18 @@ pub(crate) fn render(scene: &Scene) -> String {
             escape(text)
         ));
     }
+    if let Some(axis) = scene.time_axis {
+        let [x, y, width, height, end, onset] = [
+            axis.left,
+            axis.top,
+            axis.right - axis.left,
+            axis.bottom - axis.top,
+            axis.end,
+            axis.onset,
+        ]
+        .map(number);
+        svg.put(format_args!("<rect class=\"time\" x=\"{x}\" y=\"{y}\" width=\"{width}\" height=\"{height}\" fill=\"none\" data-end=\"{end}\" data-onset=\"{onset}\"/>\n"));
+    }
     svg.put(format_args!("</svg>\n"));
     svg.0
 }

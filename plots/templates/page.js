@@ -1,4 +1,4 @@
-// Sorting, filtering and values on hover. Without this script the page shows everything, too.
+// Sorting, filtering, values on hover and selecting a stretch of time. Without this script the page shows everything, too.
 "use strict";
 const ROWS_SHOWN = 60;
 const make = (tag, properties) => Object.assign(document.createElement(tag), properties);
@@ -93,5 +93,54 @@ function showValues(figure) {
   });
 }
 
+// Shows only the log lines of the stretch that is selected in the timeline beside them.
+function linkToTimeline(journal) {
+  const axis = journal.closest(".moment").querySelector("rect.time");
+  if (!axis) return;
+  const [end, onset] = [Number(axis.dataset.end), Number(axis.dataset.onset)];
+  const [left, width] = [axis.x.baseVal.value, axis.width.baseVal.value];
+  const figure = axis.ownerSVGElement;
+  const selection = figure.appendChild(axis.cloneNode());
+  selection.setAttribute("class", "selection");
+  const list = journal.querySelector("ol");
+  const lines = [...list.children].map((line) => ({ line, at: Number(line.firstChild.textContent) }));
+  const inputs = ["From second", "To second"].map((ariaLabel) => make("input", { type: "number", step: 0.1, ariaLabel }));
+  const count = make("span", { className: "muted", role: "status" });
+  const range = make("span");
+  range.append("From ", inputs[0], " to ", inputs[1], " s");
+  const tools = make("p", { className: "tools" });
+  tools.append(range, count);
+  list.before(tools);
+
+  const show = () => {
+    const [from, to] = inputs.map((input) => input.valueAsNumber);
+    lines.forEach(({ line, at }) => (line.hidden = at < from || at > to));
+    const [start, stop] = [from || 0, isNaN(to) ? end : to].map((at) => left + width * Math.min(Math.max(at / end, 0), 1));
+    selection.setAttribute("x", start);
+    selection.setAttribute("width", Math.max(stop - start, 0));
+    count.textContent = `${lines.filter(({ line }) => !line.hidden).length} of ${lines.length} lines. Drag over the timeline to choose others.`;
+  };
+  const select = (...ends) => {
+    ends.sort((a, b) => a - b).forEach((at, index) => (inputs[index].value = at.toFixed(1)));
+    show();
+  };
+  const secondAt = (event) => {
+    const box = axis.getBoundingClientRect();
+    return (end * (event.clientX - box.left)) / box.width;
+  };
+  let anchor = null;
+  figure.addEventListener("pointerdown", (event) => {
+    anchor = secondAt(event);
+    select(anchor - 1, anchor + 1);
+  });
+  figure.addEventListener("pointermove", (event) => {
+    if (!event.buttons) anchor = null;
+    else if (anchor !== null && Math.abs(secondAt(event) - anchor) > end / 100) select(anchor, secondAt(event));
+  });
+  inputs.forEach((input) => input.addEventListener("input", show));
+  select(onset - 0.5, onset + 5);
+}
+
+document.querySelectorAll(".journal").forEach(linkToTimeline);
 document.querySelectorAll("table.sortable").forEach(makeSortable);
 document.querySelectorAll("figure svg").forEach(showValues);

@@ -1,8 +1,9 @@
-//! The findings of a run in plain words. The terminal, the report, `summary.md` and `junit.xml` all show the same [`Answer`].
+//! The findings of a run in plain words. Every format opens with the [`Digest`], and has the whole [`Answer`] for those who want more.
 
 mod candidates;
 mod caveats;
 mod change;
+mod digest;
 mod estimates;
 mod exits;
 mod finding;
@@ -18,6 +19,7 @@ use verdict::{Analysis, Assertion, BoundVerdict, CellAnalysis, Search};
 
 pub use caveats::Caveats;
 pub use change::Change;
+pub use digest::{Digest, Note, NoteKind, Tone};
 pub use estimates::EstimateTable;
 pub use names::field_names;
 pub use overview::Overview;

@@ -39,6 +39,52 @@ impl FromStr for FaultType {
     }
 }
 
+/// Each severity repeats the rest of the text, so the work grows with the square of its length.
+const MAX_SHORT_FORM: usize = 1000;
+
+impl FaultType {
+    /// Converts the short syntax to that of experiment files, without adding defaults. A list of severities such as
+    /// `net.delay=1ms,10ms,jitter=1ms` gives one fault for each.
+    ///
+    /// # Errors
+    /// Fails if one of the faults is not valid.
+    pub fn spell_out(text: &str) -> Result<Vec<Value>, SpellingError> {
+        if text.len() > MAX_SHORT_FORM {
+            return Err(SpellingError(format!(
+                "a fault in the short form has at most {MAX_SHORT_FORM} characters"
+            )));
+        }
+        let (name, parameters) = text.split_once('=').unwrap_or((text, ""));
+        let items = Vec::from_iter(parameters.split(',').filter(|item| !item.trim().is_empty()));
+        // Unnamed values after the first item are further values for the parameter before them.
+        let mut groups = items.chunk_by(|_, next| !next.contains('='));
+        let list = groups.clone().position(|group| group.len() > 1);
+        let texts = match list {
+            None => vec![text.to_owned()],
+            Some(position) => {
+                let before =
+                    Vec::from_iter(groups.by_ref().take(position).flatten().copied()).join(",");
+                let values = groups.next().unwrap_or_default();
+                let after = Vec::from_iter(groups.flatten().copied()).join(",");
+                let parameter = &values[0][..values[0].find('=').map_or(0, |sign| sign + 1)];
+                Vec::from_iter(values.iter().map(|value| {
+                    format!(
+                        "{name}={before},{parameter}{},{after}",
+                        value.trim_start_matches(parameter)
+                    )
+                    .replace("=,", "=")
+                    .trim_end_matches(',')
+                    .to_owned()
+                }))
+            }
+        };
+        texts
+            .iter()
+            .map(|text| text.parse::<FaultType>().and_then(|_| spelt(text)))
+            .collect()
+    }
+}
+
 fn wrong(text: &str, error: &serde_json::Error) -> SpellingError {
     let error = error.to_string();
     // Drop the position, which refers to generated text that the user never saw.

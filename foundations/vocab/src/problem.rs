@@ -131,10 +131,27 @@ pub trait Validate {
 /// the product of the two lengths.
 pub const MAX_SUGGESTION_BYTES: usize = 128;
 
+/// Words that people write for one another, although their spellings are not alike.
+const SYNONYMS: [(&str, &str); 5] = [
+    ("latency", "delay"),
+    ("delay", "latency"),
+    ("bandwidth", "rate"),
+    ("freeze", "pause"),
+    ("median", "p50"),
+];
+
 /// Returns the candidate that is most similar to `text`, if it is close enough to be a plausible correction.
 pub fn nearest<'a>(text: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     if text.len() > MAX_SUGGESTION_BYTES {
         return None;
+    }
+    let candidates = Vec::from_iter(candidates);
+    let meant = SYNONYMS.map(|(word, synonym)| text.replace(word, synonym));
+    if let Some(found) = candidates
+        .iter()
+        .find(|candidate| meant.iter().any(|name| name == *candidate))
+    {
+        return Some(found);
     }
     candidates
         .into_iter()

@@ -2,7 +2,7 @@
 
 use std::error::Error;
 use std::ffi::OsStr;
-use std::io::{self, IsTerminal as _, Write as _};
+use std::io::{self, IsTerminal, Write as _};
 
 use crate::problem::nearest;
 
@@ -12,7 +12,15 @@ use crate::problem::nearest;
 /// # Errors
 /// It cannot be written, for instance because a disk is full.
 pub fn print(text: &str) -> io::Result<()> {
-    let (text, mut out) = (escape_control(text), io::stdout().lock());
+    print_colored(&escape_control(text))
+}
+
+/// Like [`print()`], but for text with colour codes. The caller must escape any untrusted parts.
+///
+/// # Errors
+/// It cannot be written.
+pub fn print_colored(text: &str) -> io::Result<()> {
+    let mut out = io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error),
         _ => Ok(()),
@@ -32,6 +40,33 @@ pub fn print_colored_error(text: &str) {
 /// Returns whether standard error is a terminal with colours and cursor movement.
 pub fn is_rich_terminal() -> bool {
     io::stderr().is_terminal() && is_rich(std::env::var_os("TERM").as_deref())
+}
+
+/// Returns whether a stream is a terminal with colours, and the user has not opted out (<https://no-color.org>).
+pub fn has_color(stream: &impl IsTerminal) -> bool {
+    stream.is_terminal()
+        && is_rich(std::env::var_os("TERM").as_deref())
+        && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
+}
+
+/// A way to emphasise text. Each value is the terminal's code for it.
+#[derive(Debug, Clone, Copy)]
+pub enum Color {
+    /// Bold, in the usual colour.
+    Bold = 39,
+    /// For failures and harm.
+    Red = 31,
+    /// For a pass.
+    Green = 32,
+    /// For an open question.
+    Yellow = 33,
+}
+
+impl Color {
+    /// Surrounds a text with the codes for this colour.
+    pub fn paint(self, text: &str) -> String {
+        format!("\x1b[1;{}m{text}\x1b[0m", self as u8)
+    }
 }
 
 /// Returns the width of standard output, if it is a terminal.

@@ -1,10 +1,14 @@
 //! Command-line overrides for an experiment, such as `--set workload.clients=8` and `--trials 3`.
 
+use vocab::units::Span;
+
 use super::compare::in_side;
 use super::diagnostic::Diagnostic;
 use super::document::{MapKey, Scalar, Source, SourceSpan, YamlNode, YamlValue, parse};
 use super::paths::{Nodes, settle_field};
+use super::question::Question;
 use super::sweep::{Resolved, exists, find, put, resolve};
+use super::{method, shorthand};
 
 /// An option of the command line that changes a field.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -13,15 +17,35 @@ pub enum Override {
     Set(String),
     /// `--trials N`.
     Trials(String),
+    /// An option such as `--rate`, which sets a field or sweeps it.
+    Values {
+        /// The name of the option.
+        option: &'static str,
+        /// The field, as in `sweep`.
+        path: &'static str,
+        /// The values, with commas between them.
+        values: String,
+    },
+    /// `--within TIME`: the time limit for each cell.
+    Within(String),
+    /// `--target`, `--fault`, `--on` and `--expect`.
+    Question(Question),
 }
 
 /// Where the programs will run once the changes are applied, which decides what their paths mean.
 pub(super) fn nodes_after(root: &YamlNode, changes: &[Override]) -> Nodes {
     let mut changed = root.clone();
+    // Only `--set` can change the cluster, and a file that another option names may be a pipe, which can be read only once.
+    let settings = Vec::from_iter(
+        changes
+            .iter()
+            .filter(|change| matches!(change, Override::Set(_)))
+            .cloned(),
+    );
     let _reported_later = apply(
         &mut changed,
         &mut Source::new("", ""),
-        changes,
+        &settings,
         Nodes::Local,
     );
     Nodes::of(&changed)
@@ -36,45 +60,90 @@ pub(super) fn apply(
 ) -> Vec<Diagnostic> {
     let mut problems = Vec::new();
     for change in changes {
-        let done = read(change, source).and_then(|(key, mut value)| {
-            settle_field(&key.text, &mut value, nodes);
-            set(root, &key, &value)
-        });
-        problems.extend(done.err());
+        problems.extend(change.apply(root, source, nodes).err());
+        problems.extend(shorthand::expand(root));
     }
     problems
 }
 
-/// The field and its value, with their positions in the option.
-fn read(change: &Override, source: &mut Source) -> Result<(MapKey, YamlNode), Diagnostic> {
-    let (start, path, value) = match change {
-        Override::Trials(count) => {
-            let start = source.add_option(&format!("--trials {count}"));
-            (start + "--".len(), "trials", count.as_str())
-        }
-        Override::Set(text) => {
-            let start = source.add_option(&format!("--set {text}")) + "--set ".len();
-            let Some((path, value)) = text.split_once('=') else {
-                let span = SourceSpan::of(text).shifted(start);
-                let problem = Diagnostic::new(span, "expected a field and its value");
-                return Err(problem.help("write `--set workload.clients=8`"));
+impl Override {
+    fn apply(
+        &self,
+        root: &mut YamlNode,
+        source: &mut Source,
+        nodes: Nodes,
+    ) -> Result<(), Diagnostic> {
+        let mut option = |name: &str, path: &str, value: &str| {
+            let start = source.add_option(&format!("{name} {value}"));
+            let key = MapKey {
+                span: SourceSpan::of(name).shifted(start),
+                text: path.to_owned(),
             };
-            (start, path, value)
+            Ok((key, value_at(value, start + name.len() + 1)?))
+        };
+        let (key, mut value) = match self {
+            Override::Question(question) => return question.apply(root, source, nodes),
+            Override::Trials(count) => option("--trials", "trials", count)?,
+            Override::Within(time) => {
+                if let Some(measure) = root.get_mut("measure") {
+                    measure.remove(|key| key == "total");
+                }
+                option("--within", "measure.longest", time)?
+            }
+            Override::Values {
+                option: name,
+                path,
+                values,
+            } => {
+                // A local cluster is made as large as it is needed.
+                let grows = *path == "replicas"
+                    && root.get(path).is_none()
+                    && root
+                        .get("cluster")
+                        .is_some_and(|cluster| cluster.get("local").is_some());
+                let path = shorthand::long_path(if grows { "cluster.local.servers" } else { path });
+                let (key, first) =
+                    option(name, &path, values.split(',').next().unwrap_or_default())?;
+                set(root, &key, &first)?;
+                if !values.contains(',') {
+                    return Ok(());
+                }
+                option(name, &format!("sweep.{path}"), &format!("[{values}]"))?
+            }
+            Override::Set(text) => {
+                let start = source.add_option(&format!("--set {text}")) + "--set ".len();
+                let Some((path, value)) = text.split_once('=') else {
+                    let problem = Diagnostic::new(
+                        SourceSpan::of(text).shifted(start),
+                        "expected a field and its value",
+                    );
+                    return Err(problem.help("write `--set workload.clients=8`"));
+                };
+                let key = MapKey {
+                    span: SourceSpan::of(path).shifted(start),
+                    text: shorthand::long_path(path),
+                };
+                (key, value_at(value, start + path.len() + 1)?)
+            }
+        };
+        if ["measure.longest", "measure.total"].contains(&key.text.as_str()) {
+            method::add_goal(root, Span::ZERO);
         }
-    };
-    let value_start = start + path.len() + 1;
+        settle_field(&key.text, &mut value, nodes);
+        set(root, &key, &value)
+    }
+}
+
+/// Parses the value of an option, which stands at the offset `start` of the source.
+pub(super) fn value_at(value: &str, start: usize) -> Result<YamlNode, Diagnostic> {
     let (node, found) = parse(&Source::new("", value));
     if let Some(problem) = found.into_iter().next() {
-        let span = problem.span.shifted(value_start);
+        let span = problem.span.shifted(start);
         return Err(Diagnostic { span, ..problem });
     }
     let node = node
         .unwrap_or_else(|| YamlNode::scalar(SourceSpan::of(value), Scalar::plain(String::new())));
-    let key = MapKey {
-        span: SourceSpan::of(path).shifted(start),
-        text: path.to_owned(),
-    };
-    Ok((key, node.moved(&|span| span.shifted(value_start))))
+    Ok(node.moved(&|span| span.shifted(start)))
 }
 
 pub(super) fn set(root: &mut YamlNode, key: &MapKey, value: &YamlNode) -> Result<(), Diagnostic> {
@@ -104,7 +173,7 @@ pub(super) fn set(root: &mut YamlNode, key: &MapKey, value: &YamlNode) -> Result
                 &YamlNode::list(value.span, vec![value.clone()]),
             );
         }
-        Some(path) if path == key.text => unsweep(root, &path),
+        Some(path) if path == key.text => unsweep(root, |axis| axis == path),
         Some(path) => {
             let problem = format!("`{}` cannot be set: all of `{path}` is swept", key.text);
             let help = format!("set `{path}`, or its values: `--set sweep.{path}=[…]`");
@@ -139,9 +208,9 @@ fn choose(root: &mut YamlNode, key: &MapKey, value: &YamlNode) -> Option<Resolve
     None
 }
 
-/// Removes a field from the sweep, because it has a single value now.
-fn unsweep(root: &mut YamlNode, path: &str) {
-    if let Some(YamlValue::Map(axes)) = root.get_mut("sweep").map(|sweep| &mut sweep.value) {
-        axes.retain(|axis| axis.key.text != path);
+/// Removes fields from the sweep, because they have a single value now.
+pub(super) fn unsweep(root: &mut YamlNode, is_replaced: impl Fn(&str) -> bool) {
+    if let Some(sweep) = root.get_mut("sweep") {
+        sweep.remove(is_replaced);
     }
 }

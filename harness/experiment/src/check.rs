@@ -310,7 +310,10 @@ fn server(
             (false, near) => (
                 format!("there is no server `{node}`: {target} runs on {list}"),
                 near.map_or_else(
-                    || "the nodes of a cluster are named by their number".to_owned(),
+                    || {
+                        "name one of these nodes, or a role such as `leader` or `follower`"
+                            .to_owned()
+                    },
                     |near| format!("did you mean `{near}`?"),
                 ),
             ),
@@ -355,7 +358,7 @@ fn majority(spec: &Spec, members: &TargetMembers, problems: &mut Problems) {
                 format!(
                     "up to {hit} of {count} servers become slow, more than a minority ({minority})"
                 ),
-                "a quorum tolerates only a slow minority; write `allow_majority: true` if this is intended",
+                format!("a quorum tolerates only a slow minority; if this is intended, write `allow_majority: true` or `--set faults.{}.on.allow_majority=true`", fault.name),
             );
             return;
         }

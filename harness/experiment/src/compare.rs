@@ -91,7 +91,7 @@ impl Validate for CompareSpec {
             if !Metric::OF_PHASES.contains(metric) {
                 problems.add_with_help(
                     at.key("metrics").index(index),
-                    format!("`{metric}` is not measured by phase, so it cannot be compared"),
+                    format!("`{metric}` is not among the metrics by which a candidate is compared"),
                     "write `mean`, or show it in a figure",
                 );
             }

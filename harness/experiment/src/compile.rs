@@ -7,6 +7,7 @@ use vocab::problem::{FieldPath, PathSegment, Problem, Problems, Validate, neares
 
 use super::budget::CopyBudget;
 use super::cell::{Cell, CellNames};
+use super::changes::Override;
 use super::document::{MapEntry, Source, SourceSpan, YamlNode, YamlValue, parse};
 use super::load::{LoadOptions, LoadPurpose};
 use super::read::{self, read};
@@ -16,6 +17,7 @@ use super::sweep::{SweepPoint, Variant, points};
 use super::{
     Diagnostic, Diagnostics, Experiment, Spec, cases, changes, check, figures, inventory, paths,
 };
+use super::{method, shorthand};
 
 /// More trials than this are a mistake: at a minute each they take a week.
 const MAX_TRIALS: u64 = 10_000;
@@ -41,6 +43,7 @@ pub(super) fn compile(
         return Err(Diagnostics::of_all(source, problems));
     };
     name_switches(&mut root);
+    problems.extend(shorthand::expand(&mut root));
     let folder = Path::new(&source.name).parent();
     let nodes = changes::nodes_after(&root, &request.changes);
     paths::settle(&mut root, folder.unwrap_or(Path::new("")), nodes);
@@ -50,44 +53,33 @@ pub(super) fn compile(
         &request.changes,
         nodes,
     ));
+    // Without a file, a wrong option would make every section look missing.
+    if !problems.is_empty()
+        && root.get("targets").is_none()
+        && problems
+            .iter()
+            .all(|problem| source.is_option(problem.span.start))
+    {
+        return Err(Diagnostics::of_all(source, problems));
+    }
     inventory::expand(&mut root, request.purpose, &mut problems)?;
     problems.extend(missing(&root));
     let extracted = secrets::settle(&mut root, &source.name, inline);
-    let (mut points, more) = points(&root, &Variant::default(), &mut CopyBudget::default());
-    problems.extend(more);
-    // With cases, the file by itself need not be an experiment that could run.
-    let whole = read::<Spec>(&points[0].root);
-    if problems.is_empty()
-        && whole
-            .as_ref()
-            .is_ok_and(|spec| !spec.cases.is_empty() || spec.compare.is_some())
-    {
-        drop(points);
-        points = cases::points(&root, &mut problems);
-    }
-    let (mut cells, mut names) = (Vec::new(), CellNames::default());
-    for point in points {
-        if problems.len() > MAX_ERRORS {
-            break;
-        }
-        match judge(&point, request.purpose) {
-            Ok(spec)
-                if whole
-                    .as_ref()
-                    .is_ok_and(|whole| whole.secrets != spec.secrets) =>
-            {
-                let at = span_of(&root, &FieldPath::root().key("secrets"));
-                let problem = Diagnostic::new(at, "`secrets` must be the same in all cells");
-                problems.push(
-                    problem.help("declare several secrets, and vary the field that uses them"),
-                );
-            }
-            Ok(spec) => cells.push(Cell::new(&spec, point.target, point.settings, &mut names)),
-            Err(more) => problems.extend(more),
+    let mut found = cells_of(&root, request.purpose, problems.clone());
+    if found.is_err() {
+        let (_, points) = documents(&root, &mut Vec::new());
+        let cells = Vec::from_iter(points.iter().map_while(|point| read(&point.root).ok()));
+        let length = request.changes.iter().find_map(|change| match change {
+            Override::Question(question) => question.length,
+            _ => None,
+        });
+        for candidate in method::candidates(&root, &cells, length) {
+            found = found.or_else(|_| cells_of(&candidate, request.purpose, problems.clone()));
         }
     }
-    let Some(spec) = whole.ok().filter(|_| problems.is_empty()) else {
-        return Err(Diagnostics::of_all(source, problems));
+    let (spec, mut cells, mut names) = match found {
+        Ok(found) => found,
+        Err(problems) => return Err(Diagnostics::of_all(source, problems)),
     };
     problems.extend(
         figures::check(&spec, &cells)
@@ -117,6 +109,57 @@ pub(super) fn compile(
     } else {
         Err(Diagnostics::of_all(source, problems))
     }
+}
+
+/// Returns the experiment as a whole if it can be read, and the document of each cell.
+fn documents(root: &YamlNode, problems: &mut Vec<Diagnostic>) -> (Option<Spec>, Vec<SweepPoint>) {
+    let (mut points, more) = points(root, &Variant::default(), &mut CopyBudget::default());
+    problems.extend(more);
+    // With cases, the file by itself need not be an experiment that could run.
+    let whole = read::<Spec>(&points[0].root).ok();
+    if problems.is_empty()
+        && whole
+            .as_ref()
+            .is_some_and(|spec| !spec.cases.is_empty() || spec.compare.is_some())
+    {
+        drop(points);
+        points = cases::points(root, problems);
+    }
+    (whole, points)
+}
+
+/// Expands and checks the cells of a document, in which these `problems` were found so far.
+fn cells_of(
+    root: &YamlNode,
+    purpose: LoadPurpose,
+    mut problems: Vec<Diagnostic>,
+) -> Result<(Spec, Vec<Cell>, CellNames), Vec<Diagnostic>> {
+    let (whole, points) = documents(root, &mut problems);
+    let (mut cells, mut names) = (Vec::new(), CellNames::default());
+    for point in points {
+        if problems.len() > MAX_ERRORS {
+            break;
+        }
+        match judge(&point, purpose) {
+            Ok(spec)
+                if whole
+                    .as_ref()
+                    .is_some_and(|whole| whole.secrets != spec.secrets) =>
+            {
+                let at = span_of(root, &FieldPath::root().key("secrets"));
+                let problem = Diagnostic::new(at, "`secrets` must be the same in all cells");
+                problems.push(
+                    problem.help("declare several secrets, and vary the field that uses them"),
+                );
+            }
+            Ok(spec) => cells.push(Cell::new(&spec, point.target, point.settings, &mut names)),
+            Err(more) => problems.extend(more),
+        }
+    }
+    whole
+        .filter(|_| problems.is_empty())
+        .map(|spec| (spec, cells, names))
+        .ok_or(problems)
 }
 
 fn limit_trials(experiment: &Experiment, problems: &mut Problems) {

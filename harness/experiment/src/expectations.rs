@@ -1,7 +1,7 @@
 //! Checks that the experiment can decide its expectations.
 
 use results::stats::Symptom;
-use results::{ExpectEntry, Expectation, Metric, Ops};
+use results::{ExpectEntry, Expectation, Ops};
 use vocab::ids::Phase;
 use vocab::problem::{FieldPath, Problems, nearest};
 
@@ -10,7 +10,18 @@ use super::Spec;
 impl Spec {
     /// Returns the expectations that bound a ratio.
     pub fn expected_ratios(&self) -> impl Iterator<Item = Expectation> {
-        self.expect.iter().filter_map(ExpectEntry::ratio)
+        let kinds = self.workload.with_ycsb_expanded().kinds();
+        self.expect
+            .iter()
+            .filter_map(ExpectEntry::ratio)
+            .map(move |mut expectation| {
+                // The only kind of a load has no statistics apart from the total.
+                expectation.op.take_if(|op| {
+                    self.workload.command.is_none()
+                        && kinds.iter().all(|kind| *op == Ops::Only(*kind))
+                });
+                expectation
+            })
     }
 }
 
@@ -36,17 +47,16 @@ pub(super) fn check(spec: &Spec, problems: &mut Problems) {
     }
 }
 
-/// Checks an expectation's `op`. Only the operations of a mixed load have separate statistics, so any other would stay
-/// undecided.
+/// Checks that the load has the operations of an expectation's `op`.
 fn operation(spec: &Spec, expectation: &Expectation, at: &FieldPath, problems: &mut Problems) {
     let kinds = spec.workload.with_ycsb_expanded().kinds();
     if let (Some(Ops::Only(kind)), None) = (expectation.op, &spec.workload.command)
-        && (kinds.len() < 2 || !kinds.contains(&kind))
+        && !kinds.contains(&kind)
     {
         problems.add_with_help(
             at.key("op"),
-            format!("the load does not mix {kind} requests with others"),
-            "leave out `op`, or give `workload` a mix such as `write: 50%`",
+            format!("the load has no {kind} requests"),
+            "leave out the kind of request, or mix the load, as with `--write 50%`",
         );
     }
 }
@@ -96,11 +106,11 @@ fn phase(spec: &Spec, expectation: &Expectation, at: &FieldPath, problems: &mut 
             format!("`{}` is not a phase of this experiment", expectation.during),
             format!("add `{}: 15s` to `phases`", expectation.during),
         );
-    } else if of_windows(spec, expectation) && !Metric::OF_WINDOWS.contains(&expectation.of) {
+    } else if of_windows(spec, expectation) && !expectation.of.suits_windows() {
         problems.add_with_help(
             at.key("of"),
-            "windows are compared by throughput, mean, p50, p99 and errors only",
-            "write `of: p99`",
+            "windows are compared by throughput, mean, percentiles and errors only",
+            "write `phases.fault` instead of `paired`, or leave out `phases`",
         );
     }
 }

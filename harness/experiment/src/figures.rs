@@ -43,9 +43,8 @@ pub(super) fn expect_claims(spec: &Spec, cells: &mut [Cell]) {
         let labels = cell.labels();
         let claims = spec.figures.iter().flat_map(|figure| &figure.claims);
         let expected = claims.filter_map(|claim| claim.expectation(&labels));
-        cell.expect.extend(
-            expected.filter(|expectation| results::Metric::OF_WINDOWS.contains(&expectation.of)),
-        );
+        cell.expect
+            .extend(expected.filter(|expectation| expectation.of.suits_windows()));
     }
 }
 

@@ -1,5 +1,4 @@
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 
 use clap::Args;
 use clusters::runtime;
@@ -12,6 +11,7 @@ use trials::preflight::{Preflight, layer_for};
 use trials::trial;
 use trials::trial::TrialUpdate;
 
+use super::question::QuestionArgs;
 use super::run::Changes;
 use super::{CliError, Exit, output, plan};
 
@@ -22,10 +22,10 @@ use super::{CliError, Exit, output, plan};
 /// read back and, with `durability: fsync`, that writes wait while the followers are briefly paused. The experiment's own load and
 /// faults are not run.
 #[derive(Debug, Args)]
-#[command(after_help = "Example:\n  depbench check experiments/quickstart.yaml")]
+#[command(group = QuestionArgs::group(), after_help = "Example:\n  depbench check experiments/quickstart.yaml")]
 pub(super) struct CheckArgs {
-    /// The experiment file.
-    file: PathBuf,
+    #[command(flatten)]
+    question: QuestionArgs,
     /// Also show whether the nodes could inject the faults that this experiment does not use.
     #[arg(long)]
     all_faults: bool,
@@ -42,7 +42,13 @@ struct Findings {
 
 impl CheckArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
-        let experiment = self.changes.load(&self.file, LoadPurpose::Use)?;
+        let subject = self
+            .question
+            .file()
+            .map_or("the question".to_owned(), |file| {
+                format!("{}: the file", file.display())
+            });
+        let experiment = self.question.load(self.changes, LoadPurpose::Use)?;
         let (mut exit, mut details) = (Exit::Pass, Vec::new());
         for (cluster, cells) in by_cluster(&experiment) {
             let found = runtime::block_on(ask(cluster, &cells, self.all_faults))??;
@@ -53,18 +59,14 @@ impl CheckArgs {
             details.extend(found.details);
         }
         if !self.all_faults {
-            details.push(
-                "`--all-faults` also shows the faults that this experiment does not use."
-                    .to_owned(),
-            );
+            details.push("`--all-faults` also shows the other faults and backends.".to_owned());
         }
         let verdict = match exit {
-            Exit::Pass => "the file is valid",
-            _ => "the file is valid, but the problems above keep it from running",
+            Exit::Pass => "is valid",
+            _ => "is valid, but the problems above keep it from running",
         };
         output::print(&format!(
-            "{}: {verdict}\n{}{}\n",
-            self.file.display(),
+            "{subject} {verdict}\n{}{}\n",
             plan::summary(&experiment),
             details.join("\n")
         ))?;
@@ -133,10 +135,12 @@ async fn describe(
         if table.is_empty() {
             continue;
         }
-        let head = ["", "fault", "by", "needs", "here"].map(str::to_owned);
-        let rows = table.iter().flat_map(rows);
-        let rows: Vec<Vec<String>> = std::iter::once(head.to_vec()).chain(rows).collect();
-        let names = alike.entry(output::table(&rows)).or_default();
+        let text = if all_faults {
+            all_backends(&table)
+        } else {
+            table.iter().map(chosen_backend).collect()
+        };
+        let names = alike.entry(text).or_default();
         names.push(server.name().as_str());
     }
     for (table, names) in alike {
@@ -215,4 +219,28 @@ fn rows(row: &CheckRow) -> Vec<Vec<String>> {
         rows.push(row);
     }
     rows
+}
+
+fn all_backends(table: &[CheckRow]) -> String {
+    let head = ["", "fault", "by", "needs", "here"]
+        .map(str::to_owned)
+        .to_vec();
+    output::table(&Vec::from_iter(
+        [head].into_iter().chain(table.iter().flat_map(rows)),
+    ))
+}
+
+/// Names the backend that will inject a fault. The others matter only if there is none.
+fn chosen_backend(row: &CheckRow) -> String {
+    match row
+        .candidates
+        .iter()
+        .find(|candidate| candidate.obstacle.is_none())
+    {
+        Some(chosen) => {
+            let note = String::from_iter(chosen.note.iter().map(|note| format!("; {note}")));
+            format!("  {}, by {}{note}\n", row.fault, chosen.backend)
+        }
+        None => all_backends(std::slice::from_ref(row)),
+    }
 }

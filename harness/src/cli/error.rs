@@ -12,7 +12,7 @@ use node::journal::JournalError;
 use results::ResultsError;
 use trials::run::RunError;
 use vocab::problem::Problem;
-use vocab::terminal::{error_chain, escape_control, is_rich_terminal, print_colored_error};
+use vocab::terminal::{error_chain, escape_control, print_colored_error};
 
 /// The exit status of a command. Scripts rely on the numeric codes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -233,10 +233,8 @@ fn label() -> &'static str {
     }
 }
 
-/// Enables colours only on a terminal, and only if the user has not opted out (<https://no-color.org>).
 fn stderr_color() -> ColorMode {
-    let refused = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
-    if is_rich_terminal() && !refused {
+    if vocab::terminal::has_color(&io::stderr()) {
         ColorMode::Terminal
     } else {
         ColorMode::Plain

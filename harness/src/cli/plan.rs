@@ -1,4 +1,3 @@
-use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
@@ -9,25 +8,26 @@ use trials::plan;
 use vocab::ids::Phase;
 use vocab::units::Span;
 
+use super::question::QuestionArgs;
 use super::run::Changes;
 use super::{CliError, Exit, output};
 
 /// Shows the trials of an experiment in the order they would run, and how long they would take.
 #[derive(Debug, Args)]
-#[command(after_help = "\
+#[command(group = QuestionArgs::group(), after_help = "\
 Examples:
   depbench plan experiments/quickstart.yaml
   depbench plan --trials 5 --set workload.clients=8 experiments/quickstart.yaml")]
 pub(super) struct PlanArgs {
-    /// The experiment file.
-    file: PathBuf,
+    #[command(flatten)]
+    question: QuestionArgs,
     #[command(flatten)]
     changes: Changes,
 }
 
 impl PlanArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
-        let experiment = self.changes.load(&self.file, LoadPurpose::Show)?;
+        let experiment = self.question.load(self.changes, LoadPurpose::Show)?;
         output::print(&describe(&experiment))?;
         Ok(Exit::Pass)
     }

@@ -25,6 +25,8 @@ pub(super) struct ReportArgs {
     /// The port to listen on at 127.0.0.1. The default is any free port.
     #[arg(long, requires = "serve", value_parser = flags::whole(0..=u16::MAX))]
     port: Option<u16>,
+    #[command(flatten)]
+    detail: flags::Verbose,
 }
 
 impl ReportArgs {
@@ -42,7 +44,9 @@ impl ReportArgs {
             ));
         }
         // The text is printed first, because the disk may have no room for the files.
-        let printed = output::print(&format!("{}\n", report.text()));
+        let printed = report
+            .print(dir.path(), self.detail.detail())
+            .map_err(run::RunError::Output);
         report.judge(&dir)?;
         let page = report.draw(&dir)?;
         printed?;

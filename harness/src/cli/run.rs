@@ -1,30 +1,38 @@
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::Args;
 use clap::error::ErrorKind;
-use experiment::{Experiment, ExperimentError, LoadOptions, LoadPurpose, Override, load_as};
+use experiment::{LoadOptions, LoadPurpose, Override};
 use trials::run::{self, RunRequest, RunSource, RunVerdict, Verbosity};
 use trials::trial::AfterTrial;
 use vocab::terminal::{is_rich_terminal, print_error};
 
+use super::question::QuestionArgs;
 use super::{CliError, Exit, heal};
+use crate::flags::Verbose;
 
-/// Runs an experiment, cleans up, and writes the report.
+/// Measures what a fault does to a system, cleans up, and writes the report.
 #[derive(Debug, Args)]
-#[command(after_help = "\
+#[command(group = QuestionArgs::group(), after_help = "\
 Examples:
-  depbench run experiments/quickstart.yaml
-  depbench run --trials 5 --set workload.clients=8 my.yaml
-  depbench run --keep my.yaml           leave the cluster up after the last trial, for exec and logs
+  depbench run --target etcd --fault disk.latency=10ms --rate 200/s --expect 'p99 <= 50ms'
+  depbench run --target etcd,depfast-raft --fault net.delay=1ms,10ms,100ms --on leader
+  depbench run --target etcd --fault process.pause --on leader --expect 'outage <= 3s'
+  depbench run --target my.yaml --fault net.loss=1% --servers 3,5 --write 50%
+  depbench run my.yaml --trials 5 --set workload.value=1KiB
   depbench run --resume runs/my-20260101T120000Z")]
 pub(super) struct RunArgs {
-    /// The experiment file.
-    #[arg(required_unless_present = "resume", conflicts_with = "resume")]
-    file: Option<PathBuf>,
+    #[command(flatten)]
+    question: QuestionArgs,
     #[command(flatten)]
     changes: Changes,
     /// Continue an interrupted run: run the trials that are missing from this directory.
-    #[arg(long, value_name = "DIR")]
+    #[arg(
+        long,
+        value_name = "DIR",
+        group = "experiment",
+        conflicts_with = "QuestionArgs"
+    )]
     resume: Option<PathBuf>,
     /// The directory for the results. The default is a new directory under `runs`.
     #[arg(long, value_name = "DIR", conflicts_with = "resume")]
@@ -46,7 +54,9 @@ pub(super) struct RunOptions {
     /// Print only the final result, without progress messages.
     #[arg(long, short)]
     quiet: bool,
-    /// Show throughput, p99, phase, faults, CPU and roles in a dashboard, instead of printing one line per second.
+    #[command(flatten)]
+    detail: Verbose,
+    /// Show throughput, p99, phase, faults, CPU and roles in a live view. This is the default on a terminal.
     #[arg(long, conflicts_with = "quiet")]
     tui: bool,
 }
@@ -63,15 +73,6 @@ pub(super) struct Changes {
 }
 
 impl Changes {
-    /// Reads an experiment file with these changes.
-    pub(super) fn load(
-        self,
-        file: &Path,
-        purpose: LoadPurpose,
-    ) -> Result<Experiment, ExperimentError> {
-        load_as(file, &self.options(purpose))
-    }
-
     pub(super) fn is_empty(&self) -> bool {
         self.set.is_empty() && self.trials.is_none()
     }
@@ -91,13 +92,12 @@ impl RunArgs {
                 "--set and --trials cannot be used with --resume: a resumed run keeps its original settings; start a new one instead\n",
             )));
         }
-        let source = match (self.file, self.resume) {
-            (Some(file), _) => RunSource::New {
-                experiment: Box::new(self.changes.load(&file, LoadPurpose::Use)?),
+        let source = match self.resume {
+            Some(dir) => RunSource::Resume(dir),
+            None => RunSource::New {
+                experiment: Box::new(self.question.load(self.changes, LoadPurpose::Use)?),
                 dir: self.out,
             },
-            (None, Some(dir)) => RunSource::Resume(dir),
-            (None, None) => unreachable!("clap asks for one of them"),
         };
         self.options.run(source)
     }
@@ -115,11 +115,10 @@ impl RunOptions {
             format: self.yes_format.iter().cloned().collect(),
             verbosity: if self.quiet {
                 Verbosity::Quiet
-            } else if self.tui && is_rich_terminal() {
-                Verbosity::Dashboard
             } else {
-                Verbosity::Live
+                Verbosity::usual(self.detail.detail(), self.tui)
             },
+            detail: self.detail.detail(),
             afterwards: if self.keep {
                 AfterTrial::Keep
             } else {

@@ -29,6 +29,7 @@ mod other_machines;
 mod output;
 mod papers;
 mod process_trees;
+mod question;
 mod quickstart;
 mod reference;
 mod refused;

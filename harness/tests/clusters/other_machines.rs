@@ -26,18 +26,19 @@ faults: [{{name: slow, type: {{{fault}}}, on: {{node: s1, allow_majority: true}}
 }
 
 #[test]
-fn the_quickstart_slows_its_follower_on_a_large_machine_with_a_slow_disk() {
+fn the_quickstart_slows_its_leader_on_a_large_machine_with_a_slow_disk() {
     let Some(lab) = Lab::as_root("large") else {
         return;
     };
     let quickstart = include_str!("../../../experiments/quickstart.yaml");
-    let replaced = ["name:", "cluster:", "phases:", "measure:"];
+    let replaced = ["name:", "cluster:", "phases:", "trials:", "targets:"];
     let kept = quickstart
         .lines()
         .filter(|line| !replaced.iter().any(|field| line.starts_with(field)));
     let kept = Vec::from_iter(kept).join("\n");
     let ended = lab.run_valid(&format!(
         "{kept}
+targets: [depfast-raft]
 cluster: {{local: {{servers: 3, disk: shared, machine: {{cpu: 64cpu, disk_latency: 5ms}}}}}}
 phases: {{warmup: 1s, baseline: 3s, fault: 6s}}
 "

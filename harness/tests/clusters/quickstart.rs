@@ -75,7 +75,7 @@ faults:
     let verdict: serde_json::Value = serde_json::from_slice(&verdict).unwrap();
     assert_eq!(verdict["verdict"], "pass");
 
-    assert_figures(&lab, &["throughput", "latency-cdf"]);
+    assert_figures(&lab, &["throughput", "latency-cdf", "systems"]);
     assert_self_contained(&out.join("report.html"));
 }
 
@@ -153,6 +153,8 @@ fn assert_self_contained(report: &Path) {
         .replace(r#"<link rel="icon" href="data:,">"#, "")
         .replace(r#"xmlns="http://www.w3.org/2000/svg""#, "");
     assert!(html.contains("<svg") && html.trim_end().ends_with("</html>"));
+    // Log lines are text, and may name any address.
+    let html = String::from_iter(html.lines().filter(|line| !line.starts_with("<li><time>")));
     for elsewhere in ["http:", "https:", "src=", "<link", "@import", "url("] {
         assert!(
             !html.contains(elsewhere),

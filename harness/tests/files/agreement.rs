@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use model::{Harm, Machine, Simulation, fixture, seeds};
 use rand::prelude::*;
+use results::answer::Tone;
 use results::bench::SystemTolerance;
 use results::figure::{PanelContent, Series};
 use results::stats::{Bound, BoundVerdict, Ratio};
@@ -133,7 +134,17 @@ figures:
             (verdict, Some(ratio))
         );
         let (outcome, shown) = (verdict.outcome(), throughput.show(2));
-        let terminal = printed(self.folder.path(), "report run", 0);
+        let digest = self.report.digest(self.run.path());
+        assert_eq!(digest.tone, Tone::Judged(verdict));
+        let brief = printed(self.folder.path(), "report run", 0);
+        assert!(
+            brief.starts_with(&format!("{}  {}", outcome.to_uppercase(), digest.headline)),
+            "{brief}"
+        );
+        for file in ["summary.md", "report.html", "junit.xml"] {
+            assert_has(&self.read(file), &[&digest.headline]);
+        }
+        let terminal = printed(self.folder.path(), "report run --verbose", 0);
         assert_has(
             &terminal,
             &[&format!("Verdict: {outcome}."), &ratio.show(2), &shown],

@@ -49,9 +49,25 @@ def list_of_runs():
     follow(one("tr:not([hidden]) a"))
 
 
+def first_screen():
+    assert "the throughput of etcd fell" in one(".harmful #headline").text
+    chart = one(".opening svg").rect
+    assert chart["y"] + chart["height"] < 900 and chart["y"] < one("#numbers").location["y"]
+
+
+def logs_of_a_moment():
+    def logged():
+        return [line.split(" ", 1)[1] for line in shown(".opening .journal li") if "-etcd" in line]
+
+    axis = one(".opening rect.time")
+    tenth = int(browser.execute_script("return arguments[0].getBoundingClientRect().width", axis) / 10)
+    ActionChains(browser).move_to_element_with_offset(axis, tenth, 0).click_and_hold().move_by_offset(-2 * tenth, 0).release().perform()
+    expect(logged, [f"{node}-etcd <img src=x onerror=alert(1)>" for node in ("s1", "s2")])
+    one(".opening [aria-label='To second']").send_keys(Keys.HOME, "9")
+    expect(lambda: logged()[2:], ["s1-etcd late", "s2-etcd late"])
+
+
 def table():
-    assert one("#verdict").text.startswith("Verdict: measured.")
-    assert one("#verdict").location["y"] < one(".opening figure").location["y"] < one("#numbers").location["y"]
     phases = lambda: shown("#numbers td:nth-child(2)")
     # About 600 and 1,200 a second, which as text would be in the other order.
     one("#numbers th:nth-child(3) button").click()
@@ -98,6 +114,8 @@ for argument in "headless", "no-sandbox", "disable-dev-shm-usage", "host-resolve
 options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
 with Chrome(service=Service("/usr/bin/chromedriver"), options=options) as browser:
     list_of_runs()
+    first_screen()
+    logs_of_a_moment()
     table()
     values()
     dark_and_print()

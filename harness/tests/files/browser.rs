@@ -6,6 +6,11 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
+use results::RunDir;
+use results::record::LogLine;
+use vocab::time::TrialTime;
+use vocab::units::Span;
+
 use crate::comparisons::write_run;
 use crate::{printed, repository, text};
 
@@ -113,6 +118,26 @@ fn the_pages_work_in_a_browser() {
     write_run(dir.path(), 1, 0.9, "");
     write_run(dir.path(), 2, 0.5, "");
     write_run(dir.path(), 3, 0.5, "workload: {clients: 32}");
+    for trial in RunDir::open(&dir.path().join("runs/r2"))
+        .unwrap()
+        .trials()
+        .unwrap()
+    {
+        fs::create_dir_all(trial.path().join("logs")).unwrap();
+        let end = trial
+            .intervals()
+            .unwrap()
+            .last()
+            .unwrap()
+            .start
+            .plus(Span::seconds(1));
+        for node in ["s1", "s2"] {
+            let log = trial.path().join(format!("logs/{node}-etcd-err.log"));
+            fs::write(&log, "early\n<img src=x onerror=alert(1)>\nlate\n").unwrap();
+            let times = [1, 5, 9].map(|tenths| TrialTime::from_nanos(end.nanos() * tenths / 10));
+            LogLine::write_times(&log, times.into_iter().zip(1..)).unwrap();
+        }
+    }
     printed(dir.path(), "report runs/r2", 0);
     fs::rename(
         dir.path().join("runs/r2"),

@@ -62,7 +62,7 @@ fn rejects_experiments_that_cannot_be_decided() {
         ("trials: 3\ncompare: {tolerance: 0%}", "a tolerance of 0%"),
         (
             "trials: 3\ncompare: {metrics: [trace.commit]}",
-            "cannot be compared",
+            "is not among the metrics",
         ),
         (
             "trials: 3\ncompare: {candidate: {workload.client: 8}}",

@@ -150,15 +150,18 @@ fn plan_shows_the_changed_experiment() {
         "--set",
         "workload.clients=8",
         "--set",
-        "faults.slow-follower.type.cpu.quota.share=1%",
+        "faults.slow.type.cpu.quota.share=1%",
     ];
     let output = depbench(&[&["plan", file][..], &change].concat());
     let plan = text(&output.stdout);
-    assert!(plan.starts_with("quickstart: 4 trials of 1 cell"), "{plan}");
+    assert!(
+        plan.starts_with("quickstart: 8 trials of 2 cells"),
+        "{plan}"
+    );
     // Each of the four trials has 8 s of other phases, 3 min of windows, and 2 s to start and stop.
     assert!(plan.contains("for at most about 12:40 in all"), "{plan}");
     assert!(
-        plan.contains("cpu.quota 1% of usage on one follower"),
+        plan.contains("cpu.quota 1% of usage on one leader"),
         "{plan}"
     );
     let wrong = depbench(&["plan", "--trials", "many", file]);

@@ -287,7 +287,7 @@ fn a_cell_with_a_crash_meets_no_bound_and_gets_no_bar() {
     let text = with_claim("at_least: 0.4x").replace("[3, 5, 7]", "[3]");
     let (_dir, run, report) = run(&text, |_| crashing.clone());
     assert_has(
-        &report.text(),
+        &report.text_within(None),
         &["f: same shape: no (of 1 claim, 1 does not hold"],
     );
     report.draw(&run).unwrap();
@@ -449,12 +449,7 @@ fn the_margin_is_counted_apart_and_claims_stand_beside_the_picture() {
         &[",holds,", ",published\n", ",wider margin\n"],
     );
     let picture = read("figures/figure-f.svg");
-    assert_has(
-        &picture,
-        &[
-            "Same shape: yes, within the wider margin",
-            "This run: local",
-        ],
-    );
+
+    assert!(!picture.contains("shape") && !picture.contains("local"));
     assert!(!prose.iter().any(|words| picture.contains(words)));
 }

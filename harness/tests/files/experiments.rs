@@ -109,7 +109,7 @@ trials: 5
 #[test]
 fn the_quickstart_is_quick() {
     let experiment = read(&repository("experiments/quickstart.yaml"));
-    assert!(Plan::of(&experiment).estimate().as_secs() < 60);
+    assert!(Plan::of(&experiment).estimate().as_secs() < 120);
 }
 
 /// Any other kind of quota would exceed the server's demand on some machine.

@@ -166,10 +166,14 @@ fn missing_data_is_drawn_as_a_gap_instead_of_zero() {
             ">&lt;b&gt;<",
             ">missing<",
             ">zookeeper (missing)<",
-            "Missing in (a), (b): not installed",
             "cpu_share 33.1 → 5.02",
             "Published: somebody",
         ],
+    );
+    assert_eq!(
+        read("svg").matches(">zookeeper (missing)<").count(),
+        1,
+        "one legend"
     );
 }
 

@@ -19,6 +19,7 @@ mod limits;
 mod links;
 mod loader_never_panics;
 mod papers;
+mod questions;
 mod sweeps;
 #[expect(
     dead_code,

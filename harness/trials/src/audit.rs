@@ -40,6 +40,7 @@ use self::evidence::Evidence;
 use self::progress::Progress;
 use self::strategy::AuditStrategy;
 use self::subject::Subject;
+use crate::run::Detail;
 use crate::run::{self, CustomRun, RunError, RunRequest, RunSource, Verbosity};
 use crate::sudo::Handover;
 use crate::trial::AfterTrial;
@@ -179,6 +180,7 @@ impl AuditPlan {
             source,
             program: run::this_program()?,
             format: options.format.clone(),
+            detail: Detail::Brief,
             verbosity: if options.quiet {
                 Verbosity::Quiet
             } else {
@@ -242,7 +244,7 @@ impl AuditPlan {
             );
         }
         options.accepted.apply(&mut audit);
-        let printed = terminal::print(&format!("\n{}", audit.text(terminal::columns())));
+        let printed = terminal::print(&format!("\n{}", audit.text(dir, terminal::columns())));
         let page = directory::write_results(dir, subject, &audit, &reproducers, run)?;
         printed
             .and_then(|()| terminal::print(&format!("\nreport: {}\n", page.display())))

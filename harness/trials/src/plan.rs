@@ -153,7 +153,7 @@ impl PlannedTrial {
     }
 
     /// Estimates the maximum duration of the trial.
-    fn longest(&self) -> Duration {
+    pub(crate) fn longest(&self) -> Duration {
         let phases = self.cell.longest_phases().into_iter();
         phases
             .map(|(_, length)| length.duration())

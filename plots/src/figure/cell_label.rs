@@ -35,22 +35,20 @@ impl CellLabel {
         parts.join(", ")
     }
 
-    /// Splits the label into one without the fault settings, and those settings.
-    pub(super) fn split_off_faults(&self) -> (CellLabel, Vec<String>) {
-        let (faults, settings): (Vec<_>, _) = self
-            .settings
-            .iter()
-            .cloned()
-            .partition(|(path, _)| path.starts_with("faults"));
-        let target = self.target.clone();
-        (
-            CellLabel {
-                target,
-                settings,
-                crashes: None,
-            },
-            faults.into_iter().map(|(_, text)| text).collect(),
-        )
+    /// Splits the label into the name of the system and the conditions under which it ran.
+    pub(super) fn system_and_conditions(&self) -> [String; 2] {
+        let of_system =
+            |path: &str| path.starts_with("targets") || path == results::stats::Comparison::SIDE;
+        let texts = |wanted| {
+            self.settings
+                .iter()
+                .filter(move |(path, _)| of_system(path) == wanted)
+                .map(|(_, text)| text.as_str())
+        };
+        [
+            Vec::from_iter([self.target.as_str()].into_iter().chain(texts(true))).join(", "),
+            Vec::from_iter(texts(false)).join(", "),
+        ]
     }
 
     /// Returns the target followed by the settings, in lines that fit the width `room`.

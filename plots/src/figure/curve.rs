@@ -5,10 +5,10 @@ use results::sheet::Sheet;
 use results::stats::CellAnalysis;
 use vocab::ids::Phase;
 
-use super::{CellLabel, Figure, WIDTH, field, file_name, notes, per_figure};
+use super::{CellLabel, Figure, WIDTH, field, file_name, per_figure};
 use crate::font;
 use crate::legend::{self, LegendSymbol};
-use crate::panel::{Labels, NOTE, Panel, footnotes};
+use crate::panel::{Labels, NOTE, Panel};
 use crate::scale::Scale;
 use crate::scene::{Anchor, Dash, Point, Scene, Shape, Stroke, Style, ThemeColor};
 
@@ -62,7 +62,7 @@ pub(crate) fn latency_throughput(analysis: &Analysis, labels: &[CellLabel]) -> V
             caption: format!(
                 "Latency against throughput in the baseline; the numbers are clients. Medians over the valid trials.{cross}"
             ),
-            scene: draw(series, &limits, &analysis.limitations),
+            scene: draw(series, &limits),
         })
         .collect()
 }
@@ -74,7 +74,7 @@ struct AxisLimits {
     ms: (f64, f64),
 }
 
-fn draw(series: &[LoadCurve], limits: &AxisLimits, limitations: &[String]) -> Scene {
+fn draw(series: &[LoadCurve], limits: &AxisLimits) -> Scene {
     let mut scene = Scene::new(
         WIDTH,
         "Latency against throughput as the number of clients grows",
@@ -134,7 +134,7 @@ fn draw(series: &[LoadCurve], limits: &AxisLimits, limitations: &[String]) -> Sc
     }
     panel.x_title(&mut scene, "throughput (operations/s)");
     panel.y_title(&mut scene, 14.0, "latency (ms)");
-    scene.height = footnotes(&mut scene, panel.bottom + 36.0, notes(limitations)) + 6.0;
+    scene.height = panel.bottom + 40.0;
     scene
 }
 

@@ -10,17 +10,15 @@ use std::collections::BTreeMap;
 use results::figure::{FigureData, PanelContent, PanelKind, PanelSpec};
 
 pub(crate) use self::markdown::write_claim_table;
-use super::{Figure, WIDTH, notes, waits};
+use super::{Figure, WIDTH, waits};
+use super::{PAGE_WIDTH, per_figure};
 use crate::font;
-use crate::panel::{MEDIUM, SMALL, footnotes};
+use crate::panel::{MEDIUM, SMALL};
 use crate::scene::{Anchor, Point, Scene, Stroke, Style, ThemeColor};
 
-const COLUMNS: usize = 4;
-const PANEL_WIDTH: f64 = 280.0;
-/// The width of a table or a graph, which has a row to itself.
-const WIDE: f64 = 780.0;
+const COLUMNS: usize = 3;
 
-pub(crate) fn described(figure: &FigureData, limitations: &[String]) -> Figure {
+pub(crate) fn described(figure: &FigureData) -> Figure {
     let spec = &figure.spec;
     let is_wide = |panel: &PanelSpec| {
         matches!(
@@ -33,34 +31,20 @@ pub(crate) fn described(figure: &FigureData, limitations: &[String]) -> Figure {
         .collect();
     let runs =
         panels.chunk_by(|(_, (previous, _)), (_, (next, _))| !is_wide(previous) && !is_wide(next));
-    let rows: Vec<_> = runs.flat_map(|run| run.chunks(COLUMNS)).collect();
-    let least = if spec.panels.iter().any(is_wide) {
-        WIDE
+    let rows: Vec<_> = runs
+        .flat_map(|run| run.chunks(per_figure(run.len(), COLUMNS)))
+        .collect();
+    let width = if spec.panels.len() > 1 || spec.panels.iter().any(is_wide) {
+        PAGE_WIDTH
     } else {
         WIDTH
     };
-    let width = rows
-        .iter()
-        .map(|row| row.len() as f64 * PANEL_WIDTH)
-        .fold(least, f64::max);
 
     let title = spec.title.as_deref().unwrap_or(spec.name.as_str());
     let mut scene = Scene::new(width, title);
     scene.data = values::sheet(figure);
     scene.height = 6.0;
-    paragraph(&mut scene, title, MEDIUM + 2.0, ThemeColor::Text);
-    if let Some(answer) = figure.same_shape() {
-        paragraph(
-            &mut scene,
-            &format!("Same shape: {answer}"),
-            MEDIUM,
-            ThemeColor::Text,
-        );
-        paragraph(&mut scene, &figure.setup, SMALL, ThemeColor::Muted);
-    }
-    if let Some(starvation) = &figure.starvation {
-        paragraph(&mut scene, starvation, SMALL, ThemeColor::Fault);
-    }
+    let mut legend = chart::SharedLegend::default();
     let source = spec
         .published
         .as_ref()
@@ -86,18 +70,22 @@ pub(crate) fn described(figure: &FigureData, limitations: &[String]) -> Figure {
             let (top, each) = (scene.height, width / row.len() as f64);
             for (column, ((letter, (panel, _)), content)) in row.iter().zip(contents).enumerate() {
                 let Some(content) = content else { continue };
-                let part = draw_panel(*letter, panel, content, each);
+                let part = draw_panel(*letter, panel, content, each, &mut legend);
                 scene.height = scene.height.max(top + part.height);
                 scene.place(part, Point(column as f64 * each, top));
             }
         }
     }
-    // A figure with claims has its notes in the table beside it.
-    let words = gaps(figure)
-        .into_iter()
-        .chain(notes(limitations).filter(|_| spec.published.is_none()));
-    let bottom = scene.height + 8.0;
-    scene.height = footnotes(&mut scene, bottom, words) + 6.0;
+    let bottom = scene.height + 4.0;
+    scene.height = crate::legend::draw(&mut scene, 14.0, bottom, &legend.keys) + 6.0;
+    let notes = String::from_iter(
+        figure
+            .starvation
+            .iter()
+            .cloned()
+            .chain(gaps(figure))
+            .map(|note| format!(" {}.", note.trim_end_matches('.'))),
+    );
     let published = if spec.published.is_some() {
         " Published whiskers are standard deviations."
     } else {
@@ -109,7 +97,7 @@ pub(crate) fn described(figure: &FigureData, limitations: &[String]) -> Figure {
         ""
     };
     let caption = format!(
-        "Medians over the valid trials, with whiskers from the smallest to the largest.{ratios}{published}"
+        "{title}. Medians over the valid trials, with whiskers from the smallest to the largest.{ratios}{published}{notes}"
     );
     Figure {
         name: format!("figure-{}", spec.name),
@@ -118,7 +106,13 @@ pub(crate) fn described(figure: &FigureData, limitations: &[String]) -> Figure {
     }
 }
 
-fn draw_panel(letter: char, panel: &PanelSpec, content: &PanelContent, width: f64) -> Scene {
+fn draw_panel(
+    letter: char,
+    panel: &PanelSpec,
+    content: &PanelContent,
+    width: f64,
+    legend: &mut chart::SharedLegend,
+) -> Scene {
     let mut scene = Scene::new(width, "");
     paragraph(
         &mut scene,
@@ -128,7 +122,7 @@ fn draw_panel(letter: char, panel: &PanelSpec, content: &PanelContent, width: f6
     );
     let top = scene.height;
     match content {
-        PanelContent::Chart(chart) => chart::draw(&mut scene, panel, chart),
+        PanelContent::Chart(chart) => chart::draw(&mut scene, panel, chart, legend),
         PanelContent::Table(sheet) => table::draw(&mut scene, sheet),
         PanelContent::Waits(graph) if graph.edges.is_empty() => paragraph(
             &mut scene,

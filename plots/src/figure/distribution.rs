@@ -4,30 +4,25 @@ use results::stats::{CellAnalysis, Ops, TrialAnalysis, TrialData};
 use results::{Analysis, Latency};
 use vocab::ids::Phase;
 
-use super::{
-    CellLabel, Figure, MAX_PANEL_HEIGHT, WIDTH, cells_shown, field, file_name, notes, per_figure,
-};
+use super::lineup::{Contest, Lineup};
+use super::{Figure, WIDTH, field, file_name, per_figure};
 use crate::legend::{self, LegendSymbol};
-use crate::panel::{Labels, Panel, footnotes};
+use crate::panel::{Labels, Panel};
 use crate::scale::Scale;
-use crate::scene::{Anchor, Dash, Point, Scene, Stroke, Style, ThemeColor};
+use crate::scene::{Dash, Point, Scene, Stroke, ThemeColor};
 
 const HEIGHT: f64 = 150.0;
 const LEFT: f64 = 74.0;
 const RIGHT: f64 = 18.0;
 const GAP: f64 = 24.0;
-const TITLE_LINE: f64 = 11.0;
 
 /// The labels of more nines would not fit beside the axis.
 const MAX_NINES: u32 = 6;
 
-const CURVES: [(Phase, Stroke); 2] = [
-    (Phase::Baseline, Stroke::solid(ThemeColor::Series(0), 1.5)),
-    (
-        Phase::Fault,
-        Stroke::solid(ThemeColor::Series(1), 1.5).dashed(Dash::Dashed),
-    ),
-];
+const CURVES: [Phase; 2] = [Phase::Baseline, Phase::Fault];
+
+/// The most panels in a figure.
+const MAX_PANELS: usize = 8;
 
 /// The requests of a cell's valid trials together, by the phases that are compared.
 #[derive(Default)]
@@ -42,7 +37,7 @@ struct PhaseRequests {
 impl PooledLatency {
     /// Adds a valid trial.
     pub(crate) fn add(&mut self, trial: &TrialData, analysis: &TrialAnalysis) {
-        for (pooled, (phase, _)) in self.0.iter_mut().zip(CURVES) {
+        for (pooled, phase) in self.0.iter_mut().zip(CURVES) {
             let summary = analysis.compared(phase, Ops::All);
             // Skip phases whose latency distribution was not reported.
             if let Some(summary) = summary.filter(|summary| summary.of_all.is_some()) {
@@ -97,183 +92,79 @@ impl LatencyDistribution {
     }
 }
 
-/// The distribution of latency in baseline and fault, a panel for each cell, in as many figures as they need, all with the
-/// same axes; `drawn` has one entry for each cell.
+/// The distributions of latency, with a panel for each fault and a colour for each system. `drawn` has one entry for each cell.
 pub(crate) fn latency_cdf(
     analysis: &Analysis,
-    labels: &[CellLabel],
+    lineups: &[Lineup],
     drawn: &[LatencyDistribution],
 ) -> Vec<Figure> {
-    let Some(axes) = Axes::of(drawn) else {
+    let Some(axes) = Axes::of(analysis, drawn) else {
         return Vec::new();
     };
-    let columns = if labels.len() == 1 { 1 } else { 2 };
-    let width = (WIDTH - LEFT - RIGHT - GAP * (columns as f64 - 1.0)) / columns as f64;
-    let lines = labels.iter().map(|label| label.lines(width).len());
-    let title = 4.0 + TITLE_LINE * lines.max().unwrap_or_default() as f64;
-    let grid = PanelGrid {
-        columns,
-        width,
-        title,
-        row: HEIGHT + title + 8.0,
-    };
-    let rows = per_figure(
-        labels.len().div_ceil(columns),
-        (MAX_PANEL_HEIGHT / grid.row) as usize,
-    );
-    let each = rows * columns;
-    let cells = analysis.cells.chunks(each).zip(labels.chunks(each));
-    let parts = cells.zip(drawn.chunks(each)).enumerate();
-    parts
-        .map(|(index, ((cells, labels), drawn))| {
-            let mut scene =
-                Scene::new(WIDTH, "Distribution of latency in baseline and fault phase");
-            let bottom = grid.draw(&mut scene, &axes, cells, labels, drawn);
-            scene.height = footnotes(&mut scene, bottom + 36.0, notes(&analysis.limitations)) + 6.0;
-            Figure {
-                name: file_name::of_part("latency-cdf", index),
-                caption: format!(
-                    "The share of requests at or below each latency, over all valid trials of a cell. Each step up the axis \
-                     leaves a tenth as many slower requests, which makes the tail visible.{}{}",
-                    if drawn.iter().any(LatencyDistribution::has_unserved) { UNSERVED_NOTE } else { "" },
-                    cells_shown(index * each, cells.len(), analysis.cells.len())
-                ),
-                scene,
-            }
-        })
-        .collect()
-}
-
-/// The layout of the panels in a figure.
-struct PanelGrid {
-    columns: usize,
-    /// The width of a panel.
-    width: f64,
-    /// The height of a panel's title.
-    title: f64,
-    /// The distance from one row to the next.
-    row: f64,
-}
-
-impl PanelGrid {
-    /// Draws a panel for each cell, and returns where the last row ends.
-    fn draw(
-        &self,
-        scene: &mut Scene,
-        axes: &Axes,
-        cells: &[CellAnalysis],
-        labels: &[CellLabel],
-        drawn: &[LatencyDistribution],
-    ) -> f64 {
-        let keys = axes.curves.iter().map(|(phase, stroke)| {
-            (
-                LegendSymbol::Line(*stroke, None),
-                super::phase_name(*phase, cells),
-            )
-        });
-        let keys: Vec<_> = keys.collect();
-        let first = legend::draw(scene, LEFT, 6.0, &keys) + self.title;
+    let parts = lineups.iter().flat_map(|lineup| {
+        lineup
+            .panels
+            .chunks(per_figure(lineup.panels.len(), MAX_PANELS))
+            .map(move |panels| (lineup, panels))
+    });
+    Vec::from_iter(parts.enumerate().map(|(part, (lineup, panels))| {
+        let mut scene = Scene::new(WIDTH, "Distribution of latency with and without the faults");
         scene.data = Sheet::new(["cell", "phase", "latency_ms", "share"]);
-        let mut bottom = first;
-        for (index, ((cell, drawn), label)) in cells.iter().zip(drawn).zip(labels).enumerate() {
-            let left = LEFT + (index % self.columns) as f64 * (self.width + GAP);
-            let top = first + (index / self.columns) as f64 * self.row;
-            bottom = top + HEIGHT;
+        let columns = panels.len().min(2);
+        let width = (WIDTH - LEFT - RIGHT + GAP) / columns as f64 - GAP;
+        let first = legend::draw(
+            &mut scene,
+            LEFT,
+            6.0,
+            &[lineup.legend(), axes.legend()].concat(),
+        ) + Contest::TITLE_HEIGHT;
+        for (index, contest) in panels.iter().enumerate() {
+            let left = LEFT + (index % columns) as f64 * (width + GAP);
+            let top = first + (index / columns) as f64 * (HEIGHT + Contest::TITLE_HEIGHT + 6.0);
             let panel = Panel {
                 left,
                 top,
-                right: left + self.width,
-                bottom,
+                right: left + width,
+                bottom: top + HEIGHT,
             };
-            let shown_if = |shown| if shown { Labels::Shown } else { Labels::Hidden };
-            let x_labels = shown_if(index + self.columns >= labels.len());
-            let y_labels = shown_if(index % self.columns == 0);
-            axes.draw(scene, &panel, drawn, (x_labels, y_labels));
-            if drawn.is_empty() {
-                panel.no_numbers(scene, cell);
+            let labels = [index + columns >= panels.len(), index % columns == 0]
+                .map(|shown| if shown { Labels::Shown } else { Labels::Hidden });
+            contest.draw_title(&mut scene, Point(left, top), width);
+            axes.draw(&mut scene, &panel, contest, labels);
+            for (_, cell, phase, curve) in axes.curves(contest) {
+                for (ms, share) in &curve.steps {
+                    scene.data.push([
+                        cell.id.to_string(),
+                        phase.to_string(),
+                        field(*ms),
+                        field(*share),
+                    ]);
+                }
             }
-            panel.edges(scene);
-            draw_title(scene, &panel, label);
-            add_values(scene, &panel, axes.nines, cell, drawn);
+            scene.height = panel.bottom + 40.0;
         }
-        bottom
-    }
-}
-
-/// Adds a cell's curves to the figure's data, and a tooltip at the height of each percentile.
-fn add_values(
-    scene: &mut Scene,
-    panel: &Panel,
-    nines: u32,
-    cell: &CellAnalysis,
-    drawn: &LatencyDistribution,
-) {
-    let curves = || {
-        drawn
-            .0
-            .iter()
-            .zip(CURVES)
-            .filter(|(curve, _)| curve.count > 0)
-    };
-    for (curve, (phase, _)) in curves() {
-        for (ms, share) in &curve.steps {
-            scene.data.push([
-                cell.id.to_string(),
-                phase.to_string(),
-                field(*ms),
-                field(*share),
-            ]);
+        Figure {
+            name: file_name::of_part("latency-cdf", part),
+            caption: axes.caption(panels),
+            scene,
         }
-    }
-    let y = Scale::nines(nines, panel.upwards());
-    for ticks in y.ticks().windows(2) {
-        let values = curves().map(|(curve, (phase, _))| {
-            let step = curve
-                .steps
-                .iter()
-                .find(|(_, share)| *share >= ticks[1].value);
-            format!(
-                ", {phase} {}",
-                Metric::P50.show(step.map_or(f64::INFINITY, |(ms, _)| *ms))
-            )
-        });
-        let hint = format!(
-            "{} of requests{}",
-            ticks[1].label,
-            values.collect::<String>()
-        );
-        scene.hint(
-            Point(panel.left, y.at(ticks[1].value)),
-            Point(panel.right, y.at(ticks[0].value)),
-            &hint,
-        );
-    }
-}
-
-fn draw_title(scene: &mut Scene, panel: &Panel, label: &CellLabel) {
-    let room = panel.right - panel.left;
-    let mut y = panel.top - 5.0;
-    for (text, size, color) in label.lines(room).into_iter().rev() {
-        let style = Style::new(size, color, Anchor::Start);
-        scene.text(Point(panel.left, y), text, style);
-        y -= TITLE_LINE;
-    }
+    }))
 }
 
 /// The axes that all panels share, so that they can be compared.
-struct Axes {
-    /// The phases that occur.
-    curves: Vec<(Phase, Stroke)>,
+pub(super) struct Axes<'a> {
+    cells: &'a [CellAnalysis],
+    drawn: &'a [LatencyDistribution],
     low_ms: f64,
     high_ms: f64,
     nines: u32,
 }
 
-impl Axes {
+impl<'a> Axes<'a> {
     /// Returns axes that cover all curves, or `None` if there is no curve.
-    fn of(cells: &[LatencyDistribution]) -> Option<Axes> {
+    pub(super) fn of(analysis: &'a Analysis, drawn: &'a [LatencyDistribution]) -> Option<Axes<'a>> {
         let all = || {
-            cells
+            drawn
                 .iter()
                 .flat_map(|cell| &cell.0)
                 .filter(|curve| !curve.steps.is_empty())
@@ -289,39 +180,135 @@ impl Axes {
                 .find(|(_, share)| *share >= top)
                 .or(curve.steps.last())
         });
-        let occurs = |index: usize| cells.iter().any(|cell| cell.0[index].count > 0);
-        let curves = CURVES.into_iter().enumerate();
         Some(Axes {
-            curves: curves
-                .filter(|(index, _)| occurs(*index))
-                .map(|(_, curve)| curve)
-                .collect(),
+            cells: &analysis.cells,
+            drawn,
             low_ms: lowest.map(|(ms, _)| *ms).fold(f64::INFINITY, f64::min),
             high_ms: highest.map(|(ms, _)| *ms).fold(0.0, f64::max),
             nines,
         })
     }
 
-    fn draw(
+    fn has_faults(&self) -> bool {
+        self.drawn.iter().any(|cell| cell.0[1].count > 0)
+    }
+
+    fn stroke(&self, color: ThemeColor, phase: Phase) -> Stroke {
+        if phase == Phase::Baseline && self.has_faults() {
+            Stroke::solid(color, 1.0).dashed(Dash::Dashed)
+        } else {
+            Stroke::solid(color, 1.8)
+        }
+    }
+
+    pub(super) fn legend(&self) -> Vec<(LegendSymbol, String)> {
+        let phases = CURVES
+            .into_iter()
+            .zip(["no fault", "with the fault"])
+            .filter(|_| self.has_faults());
+        phases
+            .map(|(phase, name)| {
+                (
+                    LegendSymbol::Line(self.stroke(ThemeColor::Text, phase), None),
+                    name.to_owned(),
+                )
+            })
+            .collect()
+    }
+
+    /// Explains the curves of these panels, and names the cells that have none or only those of their surviving trials.
+    pub(super) fn caption(&self, panels: &[Contest]) -> String {
+        let cells = || {
+            panels
+                .iter()
+                .flat_map(|contest| &contest.cells)
+                .map(|(_, cell)| (&self.cells[*cell], &self.drawn[*cell]))
+        };
+        let gaps = cells().filter_map(|(cell, drawn)| match cell.crashes() {
+            Some(crashes) => Some(format!(" The cell {} {crashes}.", cell.id)),
+            None => drawn
+                .is_empty()
+                .then(|| format!(" The cell {} has no latencies.", cell.id)),
+        });
+        format!(
+            "The curves show the share of requests at or below each latency, over all valid trials. Each step up the axis \
+             leaves a tenth as many slower requests, which makes the tail visible.{}{}",
+            if cells().any(|(_, drawn)| drawn.has_unserved()) {
+                UNSERVED_NOTE
+            } else {
+                ""
+            },
+            String::from_iter(gaps)
+        )
+    }
+
+    /// The curves of a panel, each with the position of its system.
+    fn curves(
+        &self,
+        contest: &Contest,
+    ) -> impl Iterator<Item = (usize, &CellAnalysis, Phase, &Steps)> {
+        let all = contest.cells.iter().flat_map(move |&(system, cell)| {
+            CURVES
+                .into_iter()
+                .zip(&self.drawn[cell].0)
+                .map(move |(phase, curve)| (system, &self.cells[cell], phase, curve))
+        });
+        all.filter(|(.., curve)| curve.count > 0)
+    }
+
+    pub(super) fn draw(
         &self,
         scene: &mut Scene,
         panel: &Panel,
-        cell: &LatencyDistribution,
-        (x_labels, y_labels): (Labels, Labels),
+        contest: &Contest,
+        [x_labels, y_labels]: [Labels; 2],
     ) {
         let room_for = ((panel.right - panel.left) / 35.0) as usize;
         let x = Scale::log(self.low_ms, self.high_ms, panel.across(), room_for);
         let y = Scale::nines(self.nines, panel.upwards());
         panel.x_axis(scene, &x, x_labels);
         panel.y_axis(scene, &y, y_labels);
-        for (curve, (_, stroke)) in cell.0.iter().zip(CURVES) {
-            draw_curve(scene, curve, &x, &y, stroke);
+        for (system, _, phase, curve) in self.curves(contest) {
+            draw_curve(
+                scene,
+                curve,
+                &x,
+                &y,
+                self.stroke(ThemeColor::Series(system), phase),
+            );
         }
+        if self.curves(contest).next().is_none() {
+            panel.no_numbers(scene, &self.cells[contest.cells[0].1]);
+        }
+        for ticks in y.ticks().windows(2) {
+            let values = self.curves(contest).map(|(_, cell, phase, curve)| {
+                let step = curve
+                    .steps
+                    .iter()
+                    .find(|(_, share)| *share >= ticks[1].value);
+                format!(
+                    ", {} {phase} {}",
+                    cell.target,
+                    Metric::P50.show(step.map_or(f64::INFINITY, |(ms, _)| *ms))
+                )
+            });
+            let hint = format!(
+                "{} of requests{}",
+                ticks[1].label,
+                String::from_iter(values)
+            );
+            scene.hint(
+                Point(panel.left, y.at(ticks[1].value)),
+                Point(panel.right, y.at(ticks[0].value)),
+                &hint,
+            );
+        }
+        panel.edges(scene);
         if x_labels == Labels::Shown {
             panel.x_title(scene, "latency (ms)");
         }
         if y_labels == Labels::Shown {
-            panel.y_title(scene, 14.0, "requests at or below");
+            panel.y_title(scene, panel.left - 60.0, "requests at or below");
         }
     }
 }
@@ -365,7 +352,8 @@ mod tests {
         let mut pooled = PooledLatency::default();
         (0..799).for_each(|_| pooled.0[1].served.record_micros(2000));
         pooled.0[1].served.record_micros(7_000_000);
-        let axes = Axes::of(&[pooled.distribution()]).unwrap();
+        let (analysis, drawn) = (Analysis::default(), [pooled.distribution()]);
+        let axes = Axes::of(&analysis, &drawn).unwrap();
         assert!(axes.nines == 3 && axes.high_ms >= 7000.0);
     }
 
@@ -384,7 +372,13 @@ mod tests {
         );
         let end = |steps: &Steps| {
             let mut scene = Scene::new(100.0, "");
-            draw_curve(&mut scene, steps, &x, &y, CURVES[0].1);
+            draw_curve(
+                &mut scene,
+                steps,
+                &x,
+                &y,
+                Stroke::solid(ThemeColor::Text, 1.0),
+            );
             match scene.items.pop() {
                 Some(Item::Line { points, .. }) => points[points.len() - 1],
                 other => panic!("{other:?} is no curve"),

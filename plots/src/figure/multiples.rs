@@ -5,15 +5,15 @@ use results::stats::{CellAnalysis, Ops, TrialAnalysis, TrialData};
 use results::{Analysis, Metric};
 use vocab::ids::Phase;
 
-use super::{CellLabel, Figure, cells_shown, field, file_name, notes, per_figure};
-use crate::panel::{Labels, Panel, footnotes};
+use super::{CellLabel, Figure, cells_shown, field, file_name, per_figure};
+use crate::panel::{Labels, Panel};
 use crate::scale::Scale;
 use crate::scene::{Anchor, Point, Scene, Stroke, Style, ThemeColor};
 
-const COLUMNS: usize = 5;
-const ROWS: usize = 4;
+const COLUMNS: usize = 4;
+const ROWS: usize = 5;
 const LEFT: f64 = 48.0;
-const PANEL: (f64, f64) = (160.0, 80.0);
+const PANEL: (f64, f64) = (136.0, 80.0);
 const GAP: f64 = 20.0;
 const LINE: f64 = 11.0;
 const MAX_POINTS: usize = 80;
@@ -119,8 +119,6 @@ pub(crate) fn multiples(
             draw_trials(&mut scene, &panel, (&x, &y), cell, series);
             scene.height = panel.bottom + 38.0;
         }
-        let bottom = scene.height;
-        scene.height = footnotes(&mut scene, bottom, notes(&analysis.limitations)) + 6.0;
         let shown = cells_shown(part * each, cells.len(), all);
         let caption = format!("Throughput as a multiple of the baseline, a line for each valid trial. Shaded: the fault phase.{shown}");
         Figure { name: file_name::of_part("faults", part), caption, scene }

@@ -3,10 +3,10 @@
 use results::sheet::Sheet;
 use results::{Analysis, Search, SearchPoint};
 
-use super::{Figure, WIDTH, field, file_name, notes};
+use super::{Figure, WIDTH, field, file_name};
 use crate::font;
 use crate::legend::{self, LegendSymbol};
-use crate::panel::{Labels, MEDIUM, Panel, SMALL, footnotes};
+use crate::panel::{Labels, MEDIUM, Panel, SMALL};
 use crate::scale::{Scale, Tick};
 use crate::scene::{Anchor, Dash, Point, Scene, Shape, Stroke, Style, ThemeColor};
 
@@ -68,14 +68,13 @@ pub(crate) fn searches(analysis: &Analysis) -> Vec<Figure> {
             );
         }
         panel.edges(&mut scene);
-        let words = search
-            .sentences()
-            .into_iter()
-            .chain(notes(&analysis.limitations));
-        scene.height = footnotes(&mut scene, panel.bottom + 36.0, words) + 6.0;
+        scene.height = panel.bottom + 40.0;
         Figure {
             name: file_name::of_part(name, index),
-            caption: format!("{caption}, one trial each."),
+            caption: format!(
+                "{caption}, one trial each: {}.",
+                search.sentences().join("; ")
+            ),
             scene,
         }
     };

@@ -1,214 +1,150 @@
-//! Systems side by side: a row for each, a column without a fault and one for each fault.
+//! Systems side by side: a row for each fault, with bars of throughput and distributions of latency.
 
 use results::sheet::Sheet;
-use results::stats::{CellAnalysis, Crashes, MedianRange, PhaseSummary};
-use results::table::{significant, thousands};
+use results::stats::CellAnalysis;
 use results::{Analysis, Metric, Ops};
 use vocab::ids::Phase;
 
-use super::{CellLabel, Figure, field, notes};
-use crate::font;
-use crate::legend::{Bar, Hatched};
-use crate::panel::{Labels, NOTE, Panel, SMALL, footnotes};
+use super::distribution::{Axes, LatencyDistribution};
+use super::lineup::{Contest, Lineup};
+use super::{Figure, PAGE_WIDTH, field, file_name, per_figure};
+use crate::legend;
+use crate::panel::{Labels, NOTE, Panel};
 use crate::scale::Scale;
-use crate::scene::{Anchor, Point, Scene, Style, ThemeColor};
+use crate::scene::{Anchor, Dash, Point, Scene, Stroke, Style, ThemeColor};
 
-/// The supported numbers of rows. The throughput figure compares fewer systems just as well, and more do not fit on a page.
-const ROWS: std::ops::RangeInclusive<usize> = 3..=20;
-const MAX_FAULTS: usize = 6;
+const LEFT: f64 = 66.0;
+const MAX_ROWS: usize = 6;
 
-const LABEL: f64 = 120.0;
-const COLUMN: f64 = 180.0;
-const GAP: f64 = 28.0;
-const LINE: f64 = 12.0;
-
-/// A cell, the system that it measures and its fault.
-type GridCell<'a> = (&'a CellAnalysis, (CellLabel, Vec<String>));
-
-/// One figure, if the run has several targets and faults, and they fit.
-pub(crate) fn systems(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figure> {
-    let all = &analysis.cells;
-    let cells: Vec<GridCell<'_>> = all
-        .iter()
-        .zip(labels.iter().map(CellLabel::split_off_faults))
-        .collect();
-    let rows = distinct(cells.iter().map(|(_, (system, _))| system));
-    let faults = distinct(cells.iter().map(|(_, (_, fault))| fault));
-    let has_ratio = |cell: &CellAnalysis| cell.ratio(&Metric::Throughput, Phase::Fault).is_some();
-    let compares = all.iter().any(has_ratio) && all.iter().any(|cell| cell.target != all[0].target);
-    if !compares || !ROWS.contains(&rows.len()) || faults.len() > MAX_FAULTS {
-        return Vec::new();
-    }
-    let names: Vec<_> = rows.iter().map(|row| row.lines(LABEL - 14.0)).collect();
-    let row_height = names.iter().map(Vec::len).fold(2, usize::max) as f64 * LINE + 6.0;
-    let top = faults.iter().map(|fault| fault.len()).fold(1, usize::max) as f64 * LINE + 14.0;
-    let row_top = |row: usize| top + row as f64 * row_height;
-    let left = |column: usize| LABEL + column as f64 * (COLUMN + GAP);
-    let mut scene = Scene::new(
-        left(faults.len() + 1),
-        "Throughput and latency by system and fault",
-    );
-    scene.data = Sheet::new(["cells", "phase", "rps", "p50_ms", "p99_ms"]);
-    for (row, lines) in names.iter().enumerate() {
-        for (line, (text, size, color)) in lines.iter().enumerate() {
-            let at = Point(LABEL - 8.0, row_top(row) + 14.0 + line as f64 * LINE);
-            scene.text(at, text, Style::new(*size, *color, Anchor::End));
-        }
-    }
-    let rates = all
-        .iter()
-        .flat_map(|cell| &cell.phases)
-        .map(|phase| phase.rps.max);
-    let highest = rates.fold(10.0, f64::max);
-    for (column, fault) in [None]
-        .into_iter()
-        .chain(faults.into_iter().map(Some))
-        .enumerate()
-    {
-        let panel = Panel {
-            left: left(column),
-            top,
-            right: left(column) + COLUMN,
-            bottom: row_top(rows.len()),
-        };
-        let scale = Scale::log(highest / 1e4, highest, panel.across(), 3);
-        panel.x_axis(&mut scene, &scale, Labels::Shown);
-        panel.x_title(&mut scene, "operations/s");
-        draw_heading(&mut scene, &panel, fault);
-        for (row, system) in rows.iter().enumerate() {
-            let here = cells.iter().filter(|(_, (its, under))| {
-                its == *system && fault.is_none_or(|fault| fault == under)
-            });
-            let here: Vec<_> = here.map(|(cell, _)| *cell).collect();
-            let phase = fault.map_or(Phase::Baseline, |_| Phase::Fault);
-            draw_numbers(
-                &mut scene,
-                &scale,
-                Point(panel.left, row_top(row)),
-                &here,
-                phase,
-            );
-        }
-        panel.edges(&mut scene);
-    }
-    let key = "Above each bar: throughput (as a multiple of the baseline of the same trial), and p50 / p99 of all requests. The axes are logarithmic.";
-    let notes = [key.to_owned()]
-        .into_iter()
-        .chain(notes(&analysis.limitations));
-    scene.height = footnotes(&mut scene, row_top(rows.len()) + 36.0, notes) + 6.0;
-    let caption = "Each system without a fault and with each fault: medians over the valid trials."
-        .to_owned();
-    vec![Figure {
-        name: "systems".to_owned(),
-        caption,
-        scene,
-    }]
+/// Draws nothing for a single system, which has nobody to be compared with.
+pub(crate) fn systems(
+    analysis: &Analysis,
+    lineups: &[Lineup],
+    drawn: &[LatencyDistribution],
+) -> Vec<Figure> {
+    let axes = Axes::of(analysis, drawn);
+    let compared = lineups.iter().filter(|lineup| lineup.systems.len() > 1);
+    let parts = compared.flat_map(|lineup| {
+        lineup
+            .panels
+            .chunks(per_figure(lineup.panels.len(), MAX_ROWS))
+            .map(move |rows| (lineup, rows))
+    });
+    Vec::from_iter(parts.enumerate().map(|(part, (lineup, rows))| {
+let mut scene = Scene::new(PAGE_WIDTH, "Throughput and latency by system and fault");
+scene.data = Sheet::new(["cells", "phase", "rps", "p50_ms", "p99_ms"]);
+let keys = [lineup.legend(), axes.as_ref().map(Axes::legend).unwrap_or_default()].concat();
+let mut bottom = legend::draw(&mut scene, LEFT, 6.0, &keys);
+let cells = rows.iter().flat_map(|row| &row.cells).map(|(_, cell)| &analysis.cells[*cell]);
+let highest = cells.flat_map(throughputs).flatten().fold(0.0, f64::max);
+for (index, row) in rows.iter().enumerate() {
+let top = bottom + Contest::TITLE_HEIGHT;
+bottom = top + if rows.len() > 2 { 115.0 } else { 190.0 };
+row.draw_title(&mut scene, Point(LEFT, top), PAGE_WIDTH - LEFT - 10.0);
+let bars = Panel { left: LEFT, top, right: 310.0, bottom };
+let scale = Scale::from_zero(1.15 * highest, bars.upwards(), 5);
+bars.y_axis(&mut scene, &scale, Labels::Shown);
+bars.y_title(&mut scene, 14.0, "operations/s");
+let each = (bars.right - bars.left) / lineup.systems.len() as f64;
+for &(system, cell) in &row.cells {
+let left = bars.left + (system as f64 + 0.15) * each;
+draw_bar(&mut scene, &Panel { left, right: left + 0.7 * each, ..bars }, &scale, ThemeColor::Series(system), &analysis.cells[cell]);
+}
+bars.edges(&mut scene);
+let is_last = index + 1 == rows.len();
+if is_last { bars.x_title(&mut scene, "throughput"); }
+if let Some(axes) = &axes {
+let x_labels = if is_last { Labels::Shown } else { Labels::Hidden };
+axes.draw(&mut scene, &Panel { left: 400.0, right: PAGE_WIDTH - 20.0, ..bars }, row, [x_labels, Labels::Shown]);
+}}
+scene.height = bottom + 40.0;
+let curves = axes.as_ref().map(|axes| axes.caption(rows)).unwrap_or_default();
+Figure { name: file_name::of_part("systems", part), scene, caption: format!("A bar is the throughput with the fault, its outline is that without, and its whisker is the 95 % interval of their ratio. {curves}") }
+}))
 }
 
-/// Removes duplicates, keeping the order of first occurrence.
-fn distinct<T: PartialEq>(all: impl Iterator<Item = T>) -> Vec<T> {
-    let mut found = Vec::new();
-    for item in all {
-        if !found.contains(&item) {
-            found.push(item);
-        }
-    }
-    found
+/// The throughput without the faults and with them. The survivors of a cell with crashes would flatter it.
+fn throughputs(cell: &CellAnalysis) -> [Option<f64>; 2] {
+    let value = |phase| cell.compared_value(&Metric::Throughput, Ops::All, phase);
+    [
+        value(Phase::Baseline),
+        value(Phase::Fault).filter(|_| cell.crashes().is_none()),
+    ]
 }
 
-fn draw_heading(scene: &mut Scene, panel: &Panel, fault: Option<&Vec<String>>) {
-    let lines = match fault {
-        None => vec!["without a fault".to_owned()],
-        Some(settings) if settings.is_empty() => vec!["with the fault".to_owned()],
-        Some(settings) => settings.clone(),
-    };
-    for (above, line) in lines.iter().rev().enumerate() {
-        let at = Point(panel.left, panel.top - 6.0 - above as f64 * LINE);
-        scene.text(
-            at,
-            font::fit(line, SMALL, COLUMN),
-            Style::new(SMALL, ThemeColor::Text, Anchor::Start),
-        );
-    }
-}
-
-/// Draws the pooled results of these cells in one phase. The point is the top left corner.
-fn draw_numbers(
+fn draw_bar(
     scene: &mut Scene,
+    slot: &Panel,
     scale: &Scale,
-    Point(x, y): Point,
-    cells: &[&CellAnalysis],
-    phase: Phase,
+    color: ThemeColor,
+    cell: &CellAnalysis,
 ) {
-    let crashes = cells.iter().find_map(|cell| cell.crashes());
-    let crashes = crashes.filter(|_| phase == Phase::Fault);
-    let median = |pick: fn(&PhaseSummary) -> Option<f64>| {
-        let trials = cells.iter().flat_map(|cell| cell.valid_trials());
-        MedianRange::of(trials.filter_map(|trial| pick(trial.compared(phase, Ops::All)?)))
-            .map(|all| all.median)
-            .filter(|_| crashes.is_none())
-    };
-    let (text, color) = match median(|summary| Some(summary.rps)) {
-        None if cells.is_empty() => ("not measured".to_owned(), ThemeColor::Muted),
-        None => {
-            let why = crashes
-                .as_ref()
-                .map_or("no valid trial".to_owned(), Crashes::with_last_words);
-            (font::fit(&why, NOTE + 1.0, COLUMN), ThemeColor::Fault)
-        }
-        Some(rps) => {
-            let bar = Bar {
-                color: ThemeColor::Series(usize::from(phase == Phase::Fault)),
-                hatched: Hatched::No,
-            };
-            bar.draw(
-                scene,
-                Point(x, y + 17.0),
-                Point(scale.at(rps).max(x), y + 25.0),
-            );
-            let ratio = cells[0].ratio(&Metric::Throughput, phase);
-            let ratio = ratio.map_or(String::new(), |ratio| format!(" ({:.2}×)", ratio.estimate));
-            let latency = match (
-                median(|summary| Some(summary.of_all?.p50)),
-                median(|summary| Some(summary.of_all?.p99)),
-            ) {
-                (Some(p50), Some(p99)) if p99.is_finite() => {
-                    format!("{} / {} ms", significant(p50), significant(p99))
-                }
-                (Some(p50), _) if p50.is_finite() => {
-                    format!("{} ms / not served", significant(p50))
-                }
-                (Some(_), _) => "most not served".to_owned(),
-                (None, _) => match median(|summary| summary.mean) {
-                    Some(mean) => format!("mean {} ms", significant(mean)),
-                    None => "latency unknown".to_owned(),
-                },
-            };
-            (
-                format!("{}{ratio} · {latency}", thousands(rps)),
-                ThemeColor::Text,
-            )
-        }
-    };
-    let names: Vec<_> = cells.iter().map(|cell| cell.id.as_str()).collect();
-    let numbers = [
-        median(|summary| Some(summary.rps)),
-        median(|summary| Some(summary.of_all?.p50)),
-        median(|summary| Some(summary.of_all?.p99)),
-    ];
-    if !cells.is_empty() {
-        scene.data.push(
-            [names.join(" "), phase.to_string()]
-                .into_iter()
-                .chain(numbers.map(field)),
-        );
+    let [without, with] = throughputs(cell);
+    for (phase, rps) in [(Phase::Baseline, without), (Phase::Fault, with)] {
+        let [p50, p99] = [Metric::P50, Metric::P99]
+            .map(|metric| rps.and(cell.compared_value(&metric, Ops::All, phase)));
+        scene.data.push([
+            cell.id.to_string(),
+            phase.to_string(),
+            field(rps),
+            field(p50),
+            field(p99),
+        ]);
     }
-    // Grid lines must not run through the text.
-    let end = Point(x + 6.0 + font::width(&text, NOTE + 1.0), y + 16.5);
-    scene.rectangle(Point(x + 1.0, y + 5.0), end, ThemeColor::Paper, 1.0);
-    scene.text(
-        Point(x + 4.0, y + 14.0),
-        text,
-        Style::new(NOTE + 1.0, color, Anchor::Start),
+    let middle = slot.left.midpoint(slot.right);
+    let Some(shown) = (if cell.has_phase(Phase::Fault) {
+        with
+    } else {
+        without
+    }) else {
+        let why = cell
+            .crashes()
+            .map_or("no valid trial".to_owned(), |crashes| crashes.to_string());
+        return scene.text(
+            Point(middle + 3.0, slot.bottom - 4.0),
+            why,
+            Style::new(NOTE, color, Anchor::Start).upwards(),
+        );
+    };
+    scene.rectangle(
+        Point(slot.left, scale.at(shown)),
+        Point(slot.right, slot.bottom),
+        color,
+        1.0,
+    );
+    let mut hint = format!("{}: {}", cell.id, Metric::Throughput.show(shown));
+    if let Some((ratio, normal)) = cell.ratio(&Metric::Throughput, Phase::Fault).zip(without) {
+        let top = scale.at(normal);
+        scene.line(
+            vec![
+                Point(slot.left, slot.bottom),
+                Point(slot.left, top),
+                Point(slot.right, top),
+                Point(slot.right, slot.bottom),
+            ],
+            Stroke::solid(ThemeColor::Text, 0.9).dashed(Dash::Dashed),
+        );
+        let ends = <[f64; 2]>::from(ratio.interval.unwrap_or(ratio.range))
+            .map(|end| Point(middle, scale.at(end * normal)));
+        scene.line(ends.into(), Stroke::solid(ThemeColor::Text, 1.0));
+        // The label stands on the bar, unless the outline would cross it there.
+        let end = ends[1].1.min(scale.at(shown));
+        let end = if end - top < 2.0 * NOTE {
+            end.min(top)
+        } else {
+            end
+        };
+        let above = (end - 4.0).max(slot.top + NOTE);
+        scene.text(
+            Point(middle, above),
+            format!("{:.2}×", ratio.estimate),
+            Style::new(NOTE + 1.0, ThemeColor::Text, Anchor::Middle),
+        );
+        hint = format!("{hint}, {}", ratio.show(2));
+    }
+    scene.hint(
+        Point(slot.left, slot.top),
+        Point(slot.right, slot.bottom),
+        &hint,
     );
 }

@@ -6,11 +6,11 @@ use vocab::ids::Phase;
 
 use super::cell_label::LabelLine;
 use super::{
-    CellLabel, Figure, MAX_PANEL_HEIGHT, WIDTH, cells_shown, field, file_name, notes, per_figure,
+    CellLabel, Figure, MAX_PANEL_HEIGHT, WIDTH, cells_shown, field, file_name, per_figure,
 };
 use crate::font;
 use crate::legend::{self, Bar, Hatched, LegendSymbol};
-use crate::panel::{Labels, NOTE, Panel, SMALL, footnotes};
+use crate::panel::{Labels, NOTE, Panel, SMALL};
 use crate::scale::Scale;
 use crate::scene::{Anchor, Point, Scene, Stroke, Style, ThemeColor};
 
@@ -151,8 +151,7 @@ impl ThroughputChart<'_> {
         }
         panel.edges(&mut scene);
         panel.x_title(&mut scene, "throughput (operations/s)");
-        let limitations = notes(&self.analysis.limitations);
-        scene.height = footnotes(&mut scene, panel.bottom + 36.0, limitations) + 6.0;
+        scene.height = panel.bottom + 40.0;
         Figure {
             name: file_name::of_part("throughput", index),
             caption: format!(

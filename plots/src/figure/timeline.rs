@@ -11,11 +11,12 @@ use vocab::ids::Phase;
 use vocab::time::TrialTime;
 
 use self::turns::Turns;
-use super::{Figure, WIDTH, notes};
+use super::{Figure, WIDTH};
 use crate::font;
 use crate::legend::{self, LegendSymbol};
-use crate::panel::{Labels, MEDIUM, Panel, SMALL, footnotes};
+use crate::panel::{Labels, MEDIUM, Panel, SMALL};
 use crate::scale::Scale;
+use crate::scene::TimeAxis;
 use crate::scene::{Anchor, Dash, Point, Scene, Stroke, Style, ThemeColor};
 
 const LEFT: f64 = 62.0;
@@ -37,11 +38,12 @@ const P99_IN_TURNS: Stroke = IN_TURNS.dashed(Dash::Dashed);
 const FAILED: Stroke = Stroke::solid(ThemeColor::Fault, 3.0);
 
 /// A trial second by second: throughput, latency, the members' CPU and memory; with phases, faults and events.
+/// The axis of the throughput reaches at least `least_rps`, so that two trials can share it.
 pub(crate) fn timeline(
     trial: &TrialData,
     name: String,
     title: &str,
-    limitations: &[String],
+    least_rps: f64,
 ) -> Option<Figure> {
     let end = trial.slots.last()?.end();
     let validity = trial.record.validity();
@@ -83,10 +85,9 @@ pub(crate) fn timeline(
     }
     keys.extend(bands::legend(&bands));
     if turns.is_some() {
-        keys.push(bands::legend_of_turns());
         keys.push((
             LegendSymbol::Line(IN_TURNS, None),
-            "while it is on".to_owned(),
+            "short windows with it".to_owned(),
         ));
     }
     let marks = marks::legend(&trial.events, end);
@@ -120,7 +121,7 @@ pub(crate) fn timeline(
         let labels = if last { Labels::Shown } else { Labels::Hidden };
         panel.x_axis(&mut scene, &time, labels);
     }
-    draw_throughput(&mut scene, &panels[0], &time, &lines);
+    draw_throughput(&mut scene, &panels[0], &time, &lines, least_rps);
     draw_latency(&mut scene, &panels[1], &time, &lines, typical.1);
     for (lines, panel) in members.iter().zip(&panels[2..]) {
         lines.draw(&mut scene, panel, &time);
@@ -140,7 +141,21 @@ pub(crate) fn timeline(
         &trial.slots,
     );
     last.x_title(&mut scene, "time since load started (s)");
-    scene.height = footnotes(&mut scene, last.bottom + 36.0, notes(limitations)) + 6.0;
+    scene.height = last.bottom + 40.0;
+    let onset = stretches.iter().max_by_key(|(from, to)| {
+        (
+            (to.seconds() - from.seconds()).round() as u64,
+            std::cmp::Reverse(*from),
+        )
+    });
+    scene.time_axis = Some(TimeAxis {
+        left: LEFT,
+        right: RIGHT,
+        top: panels[0].top,
+        bottom: last.bottom,
+        end: end.seconds(),
+        onset: onset.map_or(0.0, |(from, _)| from.seconds()),
+    });
     let turns = turns.map(|_| " In the lighter part the fault was switched on and off, and separate lines show the times when it was on.");
     Some(Figure {
         name,
@@ -211,13 +226,19 @@ fn middle(slot: &TimeSlot) -> f64 {
 /// at each hold.
 type Lines<'a> = &'a [&'a [&'a TimeSlot]];
 
-fn draw_throughput(scene: &mut Scene, panel: &Panel, time: &Scale, lines: Lines<'_>) {
+fn draw_throughput(
+    scene: &mut Scene,
+    panel: &Panel,
+    time: &Scale,
+    lines: Lines<'_>,
+    least_rps: f64,
+) {
     let highest = lines
         .iter()
         .copied()
         .flatten()
         .map(|slot| slot.rps())
-        .fold(0.0, f64::max);
+        .fold(least_rps, f64::max);
     let scale = Scale::from_zero(highest, panel.upwards(), 4);
     panel.y_axis(scene, &scale, Labels::Shown);
     for (slots, stroke) in lines

@@ -57,6 +57,7 @@ pub fn write_audit(dir: &Path, audit: &Audit, run: &RunDir) -> Result<PathBuf, P
     CiSummary {
         name: &format!("audit of {}", audit.system),
         outcome: audit.verdict().outcome(),
+        headline: &audit.headline(),
         assertions: &audit.assertions(),
         lead: format!(
             "{}\n\n{}\n{}\n\n{}",
@@ -72,15 +73,21 @@ pub fn write_audit(dir: &Path, audit: &Audit, run: &RunDir) -> Result<PathBuf, P
     let mut findings = Vec::new();
     for (scenario, finding) in groups.iter().flat_map(|group| &group.0) {
         let mut pictures = Vec::new();
-        for id in [&finding.trial].into_iter().chain(&finding.dead_trial) {
-            let Some(trial) = trials.iter().find(|trial| trial.record().setup.id == *id) else {
-                continue;
-            };
+        let ids = [&finding.trial].into_iter().chain(&finding.dead_trial);
+        let shown = ids.filter_map(|id| trials.iter().find(|trial| trial.record().setup.id == *id));
+        let shown = shown.map(TrialData::load).collect::<Result<Vec<_>, _>>()?;
+        let highest = shown
+            .iter()
+            .flat_map(|trial| &trial.slots)
+            .map(results::stats::TimeSlot::rps)
+            .fold(0.0, f64::max);
+        for trial in &shown {
+            let id = &trial.record.setup.id;
             let (name, title) = (
                 format!("timeline-{}-{}", id.cell, id.number),
                 format!("{}, trial {}", id.cell, id.number),
             );
-            if let Some(timeline) = figure::timeline(&TrialData::load(trial)?, name, &title, &[]) {
+            if let Some(timeline) = figure::timeline(trial, name, &title, highest) {
                 pictures.push(WrittenFigure::write(&folder, &timeline)?);
             }
         }

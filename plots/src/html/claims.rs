@@ -87,7 +87,7 @@ pub fn write_claims(dir: &Path, figures: &[ReproducedFigure]) -> Result<PathBuf,
         };
         for data in &analysis.figures {
             figure::write_claim_table(&folder, data, &analysis.limitations)?;
-            let picture = figure::described(data, &analysis.limitations);
+            let picture = figure::described(data);
             drawn.push((
                 reproduced.name.as_str(),
                 analysis,

@@ -45,6 +45,7 @@ pub fn write_comparison(dir: &Path, comparison: &RunComparison) -> Result<PathBu
     let folder = figures_folder(dir)?;
     let notes = [vec![comparison.title.clone()], comparison.notes.clone()].concat();
     CiSummary {
+        headline: &comparison.title,
         name: "comparison",
         outcome: Assertion::overall(&comparison.assertions()).outcome(),
         assertions: &comparison.assertions(),

@@ -162,8 +162,8 @@ pub(super) fn expectations(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Exp
             let found = match result.crashes() {
                 Some(crashes) => text(crashes.to_string()),
                 None => match result.ratio {
-                    Some(share) if result.expectation.of == Metric::Errors => {
-                        text(share.show_share())
+                    Some(level) if result.expectation.is_absolute() => {
+                        text(level.show_as(&result.expectation.of))
                     }
                     ratio => ratio.map_or(text("–".to_owned()), of_ratio),
                 },

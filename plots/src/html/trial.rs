@@ -2,9 +2,10 @@ use std::collections::BTreeMap;
 
 use results::stats::{MedianRange, Ops, Quantiles, Recovery, TrialAnalysis, TrialData};
 use results::table::{UNKNOWN, failed, significant, thousands};
-use results::{EventKind, ProbeMoment, ProbeReading, TrialEvent, TrialOutcome};
+use results::{ProbeMoment, ProbeReading, TrialOutcome};
 use vocab::units::Span;
 
+use super::journal::Journal;
 use super::summary::latency;
 use crate::files::WrittenFigure;
 
@@ -18,20 +19,19 @@ pub(crate) struct DrawnTrial {
     pub(crate) pictures: Vec<WrittenFigure>,
     /// The timeline, if it is shown at the top of the page. It is then omitted from `pictures`.
     pub(crate) opening: Option<WrittenFigure>,
+    /// The events and log lines, if the page shows the trial.
+    pub(crate) journal: Option<Journal>,
     /// The details, or `None` if the page only links to the trial's figures.
     pub(super) details: Option<Details>,
 }
 
-/// The settings, results and events of a trial.
+/// The settings and results of a trial.
 pub(super) struct Details {
     pub(super) began: String,
     pub(super) seed: u64,
     pub(super) facts: Vec<(&'static str, String)>,
     pub(super) phases: Vec<PhaseRow>,
     pub(super) probes: Vec<ProbeRow>,
-    pub(super) events: Vec<TrialEvent>,
-    /// Events that are not listed because there are too many.
-    pub(super) more_events: usize,
 }
 
 /// The column headings for [`PhaseRow::latency`].
@@ -62,8 +62,6 @@ pub(super) struct ProbeRow {
     pub(super) unit: String,
 }
 
-const EVENTS_SHOWN: usize = 200;
-const ROUTINE_EVENTS_SHOWN: usize = 4;
 const OUTAGES_SHOWN: usize = 10;
 
 impl DrawnTrial {
@@ -73,21 +71,19 @@ impl DrawnTrial {
         analysis: &TrialAnalysis,
         pictures: Vec<WrittenFigure>,
     ) -> DrawnTrial {
-        let events = listed_events(data);
         DrawnTrial {
             title,
             outcome: analysis.record.outcome(),
             invalid: analysis.record.validity().reason().map(str::to_owned),
             pictures,
             opening: None,
+            journal: None,
             details: Some(Details {
                 began: data.record.began.to_string(),
                 seed: data.record.setup.seed,
                 facts: facts(analysis),
                 phases: phases(analysis),
                 probes: probes(&data.probes),
-                more_events: data.events.len() - events.len(),
-                events,
             }),
         }
     }
@@ -209,26 +205,4 @@ fn probes(readings: &[ProbeReading]) -> Vec<ProbeRow> {
             unit,
         })
         .collect()
-}
-
-/// Returns the earliest events. Routine events, which occur in every window or turn of a fault, are limited so that
-/// they do not crowd out the rest.
-fn listed_events(data: &TrialData) -> Vec<TrialEvent> {
-    use EventKind::{Alert, FaultCleared, FaultCommanded, FaultEffective, WindowStarted};
-    let mut events = data.events.clone();
-    events.sort_by_key(|event| event.at);
-    let mut seen = BTreeMap::new();
-    events.retain(|event| {
-        let count = seen
-            .entry((event.kind, event.fault.clone(), event.node.clone()))
-            .or_insert(0);
-        *count += 1;
-        let is_routine = matches!(
-            event.kind,
-            WindowStarted | FaultCommanded | FaultEffective | FaultCleared | Alert
-        );
-        !is_routine || *count <= ROUTINE_EVENTS_SHOWN
-    });
-    events.truncate(EVENTS_SHOWN);
-    events
 }

@@ -28,6 +28,17 @@ fn many_cells_are_spread_over_figures_that_fit_on_a_page() {
         let height = svg.split("height=\"").nth(1).unwrap();
         let height: f64 = height.split('"').next().unwrap().parse().unwrap();
         assert!(height <= MAX_FIGURE_HEIGHT, "{name}: {height}");
+        let numbers = |attribute| {
+            svg.split(attribute)
+                .skip(1)
+                .map(|rest| rest.split('"').next().unwrap().parse::<f64>().unwrap())
+        };
+        // A pixel is three quarters of a point, and a page is seven inches wide.
+        assert!(
+            numbers(" width=\"").all(|width| width <= 7.0 * 96.0)
+                && numbers("font-size=\"").all(|size| size * 0.75 >= 7.0),
+            "{name}"
+        );
         if name.starts_with("throughput") {
             counts[0] += 1;
             bars.push_str(&svg);
@@ -39,8 +50,9 @@ fn many_cells_are_spread_over_figures_that_fit_on_a_page() {
     assert_eq!(bars.matches("×)</text>").count(), 110);
 
     let page = fs::read_to_string(drawn.html).unwrap();
-    // Six figures of small multiples, six of throughput, eight of fourteen of latency, two with the curves of ten pairs, and a hundred timelines.
-    assert_eq!(page.matches("<svg").count(), 6 + 6 + 8 + 2 + 100);
+    // Three sweeps, six figures of small multiples, six of throughput, eight of fourteen of latency,
+    // two with the curves of ten pairs, and a hundred timelines.
+    assert_eq!(page.matches("<svg").count(), 3 + 6 + 6 + 8 + 2 + 100);
     assert!(page.contains("6 more figures, as files") && page.contains("10 more trials, as files"));
     assert!(page.contains("Cells 1 to 19 of 110."));
 }

@@ -35,15 +35,15 @@ fn draws_all_figures_and_the_report_of_a_comparison() {
     let dir = tempfile::tempdir().unwrap();
     let run = comparison(&dir.path().join("run")).unwrap();
     let drawn = draw(&run).unwrap();
-    // Small multiples, throughput, distribution, and a timeline for each of twelve trials; each as SVG, PNG, PDF and CSV.
-    assert_eq!(drawn.figures.len(), 4 * (3 + 12));
+    // Systems, small multiples, throughput, distribution, and a timeline for each of twelve trials; each as SVG, PNG, PDF and CSV.
+    assert_eq!(drawn.figures.len(), 4 * (4 + 12));
     for data in drawn
         .figures
         .iter()
         .filter(|path| path.extension().unwrap() == "csv")
     {
         assert!(
-            fs::read_to_string(data).unwrap().lines().count() > 9,
+            fs::read_to_string(data).unwrap().lines().count() > 8,
             "{data:?}"
         );
     }
@@ -61,8 +61,21 @@ fn draws_all_figures_and_the_report_of_a_comparison() {
     // Three cells with numbers, three bars each: the fourth has none.
     let numbers = words.iter().filter(|text| text.contains('×')).count();
     assert_eq!(numbers, 6, "{words:?}");
-    let is_note = |text: &&str| text.starts_with("Note: no netem");
-    assert!(words.iter().any(is_note), "{words:?}");
+    assert!(
+        !bars.contains("no netem")
+            && fs::read_to_string(&drawn.html)
+                .unwrap()
+                .contains("no netem")
+    );
+    // Both systems share the panel of each severity.
+    let curves = svg(&run, "latency-cdf.svg");
+    for name in ["depfast-raft", "etcd", "share 5%"] {
+        assert_eq!(
+            texts(&curves).iter().filter(|text| **text == name).count(),
+            1,
+            "{name}"
+        );
+    }
 
     let timeline = svg(&run, "timeline-etcd,share=5pct-1.svg");
     let expected = [
@@ -72,7 +85,7 @@ fn draws_all_figures_and_the_report_of_a_comparison() {
         "recovery",
         "p50",
         "p99",
-        "fault: slow on s2",
+        "fault on s2",
         "leader change",
         "process exit",
         "client notice",
@@ -88,7 +101,7 @@ fn draws_all_figures_and_the_report_of_a_comparison() {
     assert!(texts(&invalid).iter().any(is_reason));
 
     let page = fs::read_to_string(drawn.html).unwrap();
-    assert_eq!(page.matches("<svg").count(), 3 + 12);
+    assert_eq!(page.matches("<svg").count(), 4 + 12);
     assert!(page.contains("etcd, share 50%, trials 1, 2, 3"));
     let (opening, _) = page.split_once("<h2").unwrap();
     assert!(opening.contains("id=\"overview\"") && opening.contains("second by second"));

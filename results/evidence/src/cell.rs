@@ -2,13 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use records::InvalidCause;
 use records::{HistoryVerdict, Ops, Parameters, TrialSetup};
 use vocab::ids::{CellId, Phase};
 use vocab::numbers::MedianRange;
 
 use crate::crashes::Crashes;
 use crate::locality::HealthyNodes;
+use crate::metric::Metric;
 use crate::paired::PairedRatios;
+use crate::paired::side_of;
 use crate::ratio::Looks;
 use crate::summary::{PhaseSummary, Quantiles, SteadyTail};
 use crate::trial::TrialAnalysis;
@@ -142,6 +145,34 @@ impl CellEvidence {
     pub fn compared(&self, phase: Phase) -> Option<&CellPhase> {
         let mut all = self.compared.iter().chain(&self.phases);
         all.find(|summary| summary.phase == phase && summary.ops == Ops::All)
+    }
+
+    /// Returns the value of any metric on one side of [`CellEvidence::comparison`].
+    pub fn compared_value(&self, metric: &Metric, ops: Ops, phase: Phase) -> Option<f64> {
+        if metric.is_always_absolute() {
+            return Some(
+                self.comparison(phase)
+                    .absolute()
+                    .ratio(metric, ops)?
+                    .estimate,
+            );
+        }
+        let values = self.valid_trials().filter_map(|trial| {
+            match (metric, side_of(phase).filter(|_| trial.windows.is_some())) {
+                (Metric::Percentile(_), Some(side)) => {
+                    trial.log.value(&trial.log.reading(metric, ops)?, side)
+                }
+                _ => trial.compared(phase, ops)?.value(metric),
+            }
+        });
+        Some(MedianRange::of(values)?.median)
+    }
+
+    /// Whether the cell was not measured, because the cluster lacks its program or cannot inject its fault.
+    pub fn is_skipped(&self) -> bool {
+        self.trials
+            .iter()
+            .all(|trial| trial.record.invalid_cause() == Some(InvalidCause::Impossible))
     }
 
     /// A whole phase over all valid trials, all operations together.

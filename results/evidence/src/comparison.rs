@@ -10,6 +10,7 @@
 //! | a candidate and its reference | the mean ratio of those trials, which were run as pairs to find small differences |
 //! | two runs | Welch's interval |
 
+mod absolute;
 mod selection;
 
 pub use selection::Selection;
@@ -23,6 +24,7 @@ use crate::cell::CellEvidence;
 use crate::crashes::Crashes;
 use crate::failures::{FailureCount, Failures};
 use crate::metric::Metric;
+use crate::paired::Reading;
 use crate::paired::{Outlasting, PairedRatios};
 use crate::ratio::{Looks, Ratio, TrialPair, Weakness};
 use crate::steadiness::{FURTHER_RISE, systematic};
@@ -35,6 +37,8 @@ use crate::trial::TrialAnalysis;
 pub struct Comparison<'a> {
     subject: Selection<'a>,
     reference: Selection<'a>,
+    /// Whether the subject's own values take the place of its ratios.
+    is_absolute: bool,
 }
 
 impl<'a> Comparison<'a> {
@@ -43,13 +47,34 @@ impl<'a> Comparison<'a> {
 
     /// Compares two selections.
     pub fn of(subject: Selection<'a>, reference: Selection<'a>) -> Comparison<'a> {
-        Comparison { subject, reference }
+        Comparison {
+            subject,
+            reference,
+            is_absolute: false,
+        }
+    }
+
+    /// Returns a comparison whose ratios are the values of the subject, in the unit of each metric.
+    #[must_use]
+    pub fn absolute(self) -> Comparison<'a> {
+        Comparison {
+            is_absolute: true,
+            ..self
+        }
+    }
+
+    /// Whether [`Comparison::ratio`] returns absolute values.
+    pub fn is_absolute(self) -> bool {
+        self.is_absolute
     }
 
     /// Returns the ratio of the subject to the reference. For [`Metric::Errors`], it is the subject's share of failed requests.
     pub fn ratio(self, metric: &Metric, ops: Ops) -> Option<Ratio> {
-        if let Some(windows) = self.windows() {
-            return windows.reading(metric, ops)?.ratio;
+        if self.is_absolute && *metric != Metric::Errors {
+            return self.level(metric, ops);
+        }
+        if self.windows().is_some() {
+            return self.reading(metric, ops)?.ratio;
         }
         let sides = [self.subject, self.reference];
         let ratio = match (sides.map(|side| side.stored(metric, ops)), self.own_cell()) {
@@ -145,7 +170,20 @@ impl<'a> Comparison<'a> {
 
     /// Returns the reason why paired windows may misrepresent a lasting fault, if there is one.
     pub fn doubt(self, metric: &Metric, ops: Ops) -> Option<Outlasting> {
-        self.windows()?.reading(metric, ops)?.choice.outlasted
+        self.reading(metric, ops)?.choice.outlasted
+    }
+
+    fn reading(self, metric: &Metric, ops: Ops) -> Option<Reading> {
+        let known = self.windows()?.reading(metric, ops);
+        if !matches!(metric, Metric::Percentile(_)) {
+            return known.cloned();
+        }
+        let each = Vec::from_iter(
+            self.own_cell()?
+                .valid_trials()
+                .filter_map(|trial| trial.log.reading(metric, ops)),
+        );
+        Reading::over_trials(&Vec::from_iter(&each))
     }
 
     /// The cell, if it is compared with its own baseline.

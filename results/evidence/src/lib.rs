@@ -40,6 +40,7 @@ mod failures;
 mod fault_activity;
 mod interference;
 mod locality;
+mod longest_outage;
 mod lost_time;
 mod metric;
 mod operation;

@@ -41,10 +41,17 @@ pub enum Metric {
     Errors,
     /// The mean duration of the waits that the members traced under this label, over a whole trial.
     Trace(String),
+    /// A percentile other than p50 and p99, in thousandths of a percent.
+    Percentile(u32),
+    /// The longest time in which no request of some kind succeeded, in milliseconds. Bounds apply to the time itself.
+    Outage,
 }
 
-/// The names of the metrics in [`Metric::named`], in order, followed by the pattern for traces.
-const NAMES: [&str; 9] = [
+/// The steps of [`Metric::Percentile`] in one percent.
+const PERCENTILE_STEPS: f64 = 1000.0;
+
+/// The names of the metrics in [`Metric::named`], in order, followed by examples of the others.
+const NAMES: [&str; 12] = [
     "throughput",
     "mean",
     "p50",
@@ -53,6 +60,9 @@ const NAMES: [&str; 9] = [
     "p99-p95",
     "p99-time-weighted",
     "errors",
+    "outage",
+    "p95",
+    "p99.9",
     "trace.LABEL",
 ];
 
@@ -68,8 +78,8 @@ impl Metric {
         Metric::P99TimeWeighted,
     ];
 
-    /// The metrics that are available for a window, which may be shorter than a second.
-    pub const OF_WINDOWS: [Metric; 5] = [
+    /// The metrics that are read from all windows in advance. Other percentiles are read on demand.
+    pub(crate) const OF_WINDOWS: [Metric; 5] = [
         Metric::Throughput,
         Metric::Mean,
         Metric::P50,
@@ -84,8 +94,44 @@ impl Metric {
     fn named() -> impl Iterator<Item = (Metric, &'static str)> {
         Metric::OF_PHASES
             .into_iter()
-            .chain([Metric::Errors])
+            .chain([Metric::Errors, Metric::Outage])
             .zip(NAMES)
+    }
+
+    /// Parses a name such as `p99.9`.
+    fn percentile(name: &str) -> Option<Metric> {
+        let percent: f64 = name.strip_prefix('p')?.parse().ok()?;
+        match (percent * PERCENTILE_STEPS).round() as u32 {
+            50_000 => Some(Metric::P50),
+            99_000 => Some(Metric::P99),
+            steps @ 1..100_000 => Some(Metric::Percentile(steps)),
+            _ => None,
+        }
+    }
+
+    /// For a percentile, returns the share of the requests that are at most as slow.
+    pub fn quantile(&self) -> Option<f64> {
+        match self {
+            Metric::P50 => Some(0.5),
+            Metric::P99 => Some(0.99),
+            Metric::Percentile(steps) => Some(f64::from(*steps) / PERCENTILE_STEPS / 100.0),
+            _ => None,
+        }
+    }
+
+    /// Whether this is a percentile above the median, which a few stalls can determine.
+    pub(crate) fn is_tail(&self) -> bool {
+        self.quantile().is_some_and(|share| share > 0.5)
+    }
+
+    /// Whether the metric is available for each kind of operation, and for a window that is shorter than a second.
+    pub fn suits_windows(&self) -> bool {
+        Metric::OF_WINDOWS.contains(self) || self.quantile().is_some()
+    }
+
+    /// Whether the metric is usually zero without a fault, so that it has no meaningful ratio.
+    pub fn is_always_absolute(&self) -> bool {
+        matches!(self, Metric::Errors | Metric::Outage)
     }
 
     /// The worse of two values.
@@ -123,7 +169,8 @@ impl Metric {
     /// Returns the name for use in a sentence, such as `throughput` or `mean latency`.
     pub fn in_words(&self) -> String {
         match self {
-            Metric::Throughput | Metric::P99 => self.to_string(),
+            Metric::Throughput | Metric::P99 | Metric::Percentile(_) => self.to_string(),
+            Metric::Outage => "longest outage".to_owned(),
             Metric::Mean => "mean latency".to_owned(),
             Metric::P50 => "median latency".to_owned(),
             Metric::P99Median => "p99 of a typical second".to_owned(),
@@ -139,6 +186,7 @@ impl Metric {
         match self {
             Metric::Throughput => "throughput (operations/s)".to_owned(),
             Metric::Trace(label) => format!("{label} (ms)"),
+            Metric::Outage => "longest outage (ms)".to_owned(),
             latency => format!("{latency} latency (ms)"),
         }
     }
@@ -149,6 +197,7 @@ impl Metric {
             Metric::Throughput => format!("{}/s", thousands(value)),
             Metric::Errors if value == 0.0 => "0 %".to_owned(),
             Metric::Errors => format!("{} %", significant(100.0 * value.min(1.0))),
+            Metric::Outage if value.is_finite() => format!("{:.2} s", value / 1e3),
             _ if value.is_infinite() => "not served".to_owned(),
             _ if value < 1.0 => format!("{} µs", significant(value * 1e3)),
             _ => format!("{} ms", significant(value)),
@@ -161,9 +210,12 @@ impl fmt::Display for Metric {
         if let Metric::Trace(label) = self {
             return write!(f, "trace.{label}");
         }
+        if let Metric::Percentile(steps) = self {
+            return f.pad(&format!("p{}", f64::from(*steps) / PERCENTILE_STEPS));
+        }
         let (_, name) = Metric::named()
             .find(|(metric, _)| metric == self)
-            .expect("all but traces have names");
+            .expect("the other metrics have names");
         f.pad(name)
     }
 }
@@ -177,6 +229,7 @@ impl FromStr for Metric {
         }
         Metric::named()
             .find_map(|(metric, name)| (name == text).then_some(metric))
+            .or_else(|| Metric::percentile(text))
             .ok_or_else(|| format!("`{text}` is not a metric, expected {}", NAMES.join(", ")))
     }
 }
@@ -210,7 +263,12 @@ impl JsonSchema for Metric {
             "type": "string",
             "pattern": "^trace\\.",
         });
-        let all: Vec<Schema> = named.chain([traced]).collect();
+        let percentile = json_schema!({
+            "description": "Any other percentile of the latency, such as `p95` or `p99.9`.",
+            "type": "string",
+            "pattern": "^p(?!50$|99$)[0-9.]+$",
+        });
+        let all: Vec<Schema> = named.chain([percentile, traced]).collect();
         json_schema!({"description": "What is measured.", "oneOf": all})
     }
 }

@@ -4,10 +4,11 @@
 //! - `sample` and `pool` compute a metric from pooled requests, and `ratios` compares the two sides of the pairs;
 //! - `parts` selects the requests of the baseline, the short windows, the holds and the rests;
 //! - `agreement` compares the short windows with the baseline, the holds and the rests;
-//! - `reading` joins all of that into the ratio by which bounds are judged.
+//! - `reading` joins all of that into the ratio by which bounds are judged, and `level` gives the absolute value.
 
 mod agreement;
 mod failures;
+mod level;
 mod log;
 mod outlasting;
 mod parts;
@@ -100,12 +101,12 @@ impl PairedRatios {
             .filter(move |reading| reading.metric == *metric)
     }
 
-    /// The reading of one of [`Metric::OF_WINDOWS`] for these operations.
+    /// The reading of a standard metric for these operations.
     pub fn reading(&self, metric: &Metric, ops: Ops) -> Option<&Reading> {
         self.readings(metric).find(|reading| reading.ops == ops)
     }
 
-    /// The ratio of one of [`Metric::OF_WINDOWS`] for all operations together.
+    /// The ratio of a standard metric for all operations together.
     pub fn ratio(&self, metric: &Metric) -> Option<Ratio> {
         self.reading(metric, Ops::All)?.ratio
     }

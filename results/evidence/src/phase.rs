@@ -1,6 +1,7 @@
 //! Summarises the phases of a trial.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use records::{ErrorKind, IntervalRow, Latency, Ops};
 use vocab::ids::Phase;
@@ -79,6 +80,7 @@ pub(crate) fn summarise(trial: &TrialData) -> Vec<PhaseSummary> {
                     .map(|quantiles| quantiles.max)
                     .or_else(|| longest(rows())),
                 of_all,
+                distribution: Arc::new((&latency).into()),
                 tail,
                 downtime: downtime.total.into(),
                 downtime_at_end: downtime.at_end.into(),
@@ -136,6 +138,7 @@ pub(crate) fn compared(trial: &TrialData, phases: &[PhaseSummary]) -> Vec<PhaseS
         };
         if let Some(requests) = requests {
             summary.not_served = requests.not_served;
+            summary.distribution = Arc::new((&requests.served).into());
             // The fault phase keeps all its failures, in whichever window they happened.
             if whole.phase == Phase::Baseline {
                 (summary.errors, summary.dropped, summary.tail) = (requests.failed, None, None);

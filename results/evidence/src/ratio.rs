@@ -13,7 +13,7 @@ pub use looks::Looks;
 pub(crate) use noise::{MIN_REPORTED_SHARE, heavier_by, max_noise_harm};
 pub(crate) use pairs::{Average, Pair};
 pub use reservation::{Reservation, Weakness};
-pub(crate) use tail::has_tail;
+
 pub(crate) use {
     few::{allowance, widen_for_small_sample},
     trials::{TrialPair, rank},
@@ -22,6 +22,7 @@ pub(crate) use {
 /// A measured ratio, such as that of a phase to its baseline, and its uncertainty.
 ///
 /// `docs/method/statistics.md` explains the methods.
+/// An absolute value is treated as the ratio to one unit of its metric.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Ratio {
     /// The median ratio of trials, or the ratio of the pooled requests of windows. A latency ratio is infinite if too
@@ -41,8 +42,8 @@ pub struct Ratio {
     pub unbiased: Option<(f64, f64)>,
     /// A worse ratio that the interval excludes, but that the evidence is too weak to rule out.
     pub reservation: Option<Reservation>,
-    /// For a p99, the numbers of requests behind the measured value and behind its reference.
-    pub tail_requests: Option<[u64; 2]>,
+    /// For a high percentile, the numbers of requests behind the value and behind its reference, and the number that each needs.
+    pub tail_requests: Option<([u64; 2], u64)>,
 }
 
 impl Ratio {
@@ -80,12 +81,35 @@ impl Ratio {
         effort.is_finite().then_some(effort)
     }
 
-    /// Formats a share of requests and its interval: `1.20 % [0.800 %, 1.70 %]`.
-    pub fn show_share(self) -> String {
-        let show = |share| Metric::Errors.show(share);
-        match self.interval.filter(|(_, high)| *high > 0.0) {
-            Some((low, high)) => format!("{} [{}, {}]", show(self.estimate), show(low), show(high)),
-            None => show(self.estimate),
+    /// Multiplies all values by a positive factor.
+    pub(crate) fn scaled(self, factor: f64) -> Ratio {
+        let scale = |(low, high): (f64, f64)| (low * factor, high * factor);
+        Ratio {
+            estimate: self.estimate * factor,
+            interval: self.interval.map(scale),
+            range: scale(self.range),
+            unbiased: self.unbiased.map(scale),
+            ..self
+        }
+    }
+
+    /// Formats an absolute value of a metric and its interval: `1.20 % [0.800 %, 1.70 %]`.
+    pub fn show_as(self, metric: &Metric) -> String {
+        let end = |value: f64| {
+            if value.is_finite() || *metric == Metric::Errors {
+                metric.show(value)
+            } else {
+                "∞".to_owned()
+            }
+        };
+        let value = metric.show(self.estimate);
+        match self
+            .interval
+            .filter(|(low, high)| *high > 0.0 && low.is_finite())
+        {
+            Some((low, f64::INFINITY)) if low == self.estimate => format!("at least {value}"),
+            Some((low, high)) => format!("{value} [{}, {}]", end(low), end(high)),
+            None => value,
         }
     }
 

@@ -13,8 +13,6 @@ use vocab::ids::{CellId, Phase};
 
 use crate::crashes::Crashes;
 use crate::failures::FailureCount;
-use crate::metric::Metric;
-use crate::ratio::has_tail;
 
 pub use prediction::tolerated_harm;
 pub(crate) use samples::stored;
@@ -81,7 +79,7 @@ impl CellMetrics {
 
     /// Whether a metric rests on too few requests for any bound on it to be decided.
     pub fn lacks_requests(&self, metric: &MetricSamples) -> bool {
-        metric.of == Metric::P99 && !has_tail(self.requests(metric))
+        self.requests(metric) < metric.of.min_requests()
     }
 
     /// Adds the overall ratio of paired windows to data from earlier versions, which stored each pair as if it were a trial.

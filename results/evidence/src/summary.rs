@@ -5,6 +5,9 @@ mod tail;
 pub use tail::SteadyTail;
 pub(crate) use tail::TailBuilder;
 
+use std::sync::Arc;
+
+use records::SparseLatency;
 use records::{Latency, Ops};
 use vocab::ids::Phase;
 use vocab::numbers::MedianRange;
@@ -106,6 +109,8 @@ pub struct PhaseSummary {
     pub max: Option<f64>,
     /// The latencies of all requests. A quantile is infinite if it falls on a request that was not served.
     pub of_all: Option<Quantiles>,
+    /// The latencies of successful operations, from which further percentiles are read.
+    pub distribution: Arc<SparseLatency>,
     /// The tail latencies that weight each second equally. They are set only for all operations together.
     pub tail: Option<SteadyTail>,
     /// How long no client was served, in pauses that are too long to be chance.
@@ -139,7 +144,14 @@ impl PhaseSummary {
             Metric::P99Median => Some(self.tail?.median),
             Metric::P99P95 => Some(self.tail?.p95),
             Metric::P99TimeWeighted => Some(self.tail?.time_weighted),
-            Metric::Errors | Metric::Trace(_) => None,
+            Metric::Percentile(_) => {
+                let mut served = Latency::new();
+                self.distribution.add_to(&mut served);
+                self.of_all
+                    .and(metric.quantile())
+                    .map(|share| Quantiles::one(&served, self.not_served, share))
+            }
+            Metric::Errors | Metric::Outage | Metric::Trace(_) => None,
         }
     }
 }

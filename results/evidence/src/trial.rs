@@ -1,4 +1,5 @@
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use records::{Environment, Ops, TrialRecord, Validity, WaitGraph};
 use vocab::ids::Phase;
@@ -9,6 +10,8 @@ use crate::effects::Effects;
 use crate::failures::FailureCount;
 use crate::interference::Interference;
 use crate::locality::Locality;
+use crate::longest_outage::LongestOutage;
+use crate::paired::WindowLog;
 use crate::paired::{Reading, WindowChoice, WindowPair};
 use crate::phase::{compared, summarise};
 use crate::resource_loss::ResourceLoss;
@@ -34,6 +37,10 @@ pub struct TrialAnalysis {
     pub pairs: Vec<WindowPair>,
     /// The result of the windows for each metric.
     pub readings: Vec<Reading>,
+    /// The windows with their requests, from which absolute values and further percentiles are read.
+    pub log: Arc<WindowLog>,
+    /// The longest outage of each phase.
+    pub(crate) outages: BTreeMap<Phase, LongestOutage>,
     /// The results of a fault that is applied to each follower in turn, the worst first.
     pub turns: Vec<Turn>,
     /// The effects of the fault on the service.
@@ -72,6 +79,8 @@ impl TrialAnalysis {
             windows: trial.windows,
             pairs: trial.pairs.clone(),
             readings: trial.readings.clone(),
+            log: Arc::new(trial.log.clone()),
+            outages: LongestOutage::by_phase(trial),
             turns: trial.turns.clone(),
             cpu: BaselineCpu::of(trial),
             losses: ResourceLoss::all(&trial.probes),

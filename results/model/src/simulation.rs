@@ -139,6 +139,11 @@ impl Simulation {
     /// The true ratio of a hold, for all operations together and for each kind. The noise of a machine is part of its tail
     /// latency, so the ratio with the noise and that without it both count as true. The lower one comes first.
     pub fn truth(&mut self, metric: &Metric) -> Vec<(Ops, [f64; 2])> {
+        self.truth_of(metric, false)
+    }
+
+    /// Like [`Simulation::truth`], but if the metric `is_absolute`, returns its average value on this machine.
+    pub fn truth_of(&mut self, metric: &Metric, is_absolute: bool) -> Vec<(Ops, [f64; 2])> {
         // Both sides get the same random numbers, and so many requests that chance hardly moves their metrics.
         let seed = self.random.random();
         let store = Store {
@@ -147,20 +152,29 @@ impl Simulation {
             start: Start::Steady,
             ..self.store.clone()
         };
-        let noisy = matches!(metric, Metric::P50 | Metric::P99).then_some(&self.speeds[..]);
-        let holds = Vec::from_iter(noisy.into_iter().chain([&[1.0][..]]).map(|speeds| {
-            [true, false].map(|faulty| {
-                let (mut running, random) = (Running::default(), &mut StdRng::seed_from_u64(seed));
-                let ticks = 0..Simulation::HOLD.div_duration_f64(store.tick) as usize;
-                Vec::from_iter(ticks.flat_map(|tick| {
-                    running.tick(&store, faulty, speeds[tick * 37 % speeds.len()], random)
-                }))
-            })
-        }));
+        let noisy = (is_absolute || metric.quantile().is_some()).then_some(&self.speeds[..]);
+        let holds = Vec::from_iter(
+            noisy
+                .into_iter()
+                .chain((!is_absolute).then_some(&[1.0][..]))
+                .map(|speeds| {
+                    [true, false].map(|faulty| {
+                        let (mut running, random) =
+                            (Running::default(), &mut StdRng::seed_from_u64(seed));
+                        let ticks = 0..Simulation::HOLD.div_duration_f64(store.tick) as usize;
+                        Vec::from_iter(ticks.flat_map(|tick| {
+                            running.tick(&store, faulty, speeds[tick * 37 % speeds.len()], random)
+                        }))
+                    })
+                }),
+        );
         let kinds = store.mix.iter().map(|(op, ..)| Ops::Only(*op));
         Vec::from_iter([Ops::All].into_iter().chain(kinds).map(|ops| {
             let ratios = holds.iter().map(|[held, free]| match metric {
-                Metric::Errors => plain_value(held, metric, ops),
+                Metric::Throughput if is_absolute => {
+                    plain_value(held, metric, Ops::All) * self.store.rate / store.rate
+                }
+                _ if is_absolute || *metric == Metric::Errors => plain_value(held, metric, ops),
                 _ => plain_value(held, metric, ops) / plain_value(free, metric, ops),
             });
             let ratios = MedianRange::of(ratios).unwrap();

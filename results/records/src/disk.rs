@@ -3,6 +3,7 @@
 mod atomic_file;
 mod latency_log;
 mod line_file;
+mod logs;
 mod row_file;
 mod rows;
 mod run_dir;
@@ -11,6 +12,7 @@ mod trial_dir;
 mod trial_writer;
 
 pub use atomic_file::replace_file;
+pub use logs::LogLine;
 pub use run_dir::RunDir;
 pub use trial_dir::TrialDir;
 pub use trial_writer::TrialWriter;

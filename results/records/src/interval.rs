@@ -162,12 +162,15 @@ pub struct Interval<L = Latency> {
     pub dropped: u64,
     /// The latencies of successful operations. An open loop measures them from the intended start time.
     pub latency: L,
-    /// The summary latencies, if there is no distribution.
+    /// The summary latencies, if there is no distribution. A row that was read from a file always has the maximum.
     #[serde(default)]
     pub figures: LatencyFigures,
     /// The shortest time from sending an operation to its success, in milliseconds. It excludes any wait for a free client.
     #[serde(default)]
     pub fastest_ms: Option<f64>,
+    /// When the first and the last successful operation ended, which shows the exact length of an outage.
+    #[serde(default)]
+    pub answered: Option<(TrialTime, TrialTime)>,
 }
 
 /// An interval read from `intervals.csv`: its latencies are in `latency.hlog`.
@@ -189,7 +192,14 @@ impl Interval {
             latency: Latency::new(),
             figures: LatencyFigures::default(),
             fastest_ms: None,
+            answered: None,
         }
+    }
+
+    /// Notes that an operation succeeded at this time.
+    pub fn note_answer(&mut self, at: TrialTime) {
+        let (first, last) = self.answered.unwrap_or((at, at));
+        self.answered = Some((first.min(at), last.max(at)));
     }
 
     /// Adds the results of other clients for the same period.
@@ -202,6 +212,10 @@ impl Interval {
         }
         self.failures = self.failures.max(other.failures);
         self.latency.merge(&other.latency);
+        if let Some((first, last)) = other.answered {
+            self.note_answer(first);
+            self.note_answer(last);
+        }
         self.fastest_ms = self
             .fastest_ms
             .into_iter()

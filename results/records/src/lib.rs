@@ -22,8 +22,8 @@ mod window;
 
 pub use canary::CanaryReading;
 pub use disk::{
-    RunDir, TrialDir, TrialWriter, read_json, replace_file, subdirectories, write_atomically,
-    write_json,
+    LogLine, RunDir, TrialDir, TrialWriter, read_json, replace_file, subdirectories,
+    write_atomically, write_json,
 };
 pub use environment::{Environment, Machine, NodeClock, NodeEnvironment, ProgramVersion};
 pub use error::ResultsError;

@@ -44,6 +44,10 @@ pub struct Activity {
     /// The member's log lines that are unlike any earlier line since the load started.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub new_log_lines: Vec<String>,
+    /// The lengths of standard output and standard error whenever they had changed, each with the nanoseconds since the period began.
+    /// The results keep these times beside the logs instead.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub log_lengths: Vec<(u64, [u64; 2])>,
 }
 
 /// The number of samples in which at least one thread was in each state.

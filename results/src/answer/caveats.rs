@@ -17,6 +17,8 @@ const MAX_TOPICS: usize = 3;
 pub struct Caveats {
     /// A short line that lists the topics.
     pub line: String,
+    /// The topics alone.
+    pub(super) topics: String,
     /// The full text of each caveat.
     pub details: Vec<String>,
 }
@@ -47,6 +49,7 @@ impl Caveats {
         };
         named.truncate(MAX_TOPICS);
         (!details.is_empty()).then(|| Caveats {
+            topics: format!("{}{more}", named.join("; ")),
             line: format!("Caveats: {}{more}.", named.join("; ")),
             details,
         })

@@ -30,12 +30,22 @@ pub(super) struct Finding {
 }
 
 impl Finding {
-    /// Returns an opening for another sentence about this cell, such as `For etcd with one follower at 5 % of its CPU`.
-    pub(super) fn situation(&self) -> String {
-        if self.name.is_empty() {
-            self.condition.clone()
-        } else {
-            format!("For {} {}", self.name, self.condition.replacen('W', "w", 1))
+    /// Opens a sentence about this cell with words such as `For etcd with one follower at 5 % of its CPU`.
+    pub(super) fn situate(&self, claim: &str) -> String {
+        match (self.name.as_str(), self.condition.as_str()) {
+            ("", "") => claim.to_owned(),
+            ("", condition) => format!("{condition}, {claim}"),
+            (name, "") => format!("For {name}, {claim}"),
+            (name, condition) => format!("For {name} {}, {claim}", condition.replacen('W', "w", 1)),
+        }
+    }
+
+    /// Returns a copy with another name, and without the condition.
+    pub(super) fn named(&self, name: &str) -> Finding {
+        Finding {
+            name: name.to_owned(),
+            condition: String::new(),
+            ..self.clone()
         }
     }
 
@@ -289,7 +299,7 @@ fn changes(cell: &CellAnalysis, phase: Phase) -> String {
     )
 }
 
-fn change(ratio: Ratio) -> Option<Change> {
+pub(super) fn change(ratio: Ratio) -> Option<Change> {
     clear_case(ratio).or(Some(Change::of(ratio.estimate, ratio.interval?)))
 }
 
@@ -302,7 +312,7 @@ fn clear_case(ratio: Ratio) -> Option<Change> {
 }
 
 /// Readers take "did not clearly change" for good news, so it is not said of an estimate that is this factor away from 1.
-const SHARP_CHANGE_FACTOR: f64 = 2.0;
+pub(super) const SHARP_CHANGE_FACTOR: f64 = 2.0;
 
 fn with_numbers(ratio: Ratio) -> String {
     let value = number(ratio.estimate);
@@ -344,6 +354,46 @@ pub(super) fn biased(cell: &CellAnalysis) -> Option<String> {
 }
 
 /// Returns a short sentence for each other notable event.
+pub(super) fn events(cell: &CellAnalysis) -> Vec<String> {
+    let mut remarks = Vec::new();
+    let changed = cell
+        .valid_trials()
+        .filter(|trial| trial.effects.leader_changes > 0);
+    remarks.extend(in_trials("the leader changed", changed.count(), cell));
+    remarks.extend(recovery(cell));
+    remarks
+}
+
+/// Returns the sentences without which the numbers would be misread.
+pub(super) fn warnings(cell: &CellAnalysis) -> Vec<String> {
+    let doubt = [Metric::Throughput, Metric::P50]
+        .iter()
+        .find_map(|metric| cell.comparison(Phase::Fault).doubt(metric, Ops::All));
+    let doubt = doubt
+        .filter(|_| is_vague(cell))
+        .map(|why| format!("the lasting effect is uncertain, because {why}"));
+    cell.not_local()
+        .into_iter()
+        .chain(
+            [
+                unused_members(cell),
+                biased(cell),
+                poor_baseline(cell),
+                doubt,
+            ]
+            .into_iter()
+            .flatten(),
+        )
+        .collect()
+}
+
+/// Whether the interval of the throughput is so wide that it could hide a noticeable loss.
+pub(super) fn is_vague(cell: &CellAnalysis) -> bool {
+    throughput(cell)
+        .and_then(|ratio| ratio.precision())
+        .is_some_and(|reach| reach > 1.0 - NOTICEABLE_SPEED)
+}
+
 fn remarks(cell: &CellAnalysis) -> Vec<String> {
     let mut remarks = outages(cell);
     let silent = cell
@@ -355,15 +405,18 @@ fn remarks(cell: &CellAnalysis) -> Vec<String> {
             "no request succeeded for up to {longest:.1} s of a trial"
         ));
     }
-    remarks.extend(hidden_median(cell));
-    remarks.extend(biased(cell));
-    remarks.extend(poor_baseline(cell));
-    remarks.extend(unserved(cell));
-    let changed = cell
-        .valid_trials()
-        .filter(|trial| trial.effects.leader_changes > 0);
-    remarks.extend(in_trials("the leader changed", changed.count(), cell));
-    remarks.extend(recovery(cell));
+
+    remarks.extend(
+        [
+            hidden_median(cell),
+            biased(cell),
+            poor_baseline(cell),
+            unserved(cell),
+        ]
+        .into_iter()
+        .flatten(),
+    );
+    remarks.extend(events(cell));
     if let Some(left_out @ 1..) = throughput(cell).map(|ratio| ratio.not_compared) {
         let noun = if cell.tolerance.is_some() {
             "pair"
@@ -519,6 +572,10 @@ pub(super) fn advice(cells: &[CellAnalysis]) -> Vec<String> {
         format!("The confidence interval is wider than the experiment asks for. Reaching that precision would take about {} more.", about(more))
     });
     without_interval(cells).into_iter().chain(longer).collect()
+}
+
+pub(super) fn lacks_interval(cell: &CellAnalysis) -> bool {
+    cell.crashes().is_none() && throughput(cell).is_some_and(|ratio| ratio.interval.is_none())
 }
 
 fn without_interval(cells: &[CellAnalysis]) -> Option<String> {

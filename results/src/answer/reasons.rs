@@ -1,7 +1,9 @@
 //! Why a run has passed, has failed or is undecided.
 
-use evidence::Metric;
+use std::time::Duration;
+
 use records::HistoryVerdict;
+use records::Ops;
 use sheet::about;
 use verdict::{
     AbsenceResult, Analysis, Assertion, BoundVerdict, CellAnalysis, Expectation, ExpectationResult,
@@ -15,6 +17,9 @@ use super::{candidates, counted, listed, sentence};
 
 /// Reasons beyond this number are counted instead of listed.
 const MAX_REASONS: usize = 3;
+
+/// A longer estimate of the missing time says only that the value lies near its bound.
+pub(super) const MAX_ADVISED_TIME: Duration = Duration::from_mins(30);
 
 /// A cell, with its name if the run has others.
 type Named<'a> = (&'a CellAnalysis, &'a String);
@@ -59,6 +64,24 @@ pub(super) fn of_run(
     reasons.iter().map(|words| sentence(words)).collect()
 }
 
+/// Like [`of_run`], for a reader who has the faults from the headline, and the skipped cells from a note of their own.
+pub(super) fn in_short(
+    analysis: &Analysis,
+    assertions: &[Assertion],
+    names: &[String],
+    findings: &[Finding],
+) -> Vec<String> {
+    let measured = findings
+        .iter()
+        .filter(|finding| !analysis.cells[finding.cell].is_skipped());
+    of_run(
+        analysis,
+        assertions,
+        names,
+        &Vec::from_iter(measured.map(|finding| finding.named(&names[finding.cell]))),
+    )
+}
+
 fn passed(analysis: &Analysis) -> String {
     let cells = || analysis.cells.iter();
     let trials = match cells().map(|cell| cell.trials.len()).sum() {
@@ -88,7 +111,7 @@ fn passed(analysis: &Analysis) -> String {
 }
 
 /// Groups the items by key, in order of first appearance.
-fn grouped<K: PartialEq, T>(all: impl Iterator<Item = (K, T)>) -> Vec<(K, Vec<T>)> {
+pub(super) fn grouped<K: PartialEq, T>(all: impl Iterator<Item = (K, T)>) -> Vec<(K, Vec<T>)> {
     let mut groups: Vec<(K, Vec<T>)> = Vec::new();
     for (key, item) in all {
         match groups.iter_mut().find(|(same, _)| *same == key) {
@@ -156,11 +179,7 @@ fn crashes(analysis: &Analysis, findings: &[Finding]) -> Vec<String> {
         } else {
             ", which violates all of its expectations"
         };
-        Some(format!(
-            "{}, the system {}{broken}",
-            finding.situation(),
-            cell.crashes()?
-        ))
+        Some(finding.situate(&format!("the system {}{broken}", cell.crashes()?)))
     });
     Vec::from_iter(all.next().map(|first| match all.count() {
         0 => first,
@@ -183,20 +202,7 @@ fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict
     });
     let reason = |(expectation, all): (&Expectation, Vec<(&ExpectationResult, &Finding)>)| {
         let (judged, finding) = all[0];
-        let article = if expectation.of == Metric::Errors {
-            "the "
-        } else {
-            ""
-        };
-        let what = format!(
-            "{article}{}{}",
-            expectation.of.in_words(),
-            judged.for_kind()
-        );
-        let what = match expectation.during {
-            Phase::Fault => what,
-            other => format!("{what} in the {other} phase"),
-        };
+        let what = subject(judged);
         let (bounds, found) = (bounds(expectation), found(judged));
         let claim = match verdict {
             BoundVerdict::Outside => {
@@ -212,15 +218,19 @@ fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict
         let longer = longer
             .filter(|_| verdict == BoundVerdict::Undecided && judged.reason.is_none())
             .map(|more| {
-                format!(
-                    ". Measuring for about {} more should decide it",
-                    about(more)
-                )
+                if more > MAX_ADVISED_TIME {
+                    ". The value is too close to its bound for the noise of this machine".to_owned()
+                } else {
+                    format!(
+                        ". Measuring for about {} more should decide it",
+                        about(more)
+                    )
+                }
             })
             .unwrap_or_default();
         format!(
-            "{}, {claim}{remark}{longer}{}",
-            finding.situation(),
+            "{}{remark}{longer}{}",
+            finding.situate(&claim),
             others(all.len() - 1, "cell")
         )
     };
@@ -245,35 +255,51 @@ fn absences(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict) ->
             _ => format!("it is undecided whether {expected}: {}", judged.found),
         };
         format!(
-            "{}, {claim}{}",
-            finding.situation(),
+            "{}{}",
+            finding.situate(&claim),
             others(all.len() - 1, "cell")
         )
     };
     grouped(judged).into_iter().map(reason).collect()
 }
 
-fn bounds(expectation: &Expectation) -> String {
-    match (expectation.at_least, expectation.at_most) {
-        (Some(least), Some(most)) => format!("{} to {} times normal", least.ratio(), most.value()),
-        (Some(least), None) => format!("at least {} times normal", least.ratio()),
-        (None, Some(Limit::Share(most))) => format!("at most {most}").replace('%', " %"),
-        (None, most) => format!(
-            "at most {} times normal",
-            most.map_or(f64::INFINITY, Limit::value)
-        ),
+pub(super) fn bounds(expectation: &Expectation) -> String {
+    let (show, base): (fn(Limit) -> String, _) = if expectation.is_absolute() {
+        (|limit| limit.to_string().replace('%', " %"), "")
+    } else {
+        (
+            |limit| ((limit.value() * 1e6).round() / 1e6).to_string(),
+            " times normal",
+        )
+    };
+    match (
+        expectation.at_least.map(show),
+        expectation.at_most.map(show),
+    ) {
+        (Some(least), Some(most)) => format!("{least} to {most}{base}"),
+        (Some(least), None) => format!("at least {least}{base}"),
+        (None, most) => format!("at most {}{base}", most.unwrap_or_default()),
     }
 }
 
-fn found(judged: &ExpectationResult) -> String {
+pub(super) fn found(judged: &ExpectationResult) -> String {
     let Some(ratio) = judged.ratio else {
         return "there was nothing to compare".to_owned();
     };
     let found = match spread(ratio) {
-        _ if judged.expectation.of == Metric::Errors => format!("it was {}", ratio.show_share()),
         _ if ratio.estimate.is_infinite() => "too many requests were not served".to_owned(),
+        _ if judged.expectation.is_absolute() => {
+            format!("it was {}", ratio.show_as(&judged.expectation.of))
+        }
         Some(spread) => format!("it was {} ({spread})", number(ratio.estimate)),
         None => format!("it was {} in a single trial", number(ratio.estimate)),
+    };
+    let found = match judged.missed_without_faults {
+        Some(value) => format!(
+            "{found}, and even without the fault it was no better than {}",
+            judged.expectation.of.show(value)
+        ),
+        None => found,
     };
     match ratio.not_compared {
         0 => found,
@@ -304,4 +330,27 @@ fn invalid_trials(cells: &[Named<'_>]) -> Vec<String> {
         }
     };
     grouped(invalid).into_iter().map(reason).collect()
+}
+
+/// Names what an expectation is about, such as `p99 for read requests in the recovery phase`.
+pub(super) fn subject(judged: &ExpectationResult) -> String {
+    let expectation = &judged.expectation;
+    let article = if expectation.of.is_always_absolute() {
+        "the "
+    } else {
+        ""
+    };
+    let what = format!(
+        "{article}{}{}",
+        expectation.of.in_words(),
+        if expectation.op == Some(Ops::All) {
+            " for all requests together".to_owned()
+        } else {
+            judged.for_kind()
+        }
+    );
+    match expectation.during {
+        Phase::Fault => what,
+        other => format!("{what} in the {other} phase"),
+    }
 }

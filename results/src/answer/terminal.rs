@@ -4,9 +4,6 @@ use verdict::BoundVerdict;
 
 use super::Answer;
 
-/// The columns and rows that a small terminal has above the lines that name the report.
-const SCREEN: (usize, usize) = (80, 21);
-
 impl Answer {
     /// Renders the intervals and ratios of the baseline, to follow the table of all phases. The text may be empty.
     pub fn baseline_table(&self, columns: Option<usize>) -> String {
@@ -20,7 +17,7 @@ impl Answer {
         })
     }
 
-    /// Renders the answer and the `table` of all phases, in an order that leaves the answer on the screen. Text is
+    /// Renders the full findings and the `table` of all phases, which `--verbose` prints before the digest. Text is
     /// wrapped to `columns`, which is `None` for a file or a pipe.
     pub fn for_terminal(&self, table: &str, columns: Option<usize>) -> String {
         let wrap = |text: &String| wrapped(text, columns.unwrap_or(usize::MAX));
@@ -51,23 +48,18 @@ impl Answer {
         if self.overview.is_some() && !self.compares {
             return format!("{table}\n{answer}");
         }
-        let text = format!("{answer}\n{table}");
-        let width = columns.unwrap_or(SCREEN.0).max(1);
-        let rows = text
-            .lines()
-            .map(|line| line.chars().count().div_ceil(width).max(1));
-        if rows.sum::<usize>() <= SCREEN.1 {
-            return text;
-        }
-        let gist =
-            wrap_all(&opening[..opening.len().min(1)]) + if self.compares { "" } else { &cells };
-        format!("{text}\nIn short:\n{}", with_verdict(gist))
+        format!("{answer}\n{table}")
     }
 }
 
 /// Breaks a paragraph between words, but not between a number and its per cent sign. Further lines are indented.
 pub(crate) fn wrapped(paragraph: &str, columns: usize) -> String {
     let indent = paragraph.len() - paragraph.trim_start_matches(' ').len();
+    hanging(&" ".repeat(indent), paragraph, indent + 2, columns)
+}
+
+/// Like [`wrapped`], but the first line begins with `label`, and the others with `indent` spaces.
+pub(super) fn hanging(label: &str, paragraph: &str, indent: usize, columns: usize) -> String {
     let mut words: Vec<String> = Vec::new();
     for word in paragraph.split_whitespace() {
         match words.last_mut().filter(|_| word.starts_with('%')) {
@@ -75,12 +67,12 @@ pub(crate) fn wrapped(paragraph: &str, columns: usize) -> String {
             None => words.push(word.to_owned()),
         }
     }
-    let mut text = " ".repeat(indent);
-    let mut used = indent;
+    let mut text = label.to_owned();
+    let mut used = label.len();
     for (place, word) in words.iter().enumerate() {
         let length = word.chars().count();
         if place > 0 && used + 1 + length > columns {
-            used = indent + 2;
+            used = indent;
             text.push('\n');
             text.push_str(&" ".repeat(used));
         } else if place > 0 {

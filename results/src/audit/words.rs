@@ -248,14 +248,14 @@ impl Audit {
         }))
     }
 
-    /// Renders the whole answer, wrapped to the width `columns`.
-    pub fn text(&self, columns: Option<usize>) -> String {
+    /// Renders the whole answer of the audit in `dir`, wrapped to the width `columns`.
+    pub fn text(&self, dir: &std::path::Path, columns: Option<usize>) -> String {
         let wrap = |text: &String| wrapped(text, columns.unwrap_or(usize::MAX));
         let findings = (1..).zip(self.groups()).map(|(number, group)| {
             wrap(&format!(
                 "{number}. {} See {}.",
                 group.text(),
-                group.0[0].1.file
+                dir.join(&group.0[0].1.file).display()
             ))
         });
         let mut parts = vec![

@@ -92,7 +92,7 @@ fn the_p99_of_a_rare_kind_is_undecided() {
     );
     assert_eq!(builds.outcome(), ComparisonOutcome::Undecided);
     assert!(
-        builds.sentence().contains("compares 150 requests"),
+        builds.sentence().contains("only 150 requests"),
         "{}",
         builds.sentence()
     );

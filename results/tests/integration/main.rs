@@ -10,6 +10,7 @@ mod estimates;
 mod files;
 mod hostile;
 mod interference;
+mod objectives;
 mod operations;
 mod served;
 mod statistics;

@@ -76,7 +76,7 @@ fn slow_writes_do_not_hide_behind_fast_reads() {
 #[test]
 fn a_baseline_with_few_requests_cannot_break_a_bound_on_p99() {
     for (baseline, verdict, found) in [
-        (122, "undecided", "a reference of 366"),
+        (122, "undecided", "only 366 requests"),
         (123, "BROKEN", "4.000x"),
     ] {
         let analysis = trials(|writes| match writes.phase {

@@ -177,7 +177,7 @@ fn trials_with_few_requests_cannot_keep_a_bound_on_p99() {
     let (analysis, verdict) = with(served(Fault, 122));
     assert_eq!(verdict, BoundVerdict::Undecided);
     let line = analysis.cells[0].expectations[0].to_string();
-    assert!(line.contains("compares 366 requests"), "{line}");
+    assert!(line.contains("only 366 requests"), "{line}");
     assert_eq!(with((Fault, 10, 10, 0)).1, BoundVerdict::Outside);
 }
 

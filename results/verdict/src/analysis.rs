@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use evidence::{LateService, Symptom, TrialAnalysis, TrialData};
 use records::{ResultsError, RunDir, Topic, TrialRecord};
 use vocab::ids::{CellId, Phase};
+use vocab::units::Span;
 
 use crate::candidate::CandidateComparison;
 use crate::cell::CellAnalysis;
@@ -35,6 +36,12 @@ pub struct Analysis {
     pub faults_name_nodes: BTreeSet<CellId>,
     /// Cells with the same number ran under the same conditions, and may be compared. A cell without one is not compared.
     pub conditions: BTreeMap<CellId, usize>,
+    /// The cells whose clients use all members, although they could be told to use only the leader.
+    pub spread_clients: BTreeSet<CellId>,
+    /// The longest delay that the faults of each cell add, if they add a fixed one.
+    pub delays: BTreeMap<CellId, Span>,
+    /// A sentence about the cluster and the load, if all cells share them.
+    pub setup: Option<String>,
     /// How many trials the experiment has, if it is known.
     pub planned: Option<usize>,
 }

@@ -126,7 +126,9 @@ impl CellAnalysis {
             .expectations
             .iter()
             .filter(|result| result.verdict == BoundVerdict::Outside && result.crashes().is_none());
-        let broken = broken.filter(|result| result.expectation.during == Phase::Fault);
+        let broken = broken.filter(|result| {
+            result.expectation.during == Phase::Fault && result.missed_without_faults.is_none()
+        });
         let broken = broken.map(|result| (result.expectation.of.clone(), 1.0, 1.0));
         let losses =
             HURT_THRESHOLDS

@@ -7,12 +7,12 @@ mod limit;
 use std::fmt;
 use std::ops::Deref;
 
+use evidence::Comparison;
 use evidence::{CellEvidence, Metric};
 use records::Ops;
 use serde::{Deserialize, Serialize};
 use vocab::ids::Phase;
 use vocab::problem::{FieldPath, Problems, Validate};
-use vocab::units::Factor;
 
 use crate::bound::{Bound, BoundVerdict};
 use crate::judge::{Judgement, checks, judge};
@@ -21,7 +21,7 @@ pub use absence::{Absence, AbsenceResult};
 pub use entry::ExpectEntry;
 pub use limit::Limit;
 
-/// Bounds on the ratio of a phase to the baseline of the same trial, or of paired windows with the faults to those without.
+/// Bounds on a metric in a phase: either on its value, or on its ratio to the time without the faults.
 ///
 /// The expectation holds if the whole 95 % interval of the ratio is within the bounds, is broken if the whole interval
 /// is outside them, and is otherwise undecided. Two to five trials also decide it if all of them are far from the
@@ -31,10 +31,10 @@ pub use limit::Limit;
 pub struct Expectation {
     /// The metric that is compared.
     pub of: Metric,
-    /// The minimum ratio to the baseline.
+    /// The lower limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub at_least: Option<Factor>,
-    /// The maximum ratio to the baseline, or the maximum share of failed requests.
+    pub at_least: Option<Limit>,
+    /// The upper limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_most: Option<Limit>,
     /// Restricts the expectation to these operations. By default, both the total and each kind are judged.
@@ -61,19 +61,42 @@ pub struct ExpectationResult {
     pub valid_trials: usize,
     /// The verdict with its grounds, to which the result dereferences.
     pub judgement: Judgement,
+    /// The value without the faults, if the bound is absolute and even that value misses it.
+    pub missed_without_faults: Option<f64>,
 }
 
 impl Expectation {
-    /// Returns the bounds on the ratio.
+    /// Whether the bounds apply to the value itself, and not to its ratio.
+    pub fn is_absolute(&self) -> bool {
+        self.of.is_always_absolute() || self.at_least.or(self.at_most).is_some_and(Limit::has_unit)
+    }
+
+    /// Returns the evidence on which the expectation is judged.
+    pub fn comparison<'a>(&self, cell: &'a CellEvidence) -> Comparison<'a> {
+        let comparison = cell.comparison(self.during);
+        if self.is_absolute() {
+            comparison.absolute()
+        } else {
+            comparison
+        }
+    }
+
+    /// Returns the bounds as numbers.
     pub fn bounds(&self) -> impl Iterator<Item = Bound> {
-        let least = self.at_least.map(|least| Bound::AtLeast(least.ratio()));
+        let least = self.at_least.map(|least| Bound::AtLeast(least.value()));
         let most = self.at_most.map(|most| Bound::AtMost(most.value()));
         least.into_iter().chain(most)
     }
 
     /// Pairs each bound with the operations among `kinds` that must keep it.
     pub(crate) fn checks(&self, kinds: &[Ops]) -> Vec<(Ops, Bound)> {
-        checks(&self.of, self.op, &Vec::from_iter(self.bounds()), kinds)
+        checks(
+            &self.of,
+            self.op,
+            &Vec::from_iter(self.bounds()),
+            kinds,
+            self.is_absolute(),
+        )
     }
 
     /// Judges the expectation in `cell`. Returns `None` if it applies to another target.
@@ -85,15 +108,27 @@ impl Expectation {
         {
             return None;
         }
+        let bounds = Vec::from_iter(self.bounds());
+        let judgement = judge(self.comparison(cell), &self.of, self.op, &bounds);
+        let healthy =
+            (self.is_absolute() && judgement.verdict != BoundVerdict::Inside).then(|| {
+                cell.comparison(Phase::Baseline)
+                    .absolute()
+                    .ratio(&self.of, judgement.ops)
+            });
+        let is_missed = |value: &f64| {
+            bounds
+                .iter()
+                .any(|bound| bound.limits_harm(&self.of) && !bound.keeps(*value))
+        };
         Some(ExpectationResult {
             expectation: self.clone(),
             valid_trials: cell.valid_trials().count(),
-            judgement: judge(
-                cell.comparison(self.during),
-                &self.of,
-                self.op,
-                &Vec::from_iter(self.bounds()),
-            ),
+            judgement,
+            missed_without_faults: healthy
+                .flatten()
+                .map(|level| level.estimate)
+                .filter(is_missed),
         })
     }
 }
@@ -108,27 +143,34 @@ impl Deref for ExpectationResult {
 
 impl Validate for Expectation {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
+        for (field, limit) in [("at_least", self.at_least), ("at_most", self.at_most)] {
+            if let Some((limit, example)) =
+                limit.and_then(|limit| Some((limit, limit.correction(&self.of)?)))
+            {
+                problems.add_with_help(
+                    at.key(field),
+                    format!("{limit} cannot be a limit for `{}`", self.of),
+                    format!("write {example}"),
+                );
+            }
+        }
         match (self.at_least, self.at_most) {
-            (None, Some(Limit::Share(_))) if self.of == Metric::Errors => {}
-            _ if self.of == Metric::Errors => problems.add_with_help(
-                at.clone(),
-                "`errors` takes only an upper limit, as a share of the requests",
-                "write `{of: errors, at_most: 1%}`",
+            (Some(_), _) if self.of.is_always_absolute() => problems.add(
+                at.key("at_least"),
+                format!("`{}` takes only an upper limit", self.of),
             ),
-            (_, Some(Limit::Share(_))) => problems.add_with_help(
-                at.key("at_most"),
-                format!(
-                    "`{}` is bounded by a ratio to the baseline, not by a share",
-                    self.of
+            (Some(least), Some(most)) if least.has_unit() != most.has_unit() => problems
+                .add_with_help(
+                    at.key("at_most"),
+                    "one limit is absolute, and the other is a ratio",
+                    "write them as two expectations",
                 ),
-                "write `at_most: 1.1x` to allow 10 % more",
-            ),
             (None, None) => problems.add_with_help(
                 at.clone(),
                 "nothing is expected",
                 "write `at_least: 0.95x` or `at_most: 1.1x`, as a ratio to the baseline",
             ),
-            (Some(least), Some(most)) if least.ratio() > most.value() => problems.add(
+            (Some(least), Some(most)) if least.value() > most.value() => problems.add(
                 at.key("at_most"),
                 format!("{most} is less than `at_least: {least}`"),
             ),
@@ -144,7 +186,7 @@ impl Validate for Expectation {
                 "write `of: mean`, or show it in a figure",
             );
         }
-        if matches!(self.op, Some(Ops::Only(_))) && !Metric::OF_WINDOWS.contains(&self.of) {
+        if matches!(self.op, Some(Ops::Only(_))) && !self.of.suits_windows() {
             problems.add_with_help(
                 at.key("op"),
                 format!("`{}` is measured only for all operations together", self.of),
@@ -168,11 +210,16 @@ impl fmt::Display for Expectation {
             .map(|op| format!(" of {op} requests"))
             .unwrap_or_default();
         write!(f, "{}{op} during {}", self.of, self.during)?;
+        let base = match (self.at_least, self.at_most) {
+            _ if self.of == Metric::Errors => " of the requests",
+            _ if self.is_absolute() => "",
+            (Some(Limit::Ratio(_)), None) | (None, Some(Limit::Ratio(_))) => " the baseline",
+            _ => " of the baseline",
+        };
         match (self.at_least, self.at_most) {
-            (Some(least), Some(most)) => write!(f, " {least} to {most} of the baseline"),
-            (Some(least), None) => write!(f, " at least {least} the baseline"),
-            (None, Some(Limit::Share(most))) => write!(f, " at most {most} of the requests"),
-            (None, Some(most)) => write!(f, " at most {most} the baseline"),
+            (Some(least), Some(most)) => write!(f, " {least} to {most}{base}"),
+            (Some(least), None) => write!(f, " at least {least}{base}"),
+            (None, Some(most)) => write!(f, " at most {most}{base}"),
             (None, None) => Ok(()),
         }
     }
@@ -199,10 +246,11 @@ impl fmt::Display for ExpectationResult {
                       (try longer windows), or the load program does not report this metric",
             });
         };
-        match self.expectation.of {
-            Metric::Errors => f.write_str(&ratio.show_share())?,
-            _ => f.write_str(&ratio.show(3))?,
-        }
+        f.write_str(&if self.expectation.is_absolute() {
+            ratio.show_as(&self.expectation.of)
+        } else {
+            ratio.show(3)
+        })?;
         if self.expectation.op.is_none() {
             f.write_str(&self.for_kind())?;
         }

@@ -31,10 +31,12 @@ pub enum Reason {
     SingleValue,
     /// Other work on the machines could explain the result.
     Disturbed,
-    /// A p99 has only these requests on its two sides.
+    /// A percentile has only the first number of requests, and needs the second.
     TooFewRequests([u64; 2]),
     /// The parts of a trial with windows disagree.
     Windows(Outlasting),
+    /// An outage lasted until the end of its phase, so its length is unknown.
+    UnendedOutage,
     /// The samples may flatter the system.
     Weak(Weakness),
     /// This many values decide without their interval.
@@ -48,7 +50,14 @@ pub fn judge(
     op: Option<Ops>,
     bounds: &[Bound],
 ) -> Judgement {
-    let checks = checks(metric, op, bounds, &comparison.kinds()).into_iter();
+    let checks = checks(
+        metric,
+        op,
+        bounds,
+        &comparison.kinds(),
+        comparison.is_absolute(),
+    )
+    .into_iter();
     let found = checks.map(|(ops, bound)| (ops, bound, comparison.ratio(metric, ops)));
     let Some((ops, bound, ratio)) = found
         .rev()
@@ -64,7 +73,7 @@ pub fn judge(
         [Some(crashes), None] => (BoundVerdict::Outside, Some(Reason::Crashed(crashes))),
         [None, None] => (
             bound.judge(ratio),
-            ratio.and_then(|ratio| reason(bound, ratio, comparison.doubt(metric, ops))),
+            ratio.and_then(|ratio| reason(bound, ratio, metric, comparison.doubt(metric, ops))),
         ),
     };
     Judgement {
@@ -76,18 +85,18 @@ pub fn judge(
 }
 
 /// Pairs each bound with the operations among `kinds` that must keep it. A bound that limits harm applies to every kind of
-/// operation, whereas a bound that demands harm applies only to the total.
+/// operation, whereas a bound that demands harm applies only to the total. So does an absolute throughput.
 pub(crate) fn checks(
     metric: &Metric,
     op: Option<Ops>,
     bounds: &[Bound],
     kinds: &[Ops],
+    is_absolute: bool,
 ) -> Vec<(Ops, Bound)> {
+    let is_by_kind = metric.suits_windows() && !(is_absolute && metric.more_is_better());
     let of_bound = |&bound: &Bound| {
         let ops = match op {
-            None if bound.limits_harm(metric) && Metric::OF_WINDOWS.contains(metric) => {
-                kinds.to_vec()
-            }
+            None if bound.limits_harm(metric) && is_by_kind => kinds.to_vec(),
             op => vec![op.unwrap_or(Ops::All)],
         };
         ops.into_iter().map(move |ops| (ops, bound))
@@ -95,9 +104,19 @@ pub(crate) fn checks(
     bounds.iter().flat_map(of_bound).collect()
 }
 
-fn reason(bound: Bound, ratio: Ratio, doubt: Option<Outlasting>) -> Option<Reason> {
+fn reason(
+    bound: Bound,
+    ratio: Ratio,
+    metric: &Metric,
+    doubt: Option<Outlasting>,
+) -> Option<Reason> {
     match bound.judge(Some(ratio)) {
         _ if ratio.interval.is_none() => Some(Reason::SingleValue),
+        BoundVerdict::Undecided
+            if *metric == Metric::Outage && ratio.count > 1 && ratio.range.1.is_infinite() =>
+        {
+            Some(Reason::UnendedOutage)
+        }
         BoundVerdict::Undecided => bound
             .is_vetoed(ratio)
             .then_some(Reason::Disturbed)
@@ -151,16 +170,16 @@ impl fmt::Display for Reason {
         match self {
             Reason::Crashed(crashes) => crashes.fmt(f),
             Reason::ReferenceCrashed(crashes) => write!(f, "the reference {crashes}"),
+            Reason::UnendedOutage => f.write_str("an outage was not over when the phase ended"),
             Reason::SingleValue => f.write_str("a single value has no interval"),
             Reason::Disturbed => f.write_str(
                 "the machines were not quiet, and disturbed one phase so much more than the \
                  other that this could be the cause",
             ),
-            Reason::TooFewRequests([measured, reference]) => write!(
+            Reason::TooFewRequests([found, needed]) => write!(
                 f,
-                "this compares {measured} requests with a reference of {reference}, but a p99 \
-                 needs {} on each side, so lengthen the phases or raise the load",
-                Ratio::MIN_TAIL_REQUESTS
+                "this rests on only {found} requests, but this percentile needs {needed}, so \
+                 lengthen the phases or raise the load"
             ),
             Reason::Windows(doubt) if doubt.needs_trials() => write!(
                 f,

@@ -83,6 +83,11 @@ impl Intervals {
         }
     }
 
+    /// Converts a moment to the time since the load started.
+    pub(super) fn trial_time(&self, now: Monotonic) -> TrialTime {
+        TrialTime::from_nanos(now.nanos() as i64 - self.start.nanos() as i64)
+    }
+
     /// Returns the end of the current interval.
     pub(super) fn interval_end(&self) -> Monotonic {
         self.end

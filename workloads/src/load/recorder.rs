@@ -211,8 +211,10 @@ impl Recorder {
             }
             OperationOutcome::Ok(_) => {
                 self.totals.ok += 1;
+                let at = self.intervals.trial_time(now);
                 if let Some(interval) = self.intervals.interval(flight.request.kind) {
                     interval.ok += 1;
+                    interval.note_answer(at);
                     interval.latency.record(now.since(flight.due));
                     let took = now.since(flight.sent).as_secs_f64() * 1e3;
                     interval.fastest_ms = Some(took.min(interval.fastest_ms.unwrap_or(took)));

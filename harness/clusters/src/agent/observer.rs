@@ -100,6 +100,8 @@ impl Watch {
         self.count(&mut Activity::default());
         let (mut began, mut searched, mut used) = (Instant::now(), start, cpu_time());
         let mut activity = Activity::default();
+        let mut lengths = self.log.lengths();
+        activity.log_lengths.push((0, lengths));
         loop {
             let pause = Duration::from_micros(
                 PAUSE_US.start + clock::now().nanos() % (PAUSE_US.end - PAUSE_US.start),
@@ -121,6 +123,11 @@ impl Watch {
                 searched = Instant::now();
             }
             self.sample(&mut activity);
+            if std::mem::replace(&mut lengths, self.log.lengths()) != lengths {
+                activity
+                    .log_lengths
+                    .push((began.elapsed().as_nanos() as u64, lengths));
+            }
             if began.elapsed() >= OBSERVATION.0 && activity.samples >= OBSERVATION.1 {
                 self.count(&mut activity);
                 let (now, used_now) = (Instant::now(), cpu_time());

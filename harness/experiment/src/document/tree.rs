@@ -79,6 +79,66 @@ impl YamlNode {
         YamlNode { span, value }
     }
 
+    /// Converts generated content, all of which is attributed to `span`.
+    pub(crate) fn from_json(span: SourceSpan, json: &serde_json::Value) -> YamlNode {
+        use serde_json::Value;
+        let convert = |json| YamlNode::from_json(span, json);
+        match json {
+            Value::Array(elements) => YamlNode::list(span, elements.iter().map(convert).collect()),
+            Value::Object(fields) => YamlNode::map(
+                span,
+                fields
+                    .iter()
+                    .map(|(key, value)| MapEntry::new(key, convert(value)))
+                    .collect(),
+            ),
+            Value::String(text) => YamlNode::scalar(span, Scalar::quoted(text)),
+            other => YamlNode::scalar(span, Scalar::plain(other.to_string())),
+        }
+    }
+
+    /// Sets `key`, if this is a map.
+    pub(crate) fn insert(&mut self, key: &str, node: YamlNode) {
+        if let Some(known) = self.get_mut(key) {
+            *known = node;
+        } else if let YamlValue::Map(entries) = &mut self.value {
+            entries.push(MapEntry::new(key, node));
+        }
+    }
+
+    /// Returns the value of `key`, which is first set to `default` if this map lacks it.
+    pub(crate) fn get_or_insert(
+        &mut self,
+        key: &str,
+        default: &serde_json::Value,
+    ) -> Option<&mut YamlNode> {
+        if self.get(key).is_none() {
+            self.insert(key, YamlNode::from_json(self.first_key(), default));
+        }
+        self.get_mut(key)
+    }
+
+    /// Removes the entries with these keys, if this is a map.
+    pub(crate) fn remove(&mut self, is_unwanted: impl Fn(&str) -> bool) {
+        if let YamlValue::Map(entries) = &mut self.value {
+            entries.retain(|entry| !is_unwanted(&entry.key.text));
+        }
+    }
+
+    pub(crate) fn entries_mut(&mut self) -> &mut [MapEntry] {
+        match &mut self.value {
+            YamlValue::Map(entries) => entries,
+            _ => &mut [],
+        }
+    }
+
+    pub(crate) fn elements_mut(&mut self) -> &mut [YamlNode] {
+        match &mut self.value {
+            YamlValue::List(elements) => elements,
+            _ => &mut [],
+        }
+    }
+
     /// The value of `key`, if this is a map that has it.
     pub(crate) fn get(&self, key: &str) -> Option<&YamlNode> {
         self.entry(key).map(|entry| &entry.node)

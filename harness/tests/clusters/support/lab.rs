@@ -171,6 +171,8 @@ impl Lab {
         command
             .args(arguments)
             .env("DEPBENCH_STATE_DIR", &self.state)
+            // Tests wait for single events, which only the full output has.
+            .env("DEPBENCH_VERBOSE", "1")
             .current_dir(self.path());
         command
     }

@@ -78,6 +78,23 @@ impl Run {
     pub(crate) fn assert_snapshots(&self) {
         let text = self.report.text_within(snapshot::COLUMNS);
         snapshot::assert_text(&self.records, "terminal", &text);
+        let screen = self
+            .report
+            .digest(std::path::Path::new("run"))
+            .text(Some(80), false);
+        snapshot::assert_text(&self.records, "screen", &screen);
+        if self.analysis().figures.is_empty() {
+            assert!(
+                screen.lines().count() <= 21 + self.analysis().cells.len().max(1),
+                "{screen}"
+            );
+        }
+        assert!(
+            screen
+                .lines()
+                .all(|line| line.chars().count() <= 80 || line.starts_with("next:")),
+            "{screen}"
+        );
         snapshot::assert_files(&self.records, &["verdict.json"]);
         let path = self.records.path();
         results::write_tables(&RunDir::open(path).unwrap(), self.analysis()).unwrap();

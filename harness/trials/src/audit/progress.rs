@@ -62,7 +62,7 @@ impl Progress {
         };
         let elapsed = format!("{:>2}:{:02}", audit.seconds / 60, audit.seconds % 60);
         let line = format!(
-            "{elapsed}  {doing} with {} (about {} left)",
+            "{elapsed}  {doing} with {} (about {} left, unless there are new suspects)",
             in_words(cell),
             minutes(left)
         );

@@ -103,7 +103,7 @@ fn a_sound_system_passes_with_one_trial_for_each_scenario() {
         audit.verdict(),
         BoundVerdict::Inside,
         "{}",
-        audit.text(None)
+        audit.text("".as_ref(), None)
     );
     assert_eq!(
         order.len(),
@@ -203,7 +203,11 @@ fn the_exit_of_a_slow_member_is_mentioned_but_passes() {
     let (audit, _) = audit(&["disk-hangs"], None, |id, trial| {
         trial.has_allowed_exit = id == "leader-disk-hangs";
     });
-    assert!(audit.text(None).contains("exited in leader-disk-hangs."));
+    assert!(
+        audit
+            .text("".as_ref(), None)
+            .contains("exited in leader-disk-hangs.")
+    );
     assert_eq!(audit.verdict(), BoundVerdict::Inside);
 }
 

@@ -9,6 +9,7 @@ use vocab::terminal::{self, error_chain, print_error};
 use vocab::time::Wall;
 
 use super::progress::{ProgressDisplay, Verbosity};
+use super::report::Detail;
 use super::report::RunReport;
 use super::reserved_name::ReservedName;
 use super::session::RunSession;
@@ -28,6 +29,8 @@ pub struct RunRequest {
     pub format: BTreeSet<String>,
     /// The amount of progress output.
     pub verbosity: Verbosity,
+    /// How much of the results is printed.
+    pub detail: Detail,
     /// Whether the cluster and its servers stay up after the last trial, until Ctrl-C.
     pub afterwards: AfterTrial,
 }
@@ -54,7 +57,7 @@ pub enum RunSource {
 pub fn run(options: &RunRequest) -> Result<Option<RunVerdict>, RunError> {
     runtime::block_on(async {
         let (path, progress, _handover) = measure(options, None).await?;
-        conclude(&path, &progress).await
+        conclude(&path, &progress, options.detail).await
     })?
 }
 
@@ -133,10 +136,14 @@ async fn measure(
 }
 
 /// Prints the results of the run before writing them, so that a full disk does not lose them.
-async fn conclude(path: &Path, progress: &ProgressDisplay) -> Result<Option<RunVerdict>, RunError> {
+async fn conclude(
+    path: &Path,
+    progress: &ProgressDisplay,
+    detail: Detail,
+) -> Result<Option<RunVerdict>, RunError> {
     let dir = RunDir::open(path)?;
     let report = RunReport::of(&dir)?;
-    print(&format!("\n{}\n", report.text()));
+    warn_unless(terminal::print("\n").and_then(|()| report.print(path, detail)));
     let verdict = report.judge(&dir).map_err(|source| RunError::Unwritten {
         dir: path.to_owned(),
         source,
@@ -164,7 +171,10 @@ async fn conclude(path: &Path, progress: &ProgressDisplay) -> Result<Option<RunV
     progress.over();
     let reason = match drawn {
         Ok(Ok(page)) => {
-            print(&format!("{described}report: {}\n", page.display()));
+            warn_unless(terminal::print(&format!(
+                "{described}report: {}\n",
+                page.display()
+            )));
             return Ok(Some(verdict));
         }
         Ok(Err(error)) => error_chain(&error),
@@ -179,9 +189,9 @@ async fn conclude(path: &Path, progress: &ProgressDisplay) -> Result<Option<RunV
     Ok(None)
 }
 
-/// Prints to standard output. An error does not end the run.
-fn print(text: &str) {
-    if let Err(error) = terminal::print(text) {
+/// A failure to print does not end the run.
+fn warn_unless(printed: std::io::Result<()>) {
+    if let Err(error) = printed {
         let warning = format!("warning: cannot write to standard output: {error}\n");
         print_error(&warning);
     }

@@ -19,6 +19,7 @@ use self::dashboard::{Dashboard, Second};
 use self::forecast::Forecast;
 use self::screen::Screen;
 use self::steal_watch::StealWatch;
+use super::report::Detail;
 use crate::plan::PlannedTrial;
 use crate::trial::{Attempt, MAX_TRIAL_ATTEMPTS, TrialUpdate};
 
@@ -29,15 +30,28 @@ pub enum Verbosity {
     Live,
     /// A dashboard instead of those lines; needs a terminal.
     Dashboard,
-    /// Only the table at the end.
+    /// A line for each trial and for each new estimate.
+    Brief,
+    /// Only the answer at the end.
     Quiet,
     /// Only warnings and the set-up of machines, for a command that reports its trials itself.
     Warnings,
 }
 
 impl Verbosity {
+    /// Chooses the dashboard on a terminal and brief lines elsewhere, unless all `detail` or the dashboard is asked for.
+    pub fn usual(detail: Detail, wants_dashboard: bool) -> Verbosity {
+        match detail {
+            _ if is_rich_terminal() && (wants_dashboard || detail == Detail::Brief) => {
+                Verbosity::Dashboard
+            }
+            Detail::Brief => Verbosity::Brief,
+            Detail::Full => Verbosity::Live,
+        }
+    }
+
     fn shows_trials(self) -> bool {
-        matches!(self, Verbosity::Live | Verbosity::Dashboard)
+        !matches!(self, Verbosity::Quiet | Verbosity::Warnings)
     }
 }
 
@@ -49,6 +63,8 @@ pub(super) struct ProgressDisplay {
     trials: usize,
     /// If `measure` may add trials, when the run will have ended at the latest.
     latest_end: Option<Instant>,
+    /// With `measure`, the latest end that was announced at the start.
+    promised_end: Option<Instant>,
     forecast: Forecast,
     /// When the last trial ended, or a cluster was up.
     last_end: Instant,
@@ -70,24 +86,27 @@ impl ProgressDisplay {
             ProgressDrawTarget::hidden()
         };
         let bar = ProgressBar::with_draw_target(None, target);
-        let style =
-            ProgressStyle::with_template("{prefix}{bar:30} {percent:>3}% {msg} ({left} left)")
-                .expect("the template is well-formed")
-                .with_key("left", |state: &ProgressState, out: &mut dyn fmt::Write| {
-                    let left = state
-                        .len()
-                        .unwrap_or_default()
-                        .saturating_sub(state.elapsed().as_millis() as u64);
-                    // If the bar cannot be written, there is nowhere to report that.
-                    let _unwritten = out.write_str(&minutes(Duration::from_millis(left)));
-                })
-                .progress_chars("█▉▊▋▌▍▎▏ ");
+        let style = ProgressStyle::with_template("{prefix}{bar:20} {left}  {wide_msg}")
+            .expect("the template is well-formed")
+            .with_key("left", |state: &ProgressState, out: &mut dyn fmt::Write| {
+                let left = state
+                    .len()
+                    .unwrap_or_default()
+                    .saturating_sub(state.elapsed().as_millis() as u64);
+                // If the bar cannot be written, there is nowhere to report that.
+                let _unwritten = match left {
+                    ..1000 => out.write_str("finishing"),
+                    _ => write!(out, "up to {} left", minutes(Duration::from_millis(left))),
+                };
+            })
+            .progress_chars("█▉▊▋▌▍▎▏ ");
         bar.set_style(style);
         ProgressDisplay {
             verbosity,
             screen: Screen::new(bar),
             trials: 0,
             latest_end: None,
+            promised_end: None,
             forecast: Forecast::default(),
             last_end: Instant::now(),
             length: Duration::ZERO,
@@ -108,6 +127,7 @@ impl ProgressDisplay {
         longest: Option<Duration>,
     ) {
         self.trials = all;
+        self.promised_end = longest.and_then(|longest| Instant::now().checked_add(longest));
         self.later = total.max(longest.unwrap_or_default());
         self.show_left(Duration::ZERO);
         self.screen.bar(move |bar| {
@@ -123,17 +143,9 @@ impl ProgressDisplay {
         self.say(&match longest {
             None => format!("{all} {trials}{rest}, about {time}"),
             Some(_) => format!(
-                "at least {all} {trials}{rest}, and more until the result is clear; at most about {time}"
+                "at least {all} {trials}{rest}, measured until the result is clear; at most about {time}"
             ),
         });
-    }
-
-    /// Says that the trials may take longer than their estimate, because windows are added to them.
-    pub(super) fn adds_windows(&self, longest: Duration) {
-        self.say(&format!(
-            "windows are added until the result is clear, for at most about {} in all",
-            minutes(longest)
-        ));
     }
 
     /// Sets the time for which trials may still be added.
@@ -166,17 +178,27 @@ impl ProgressDisplay {
         has_twin: bool,
         measured: &[&PlannedTrial],
     ) {
-        let first = measured.first().map(|first| self.forecast.of(first));
-        let first = first.unwrap_or_default();
+        let time = |trial: &PlannedTrial| self.longest(trial);
+        let first = measured
+            .first()
+            .map(|first| time(first))
+            .unwrap_or_default();
+        let until = |end: Instant| end.saturating_duration_since(Instant::now());
+        let adds_windows = measured.iter().any(|trial| trial.cell.measure.is_some());
         let allowed = self
             .latest_end
-            .map(|end| end.saturating_duration_since(Instant::now()));
+            .map(until)
+            .or(adds_windows.then_some(Duration::ZERO));
         // A trial that added many windows says little about the next ones.
-        let at_least = match allowed {
-            Some(_) => measured.iter().skip(1).map(|trial| trial.estimate()).sum(),
+        let planned_later = match allowed {
+            Some(_) => measured.iter().skip(1).map(|trial| time(trial)).sum(),
             None => self.forecast.after_first(measured),
         };
-        self.later = at_least.max(allowed.unwrap_or_default().saturating_sub(first));
+        self.later = planned_later.max(allowed.unwrap_or_default().saturating_sub(first));
+        if let Some(end) = self.promised_end {
+            let least = measured.iter().skip(1).map(|trial| trial.estimate()).sum();
+            self.later = self.later.min(until(end).saturating_sub(first)).max(least);
+        }
         self.begin(planned);
         let left = minutes(self.later + first);
         let (of, left) = match allowed {
@@ -196,11 +218,25 @@ impl ProgressDisplay {
         });
     }
 
+    /// A trial with windows may go on until its time limit, so that is all that can be promised.
+    fn longest(&self, trial: &PlannedTrial) -> Duration {
+        if trial.cell.phases.paired.is_some() {
+            trial.longest()
+        } else {
+            self.forecast.of(trial)
+        }
+    }
+
     fn begin(&mut self, planned: &PlannedTrial) {
-        self.length = planned.cell.phases.total().duration();
+        self.length = planned
+            .cell
+            .longest_phases()
+            .iter()
+            .map(|(_, length)| length.duration())
+            .sum();
         self.dashboard = Dashboard::default();
         self.screen.bar(|bar| bar.set_prefix(""));
-        self.show_left(self.forecast.of(planned));
+        self.show_left(self.longest(planned));
     }
 
     /// Reports the end of a trial, or of a pair of twins.
@@ -231,7 +267,7 @@ impl ProgressDisplay {
     /// Reports a step that may take a while.
     pub(super) fn doing(&self, what: &str) {
         self.label(what);
-        if self.verbosity.shows_trials() {
+        if self.verbosity == Verbosity::Live {
             self.screen.step(what);
         }
     }
@@ -321,6 +357,10 @@ impl ProgressDisplay {
             TrialUpdate::Roles(_) => {}
             TrialUpdate::Doing(what) => self.doing(what),
             TrialUpdate::Note(note) => self.say(note),
+            TrialUpdate::Estimate(words) if self.verbosity != Verbosity::Dashboard => {
+                self.say(words);
+            }
+            TrialUpdate::Estimate(words) | TrialUpdate::Step(words) => self.detail(words),
             TrialUpdate::Phase => {
                 self.flush();
                 self.over();
@@ -328,7 +368,7 @@ impl ProgressDisplay {
             TrialUpdate::Interval(interval) => self.interval(interval),
             TrialUpdate::Event { at, what, .. } => {
                 self.flush();
-                self.say(&format!("{:>6.1}s  {what}", at.seconds()));
+                self.detail(&format!("{:>6.1}s  {what}", at.seconds()));
             }
         }
     }
@@ -375,7 +415,7 @@ impl ProgressDisplay {
             0 => String::new(),
             count => format!("  {count} errors"),
         };
-        self.say(&format!(
+        self.detail(&format!(
             "{end:>6.0}s  {phase:<9} {rate:>9}/s  {name} {latency:>7} ms{errors}"
         ));
     }
@@ -416,6 +456,12 @@ impl ProgressDisplay {
 
     pub(super) fn say(&self, line: &str) {
         if self.verbosity.shows_trials() {
+            self.notify(line);
+        }
+    }
+
+    fn detail(&self, line: &str) {
+        if self.verbosity == Verbosity::Live {
             self.notify(line);
         }
     }

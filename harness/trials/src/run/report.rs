@@ -1,12 +1,21 @@
+use std::collections::BTreeSet;
+use std::io;
+use std::path::Path;
 use std::path::PathBuf;
 
 use experiment::{Cell, Experiment, ExperimentError};
+use faults::spec::FaultType;
 use results::answer::Answer;
+use results::answer::Digest;
 use results::figure::FigureData;
 use results::regression::RunMetrics;
 use results::{Analysis, ResultsError, RunDir, table};
+use targets::Endpoints;
+use vocab::ids::Role;
 use vocab::ids::{CellId, Phase};
 use vocab::terminal;
+use vocab::units::Span;
+use workloads::Mode;
 
 use super::{RunError, cell_settings, conditions};
 use crate::engine::{standing, starved};
@@ -17,6 +26,15 @@ pub struct RunReport {
     /// The statistics computed from the run's files.
     pub analysis: Analysis,
     experiment: Result<Experiment, ExperimentError>,
+}
+
+/// How much of a run is printed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Detail {
+    /// The answer fits one screen.
+    Brief,
+    /// Every second, event and finding is printed.
+    Full,
 }
 
 impl RunReport {
@@ -36,6 +54,22 @@ impl RunReport {
                     .all(|fault| fault.on.node.is_some() || fault.on.link.is_some())
             });
             analysis.faults_name_nodes = by_name.map(|cell| cell.id.clone()).collect();
+            let spread = experiment.cells.iter().filter(|cell| {
+                cell.target.target().endpoints() == Some(Endpoints::All)
+                    && cell.target.target().roles().contains(&Role::Leader)
+            });
+            analysis.spread_clients = spread.map(|cell| cell.id.clone()).collect();
+            analysis.delays = experiment
+                .cells
+                .iter()
+                .filter_map(|cell| Some((cell.id.clone(), added_delay(cell)?)))
+                .collect();
+            let setups = BTreeSet::from_iter(experiment.cells.iter().map(setup_in_words));
+            analysis.setup = setups
+                .first()
+                .filter(|_| setups.len() == 1)
+                .cloned()
+                .flatten();
             analysis.conditions = conditions::numbered(experiment, &analysis.searches);
             let planned = Vec::from_iter(experiment.cells.iter().map(Cell::labels));
             for figure in &experiment.spec.figures {
@@ -72,12 +106,29 @@ impl RunReport {
         })
     }
 
-    /// The answer and the table, for standard output.
-    pub fn text(&self) -> String {
-        self.text_within(terminal::columns())
+    /// Prints the answer to standard output. `dir` is the run's directory.
+    ///
+    /// # Errors
+    /// Fails if standard output cannot be written.
+    pub fn print(&self, dir: &Path, detail: Detail) -> io::Result<()> {
+        if detail == Detail::Full {
+            terminal::print(&format!("{}\n", self.text_within(terminal::columns())))?;
+        }
+        let mut digest = self.digest(dir);
+        if std::env::var_os("SUDO_UID").is_some() {
+            digest.next.insert_str(0, "sudo ");
+        }
+        terminal::print_colored(
+            &digest.text(terminal::columns(), terminal::has_color(&io::stdout())),
+        )
     }
 
-    /// The answer and the table, for a terminal of this width, or with unbroken lines if there is none.
+    /// The answer on one screen, for the run in `dir`.
+    pub fn digest(&self, dir: &Path) -> Digest {
+        Digest::of(&self.analysis, &Answer::of(&self.analysis), dir)
+    }
+
+    /// The full findings and tables, for a terminal of this width, or with unbroken lines if there is none.
     pub fn text_within(&self, columns: Option<usize>) -> String {
         let answer = Answer::of(&self.analysis);
         let table = table::text(&self.analysis) + &answer.baseline_table(columns);
@@ -125,4 +176,36 @@ fn faults_in_words(cell: &Cell) -> impl Iterator<Item = ((CellId, Phase), String
     words
         .into_iter()
         .filter_map(|(phase, words)| Some(((cell.id.clone(), phase), words?)))
+}
+
+fn setup_in_words(cell: &Cell) -> Option<String> {
+    let load = Some(&cell.workload).filter(|load| {
+        load.command.is_none() && load.find.is_none() && load.rate_changes.is_empty()
+    })?;
+    let counted =
+        |count: usize, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
+    let kind = match load.kinds()[..] {
+        [only] => format!("{only}s"),
+        _ => "mixed requests".to_owned(),
+    };
+    let sent = match load.mode {
+        Mode::Open { rate, .. } => format!("{} {kind} a second", rate.per_second()),
+        _ => format!(
+            "{kind} from {}",
+            counted(load.max_clients().get() as usize, "client")
+        ),
+    };
+    Some(format!(
+        "{} got {sent}.",
+        counted(cell.target.target().members(cell.servers()), "server")
+    ))
+}
+
+fn added_delay(cell: &Cell) -> Option<Span> {
+    let delays = cell.faults.iter().filter_map(|fault| match &fault.kind {
+        FaultType::NetDelay(fault) => Some(fault.delay),
+        FaultType::DiskLatency(fault) => Some(fault.delay),
+        _ => None,
+    });
+    delays.max()
 }

@@ -1,5 +1,6 @@
 use std::fs;
 
+use results::Limit;
 use results::stats::{BoundVerdict, CellAnalysis, CellDiagnosis, Crashes, TrialAnalysis};
 use results::{
     AbsenceResult, Analysis, Assertion, CandidateComparison, ComparisonOutcome, Expectation,
@@ -90,6 +91,12 @@ struct CellExpectation<'a> {
     range: Option<(f64, f64)>,
     /// Whether the median is infinite because requests were not served.
     not_served: bool,
+    /// The unit of `ratio`, `interval` and `range`, if the bound is a time or a rate.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unit: Option<&'static str>,
+    /// The value without the faults, if even that misses the bound.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    missed_without_faults: Option<f64>,
 }
 
 /// A history that is not linearizable, or not decided.
@@ -216,6 +223,12 @@ impl<'a> CellExpectation<'a> {
         cell.expectations.iter().map(|judged| CellExpectation {
             cell: &cell.id,
             expectation: &judged.expectation,
+            unit: match judged.expectation.at_least.or(judged.expectation.at_most) {
+                Some(Limit::Time(_)) => Some("ms"),
+                Some(Limit::Rate(_)) => Some("/s"),
+                _ => None,
+            },
+            missed_without_faults: judged.missed_without_faults,
             ratio: judged.ratio.map(|ratio| ratio.estimate),
             interval: judged.ratio.and_then(|ratio| ratio.interval),
             judgement: judged.verdict.to_string(),

@@ -287,7 +287,8 @@ async fn fetch_logs(
     let members = members.map(|member| (member.node(), member.process.name()));
     let workers = trial.cluster.clients().map(|client| (client, LOAD_WORKER));
     for (node, program) in members.chain(workers) {
-        for cut in logs.fetch(node, program, recorder.files()).await {
+        let growth = recorder.take_log_lengths(node.name());
+        for cut in logs.fetch(node, program, &growth, recorder.files()).await {
             let warning = event(EventKind::Warning).on(node.name().clone());
             recorder.event_now(warning.with_detail(cut))?;
         }

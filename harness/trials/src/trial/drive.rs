@@ -194,7 +194,8 @@ impl RunningTrial<'_> {
                 let started = event(EventKind::WindowStarted).with_detail(which);
                 self.observer.event_now(started)?;
             }
-            Cue::Note(note) => (self.observer.live)(TrialUpdate::Note(&note)),
+            Cue::Step(step) => (self.observer.live)(TrialUpdate::Step(&step)),
+            Cue::Estimate(words) => (self.observer.live)(TrialUpdate::Estimate(&words)),
             Cue::EndPhase => self.faults.tasks.push(load.end_fault_phase().boxed_local()),
         }
         Ok(())

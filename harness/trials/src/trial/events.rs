@@ -31,6 +31,10 @@ pub enum TrialUpdate<'a> {
     Doing(&'a str),
     /// A progress message about the current step.
     Note(&'a str),
+    /// The result of the windows so far.
+    Estimate(&'a str),
+    /// What the windows do next, and why.
+    Step(&'a str),
     /// A phase begins.
     Phase,
     /// Results of the load, one interval per kind of operation.

@@ -127,7 +127,7 @@ impl Inquiry<'_> {
         let program = self.cell.target.target().name();
         for node in &servers {
             let place = |stream: &str| self.logs.join(format!("{}-{stream}.log", node.name()));
-            for warning in logs.fetch_to(node, program, place).await {
+            for warning in logs.fetch_to(node, program, &[], place).await {
                 progress(&warning);
             }
         }

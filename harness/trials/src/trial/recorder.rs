@@ -1,5 +1,6 @@
 //! Writes the events of a trial into its files, with times relative to the start of load.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use clusters::agent::clock;
@@ -25,6 +26,8 @@ pub(super) struct TrialRecorder {
     /// Events from before load started, whose time in the trial is not known until it does.
     early: Vec<(Monotonic, TrialEvent)>,
     history: TrialHistory,
+    /// How long the two logs of each member were at known times.
+    log_lengths: BTreeMap<NodeName, Vec<(TrialTime, [u64; 2])>>,
 }
 
 impl TrialRecorder {
@@ -34,6 +37,7 @@ impl TrialRecorder {
             zero: None,
             early: Vec::new(),
             history: TrialHistory::default(),
+            log_lengths: BTreeMap::new(),
         }
     }
 
@@ -111,6 +115,15 @@ impl TrialRecorder {
             for line in &mut activity.new_log_lines {
                 *line = mask(line);
             }
+            let began = at.nanos() - age.as_nanos() as i64 - activity.length_ns as i64;
+            let lengths = activity
+                .log_lengths
+                .drain(..)
+                .map(|(after, lengths)| (TrialTime::from_nanos(began + after as i64), lengths));
+            self.log_lengths
+                .entry(sample.usage.node.clone())
+                .or_default()
+                .extend(lengths);
             self.writer.observation(&MemberObservation {
                 at: TrialTime::from_nanos(at.nanos() - age.as_nanos() as i64),
                 node: sample.usage.node.clone(),
@@ -118,6 +131,11 @@ impl TrialRecorder {
             })?;
         }
         self.writer.sample(&NodeSample { at, ..sample.usage })
+    }
+
+    /// Removes and returns how long the logs of a node's member were at known times.
+    pub(super) fn take_log_lengths(&mut self, node: &NodeName) -> Vec<(TrialTime, [u64; 2])> {
+        self.log_lengths.remove(node).unwrap_or_default()
     }
 
     /// Returns the writer, for records that already have their trial time.

@@ -51,8 +51,10 @@ pub(super) fn meter(cell: &Cell) -> WindowMeter {
 pub(super) enum Cue {
     /// A window begins; this is the detail of its event.
     Window(String),
-    /// A progress message for the terminal.
-    Note(String),
+    /// What the windows do next, and why.
+    Step(String),
+    /// The result so far.
+    Estimate(String),
     /// The load should leave the fault phase.
     EndPhase,
 }
@@ -232,19 +234,36 @@ impl Conductor<'_> {
             },
             Step::HeldPair(_) => return,
         };
-        self.cue(Cue::Note(note));
+        self.cue(Cue::Step(note));
     }
 
     fn tell_progress(&self, series: WindowSeries) {
         let meter = self.meter.borrow();
-        if let Some(reading) = meter.log().reading(&Metric::Throughput, Ops::All)
-            && reading.choice.series == series
-            && let Some(throughput) = reading.ratio
+        let (log, expected) = (meter.log(), self.cell.expect.first());
+        let usual = if log.fixed_rate {
+            &Metric::P50
+        } else {
+            &Metric::Throughput
+        };
+        let metric = expected.map_or(usual, |expected| &expected.of);
+        let is_absolute = expected.is_some_and(results::Expectation::is_absolute);
+        let reading = if is_absolute {
+            log.absolute_reading(metric, Ops::All)
+        } else {
+            log.reading(metric, Ops::All)
+        };
+        if let Some(found) = reading
+            .filter(|reading| reading.choice.series == series)
+            .and_then(|reading| reading.ratio)
         {
-            self.cue(Cue::Note(format!(
-                "after {} pairs of windows: throughput {}",
-                meter.log().pairs(series).len(),
-                throughput.show(2)
+            let found = if is_absolute {
+                found.show_as(metric)
+            } else {
+                found.show(2)
+            };
+            self.cue(Cue::Estimate(format!(
+                "after {} pairs of windows: {metric} {found}",
+                log.pairs(series).len()
             )));
         }
     }

@@ -4,7 +4,7 @@ use results::Metric;
 use results::figure::{Axis, Chart, Gap, Mark, PanelKind, PanelSpec, Series};
 
 use crate::font;
-use crate::legend::{self, Bar, Hatched, LegendSymbol};
+use crate::legend::{Bar, Hatched, LegendSymbol};
 use crate::panel::{Labels, NOTE, Panel, SMALL};
 use crate::scale::Scale;
 use crate::scene::{Anchor, Dash, Point, Scene, Shape, Stroke, Style, ThemeColor};
@@ -27,8 +27,27 @@ struct Plot<'a> {
     y: Scale,
 }
 
-/// Adds a chart and its legend at the bottom.
-pub(super) fn draw(scene: &mut Scene, spec: &PanelSpec, chart: &Chart) {
+/// The one legend of a figure. A series has the same colour in all panels.
+#[derive(Default)]
+pub(super) struct SharedLegend {
+    series: Vec<String>,
+    pub(super) keys: Vec<(LegendSymbol, String)>,
+}
+
+impl SharedLegend {
+    fn style_of(&mut self, name: &str) -> usize {
+        self.series
+            .iter()
+            .position(|known| known == name)
+            .unwrap_or_else(|| {
+                self.series.push(name.to_owned());
+                self.series.len() - 1
+            })
+    }
+}
+
+/// Adds a chart at the bottom, and its keys to the legend.
+pub(super) fn draw(scene: &mut Scene, spec: &PanelSpec, chart: &Chart, legend: &mut SharedLegend) {
     let top = scene.height + 8.0;
     let plot = Plot::new(
         spec,
@@ -56,9 +75,10 @@ pub(super) fn draw(scene: &mut Scene, spec: &PanelSpec, chart: &Chart) {
         ));
     }
     for (index, series) in chart.series.iter().enumerate() {
+        let style = legend.style_of(&series.name);
         let symbol = match spec.draw {
-            PanelKind::Bars => plot.draw_bars(scene, index, series),
-            _ => plot.draw_line(scene, index, series),
+            PanelKind::Bars => plot.draw_bars(scene, index, style, series),
+            _ => plot.draw_line(scene, style, series),
         };
         let name = if series.name.is_empty() {
             "measured"
@@ -100,7 +120,9 @@ pub(super) fn draw(scene: &mut Scene, spec: &PanelSpec, chart: &Chart) {
         ));
     }
     plot.panel.edges(scene);
-    scene.height = legend::draw(scene, 14.0, plot.panel.bottom + 35.0, &keys);
+    scene.height = plot.panel.bottom + 35.0;
+    keys.retain(|(_, name)| legend.keys.iter().all(|(_, known)| known != name));
+    legend.keys.extend(keys);
 }
 
 fn reference_stroke(spec: &PanelSpec, color: ThemeColor) -> Stroke {
@@ -215,10 +237,16 @@ impl<'a> Plot<'a> {
         }
     }
 
-    fn draw_bars(&self, scene: &mut Scene, index: usize, series: &Series) -> LegendSymbol {
+    fn draw_bars(
+        &self,
+        scene: &mut Scene,
+        index: usize,
+        style: usize,
+        series: &Series,
+    ) -> LegendSymbol {
         let bar = Bar {
-            color: ThemeColor::Series(index),
-            hatched: if index % 2 == 1 {
+            color: ThemeColor::Series(style),
+            hatched: if style % 2 == 1 {
                 Hatched::Yes
             } else {
                 Hatched::No

@@ -48,8 +48,14 @@ pub(super) fn of(events: &[TrialEvent], end: TrialTime) -> Vec<Band> {
 /// One entry for all bands, naming the faults and their nodes.
 pub(super) fn legend(bands: &[Band]) -> Option<(LegendSymbol, String)> {
     let mut names: Vec<String> = Vec::new();
+    // The name of a single fault tells nothing apart.
+    let has_rivals = bands.iter().any(|band| band.fault != bands[0].fault);
     for band in bands {
-        let fault = band.fault.as_ref().map_or("fault", FaultName::as_str);
+        let fault = band
+            .fault
+            .as_ref()
+            .filter(|_| has_rivals)
+            .map_or("fault", FaultName::as_str);
         let name = band
             .node
             .as_ref()
@@ -61,7 +67,7 @@ pub(super) fn legend(bands: &[Band]) -> Option<(LegendSymbol, String)> {
     (!names.is_empty()).then(|| {
         (
             LegendSymbol::Band(ThemeColor::Fault, OPACITY),
-            format!("fault: {}", names.join(", ")),
+            names.join(", "),
         )
     })
 }
@@ -79,14 +85,6 @@ pub(super) fn stretches(bands: &[Band]) -> Vec<(TrialTime, TrialTime)> {
         }
     }
     merged
-}
-
-/// The entry for the time in which the faults come and go.
-pub(super) fn legend_of_turns() -> (LegendSymbol, String) {
-    (
-        LegendSymbol::Band(ThemeColor::Fault, OPACITY_OF_TURNS),
-        "fault on and off".to_owned(),
-    )
 }
 
 /// Shades the time ranges with faults and, more lightly, the whole period in which the faults are switched on and off.

@@ -30,7 +30,7 @@ impl Part {
         match self {
             Part::Other => Stroke::solid(ThemeColor::Axis, 0.9).dashed(Dash::Dotted),
             Part::Leader => Stroke::solid(ThemeColor::Series(2), 1.4),
-            Part::Faulted => Stroke::solid(ThemeColor::Fault, 1.4),
+            Part::Faulted => Stroke::solid(ThemeColor::Series(3), 1.4),
         }
     }
 }

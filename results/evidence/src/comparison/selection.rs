@@ -36,6 +36,10 @@ pub enum Selection<'a> {
 pub(crate) fn value(trial: &TrialAnalysis, phase: Phase, metric: &Metric, ops: Ops) -> Option<f64> {
     match metric {
         Metric::Trace(label) => trial.traced_ms.get(label).copied(),
+        Metric::Outage => trial
+            .comparable(phase, Ops::All)
+            .and(trial.outages.get(&phase))
+            .map(|outage| outage.seen),
         _ if phase == Phase::Baseline => trial.comparable(phase, ops)?.value(metric),
         _ => trial.compared(phase, ops)?.value(metric),
     }

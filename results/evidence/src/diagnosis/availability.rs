@@ -54,8 +54,9 @@ fn ends_down(scene: &Scene<'_>, episode: &Stretch) -> Sighting {
         silence.extend(closing.filter(|row| row.ok == 0 && !end.includes(row.start, row.length)));
         if is_down(series, &rows) && series.was_exercised(&rows) {
             let scope = if is_total { String::new() } else { format!(" for {noun}s") };
+            let state = if last_success.is_some() { "almost down" } else { "down" };
             Sighting::Seen(format!(
-                "The system was still down{scope} {:.0} s after the fault began{although}.",
+                "The system was still {state}{scope} {:.0} s after the fault began{although}.",
                 length(episode)
             ))
         } else if last_success.is_none() || is_down(series, &rows) {

@@ -29,10 +29,10 @@ use crate::steadiness::FURTHER_RISE;
 
 /// The speed of a machine drifts, so a stretch that is `n` times as long varies less only by `n` to this power, and not by its
 /// square root. The recorded traces follow this from half a second to twenty seconds.
-const DRIFT_EXPONENT: f64 = 1.0 / 3.0;
+pub(super) const DRIFT_EXPONENT: f64 = 1.0 / 3.0;
 
 /// The margin for noise, in standard deviations. It is Student's 95 % point for the ten or so samples of a part.
-const NOISE_DEVIATIONS: f64 = 2.2;
+pub(super) const NOISE_DEVIATIONS: f64 = 2.2;
 
 /// Levels that are this many noise margins apart are not pooled, which can only withhold a pass. They count as
 /// disagreeing if they are at least one whole margin apart.
@@ -168,14 +168,14 @@ impl LastingEffect {
         let overlaps =
             self.range.0 <= high * NEGLIGIBLE_FACTOR && low <= self.range.1 * NEGLIGIBLE_FACTOR;
         // One stall of the machine can set the p99 of a hold.
-        let is_outside = *metric != Metric::P99 && !(low..=high).contains(&self.estimate);
+        let is_outside = !metric.is_tail() && !(low..=high).contains(&self.estimate);
         if metric.harm(ratio) > NEGLIGIBLE_FACTOR && (is_outside || !overlaps) {
             return Some(Outlasting::BuildsUp(Gap::new(metric, ratio, 1.0)));
         } else if overlaps {
             return None;
         }
         // A hold may just have met none of the rare events that make up the tail.
-        (*metric != Metric::P99).then(|| Outlasting::Fades(Gap::new(metric, ratio.recip(), 1.0)))
+        (!metric.is_tail()).then(|| Outlasting::Fades(Gap::new(metric, ratio.recip(), 1.0)))
     }
 
     pub(super) fn of(log: &WindowLog, metric: &Metric, ops: Ops) -> Option<LastingEffect> {
@@ -265,7 +265,7 @@ impl LastingEffect {
             level(&[Rests, Free]).map_or(1.0, |later| metric.harm(without.value / later.value));
         // A p99 that rests on a few stalls is no more certain than their number, however quiet the machine is.
         let of_stalls = Pool::new(&seconds[3], metric)
-            .filter(|held| *metric == Metric::P99 && held.value.is_normal())
+            .filter(|held| metric.is_tail() && held.value.is_normal())
             .map_or(1.0, |held| {
                 held.margin(NOISE_DEVIATIONS / held.count().sqrt()).1.exp()
             });

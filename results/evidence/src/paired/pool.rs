@@ -64,9 +64,8 @@ impl<'a> Pool<'a> {
                 }))
             }
             // The mean of the few that were served would flatter the system.
-            Metric::Mean | Metric::P50 => Pool::of_percentile(&samples, 0.5),
-            Metric::P99 => Pool::of_percentile(&samples, 0.99),
-            _ => None,
+            Metric::Mean => Pool::of_percentile(&samples, 0.5),
+            _ => Pool::of_percentile(&samples, metric.quantile()?),
         }
     }
 
@@ -141,13 +140,13 @@ impl<'a> Pool<'a> {
     }
 
     /// Returns the range of `deviations` standard deviations of one sample on either side of the pooled value.
-    fn range(&self, deviations: f64) -> (f64, f64) {
+    pub(super) fn range(&self, deviations: f64) -> (f64, f64) {
         let error = deviations * self.deviation();
         if let Some(of) = &self.percentile {
             let at = |share| milliseconds(of.micros_at(share));
             return (at(of.share - error), at(of.share + error));
         }
-        let factor = (error / self.value).exp();
+        let factor = (error / self.value.max(f64::MIN_POSITIVE)).exp();
         (self.value / factor, self.value * factor)
     }
 

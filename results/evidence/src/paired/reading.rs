@@ -1,5 +1,6 @@
 //! Combines all windows into one result for each metric.
 
+use records::RequestSlice;
 use records::{Ops, WindowSeries};
 use vocab::units::Span;
 
@@ -15,6 +16,9 @@ use crate::scale::NOTICEABLE_SPEED;
 /// A pass must rule out that noise hides a lasting harm which exceeds its bound by this factor. Ruling out every excess would
 /// leave nearly all runs on shared machines undecided.
 const HIDDEN_EXCESS: f64 = 1.1;
+
+/// Most requests that take this share of a window span one of its ends.
+const LONG_REQUEST_SHARE: f64 = 0.5;
 
 /// Which windows give an answer, and how far it can be trusted.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -59,12 +63,30 @@ impl WindowLog {
             .collect()
     }
 
-    /// Whether a hold shows a metric that short windows cannot. At a fixed rate, a delay only shifts requests into the next
-    /// window, which would look like a loss of throughput.
+    /// Whether a hold shows a metric that short windows cannot, because the fault shifts requests into the next window. At a fixed
+    /// rate, any delay would look like a loss of throughput. A delay of much of a window distorts the latencies too.
     pub(super) fn shifts(&self, metric: &Metric) -> bool {
-        self.fixed_rate
-            && *metric == Metric::Throughput
-            && !self.stretches(Part::FirstHold).is_empty()
+        let Some(&hold) = self.stretches(Part::FirstHold).first() else {
+            return false;
+        };
+        let window = self
+            .of(self.short_series())
+            .next()
+            .map_or(0.0, |window| window.length.as_secs_f64());
+        let limit = (1e6 * window * LONG_REQUEST_SHARE) as u32;
+        let are_mostly_longer = |slices: &[RequestSlice], limit| {
+            let up_to = |micros| {
+                slices
+                    .iter()
+                    .map(|slice| slice.latencies.count_up_to(micros))
+                    .sum::<u64>()
+            };
+            2 * up_to(limit) < up_to(u32::MAX)
+        };
+        (self.fixed_rate && *metric == Metric::Throughput)
+            || (*metric != Metric::Errors
+                && are_mostly_longer(hold, limit)
+                && !are_mostly_longer(self.before_first_fault(), limit / 2))
     }
 
     /// Reads one metric; `None` if no window had the faults.
@@ -80,12 +102,12 @@ impl WindowLog {
         let held = lasting.filter(|_| is_held);
         let immediate = of_short.filter(|_| !self.shifts(metric));
         // Both percentiles describe one distribution, and the median is the better guide to which.
-        let median = matches!(metric, Metric::Mean | Metric::P99)
+        let median = (*metric == Metric::Mean || metric.is_tail())
             .then(|| self.reading(&Metric::P50, ops))
             .flatten();
         let guide = median
             .as_ref()
-            .filter(|median| *metric == Metric::P99 && median.sides != PAIRS);
+            .filter(|median| metric.is_tail() && median.sides != PAIRS);
         let of_median =
             guide.and_then(|median| median.choice.outlasted.or(median.choice.lengthened));
         let doubt = self
@@ -158,7 +180,7 @@ impl WindowLog {
     }
 
     /// Counts the successful requests on which a reading rests, with the faults and without them.
-    fn served(&self, ops: Ops) -> [u64; 2] {
+    pub(super) fn served(&self, ops: Ops) -> [u64; 2] {
         let count = |slices| Sample::of(slices, ops).ok;
         let [with, without] = [true, false].map(|faulty| {
             [self.short_series(), WindowSeries::Held]
@@ -259,7 +281,7 @@ impl Reading {
             }
         }
         // A hold may just have met none of the rare events that make up the tail, so it cannot excuse a bad p99.
-        if self.held.is_some() && (is_worse || self.metric != Metric::P99) {
+        if self.held.is_some() && (is_worse || !self.metric.is_tail()) {
             ratio.include(lasting.estimate);
         }
     }

@@ -2,7 +2,6 @@
 
 use super::outlasting::Outlasting;
 use super::reading::{Reading, WindowChoice};
-use crate::metric::Metric;
 use crate::ratio::{Looks, Ratio};
 
 impl Reading {
@@ -38,7 +37,7 @@ impl Reading {
         all.held = None;
         all.ratio = average(&|_, ratio| ratio.estimate).map(|mut ratio| {
             if let Some(held) =
-                held.filter(|held| all.metric != Metric::P99 || held.estimate > ratio.estimate)
+                held.filter(|held| !all.metric.is_tail() || held.estimate > ratio.estimate)
             {
                 ratio.include(held.estimate);
             }
@@ -59,7 +58,7 @@ impl Reading {
                 ratio.reserve(possible.estimate, weakness, &all.metric);
             }
             let counts = || ratios.iter().filter_map(|ratio| ratio.tail_requests);
-            let requests = [0, 1].map(|side| counts().map(|sides| sides[side]).sum());
+            let requests = [0, 1].map(|side| counts().map(|(sides, _)| sides[side]).sum());
             ratio.based_on(requests, &all.metric)
         });
         Some(all)

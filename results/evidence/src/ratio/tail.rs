@@ -1,39 +1,44 @@
-//! The rule that a few requests cannot put an upper bound on their p99, however well the trials or windows agree.
+//! The rule that a few requests cannot put an upper bound on a high percentile, however well the trials or windows agree.
 
 use super::Ratio;
 use crate::metric::Metric;
 
-pub(crate) fn has_tail(requests: u64) -> bool {
-    requests >= Ratio::MIN_TAIL_REQUESTS
+/// The probability with which one end of an interval may be wrong.
+const ERROR_OF_ONE_END: f64 = 0.025;
+
+impl Metric {
+    /// Returns the number of requests that a percentile above the median needs, which is 368 for p99. Fewer would too often
+    /// miss all the requests that are slower.
+    pub fn min_requests(&self) -> u64 {
+        self.quantile()
+            .filter(|_| self.is_tail())
+            .map_or(0, |share| ERROR_OF_ONE_END.log(share).ceil() as u64)
+    }
 }
 
 impl Ratio {
-    /// Fewer requests miss the slowest hundredth altogether in more than 2.5 % of all runs, which is the error that one end of
-    /// an interval may have.
-    pub const MIN_TAIL_REQUESTS: u64 = 368;
-
-    /// Opens the interval of a p99 upwards if the measured side has too few requests, and downwards if its reference has.
-    #[must_use]
+    /// Opens the interval of a percentile upwards if the measured side has too few requests, and downwards if its reference has.
     pub(crate) fn based_on(mut self, [measured, reference]: [u64; 2], metric: &Metric) -> Ratio {
-        if *metric != Metric::P99 {
+        if !metric.is_tail() {
             return self;
         }
-        self.tail_requests = Some([measured, reference]);
+        let needed = metric.min_requests();
+        self.tail_requests = Some(([measured, reference], needed));
         if let Some((low, high)) = &mut self.interval {
-            if !has_tail(measured) {
+            if measured < needed {
                 *high = f64::INFINITY;
             }
             // Requests that were not served are worse than any tail that the reference may have missed.
-            if !has_tail(reference) && self.estimate.is_finite() {
+            if reference < needed && self.estimate.is_finite() {
                 *low = 0.0;
             }
         }
         self
     }
 
-    /// The requests on both sides, if this is a p99 with too few on either.
+    /// Returns the requests of the first side that has too few, and the number that it needs.
     pub fn too_few_requests(self) -> Option<[u64; 2]> {
-        self.tail_requests
-            .filter(|sides| !sides.iter().copied().all(has_tail))
+        let (sides, needed) = self.tail_requests?;
+        Some([sides.into_iter().find(|found| *found < needed)?, needed])
     }
 }

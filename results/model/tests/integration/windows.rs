@@ -10,8 +10,10 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use rand_distr::StandardNormal;
 use records::TrialSetup;
+use verdict::Limit;
 use verdict::{BoundVerdict, Expectation, Judgement, Reason};
 use vocab::ids::Phase;
+use vocab::units::Rate;
 use vocab::units::Span;
 
 /// The truth is itself computed from a finite number of requests, and is good to this factor.
@@ -47,6 +49,7 @@ fn paired_trial(simulation: &mut Simulation, expected: &Expectation) -> TrialAna
         );
     }
     trial.windows = Some(trial.readings[0].choice);
+    trial.log = log.into();
     trial
 }
 
@@ -114,11 +117,11 @@ struct Outcome {
     seconds: u32,
 }
 
-fn simulate(seed: u64) -> Outcome {
+fn simulate(seed: u64, is_absolute: bool) -> Outcome {
     let harm = Harm::ALL[seed as usize % Harm::ALL.len()];
     let machine = Machine::ALL[seed as usize / Harm::ALL.len() % Machine::ALL.len()];
     let (mut simulation, metric) = simulation(seed, harm, machine);
-    let truth = simulation.truth(&metric);
+    let truth = simulation.truth_of(&metric, is_absolute);
     let [least, most] = [0, 1].map(|end| {
         let harms = truth.iter().map(|(_, ratios)| {
             if metric.more_is_better() {
@@ -130,7 +133,7 @@ fn simulate(seed: u64) -> Outcome {
         harms.fold(0.0, f64::max)
     });
     // The bound lies a tenth to a factor of two from the truth, and always allows some harm.
-    let room = if metric == Metric::Errors {
+    let room = if is_absolute || metric == Metric::Errors {
         2.0
     } else {
         (least / 1.05).min(2.0)
@@ -141,7 +144,17 @@ fn simulate(seed: u64) -> Outcome {
     } else {
         1.0 / (1.1 * (2.0 / 1.1_f64).powf(simulation.random.random()))
     };
-    let expected = allowing(&metric, if is_broken { least } else { most } / excess);
+    let allowed = if is_broken { least } else { most } / excess;
+    let mut expected = allowing(&metric, allowed);
+    match metric {
+        Metric::Throughput if is_absolute => {
+            expected.at_least = Some(Limit::Rate(Rate::whole(1.0 / allowed)));
+        }
+        _ if is_absolute && metric != Metric::Errors => {
+            expected.at_most = Some(Limit::Time(Duration::from_secs_f64(allowed / 1e3).into()));
+        }
+        _ => {}
+    }
 
     let Judgement {
         verdict,
@@ -225,9 +238,9 @@ impl fmt::Display for Rates {
 #[test]
 fn verdicts_match_the_truth() {
     if let Some(seed) = replayed_seed() {
-        return println!("{:?}", simulate(seed));
+        return println!("{:?}", simulate(seed, false));
     }
-    let outcomes = Vec::from_iter(seeds(2800).map(simulate));
+    let outcomes = Vec::from_iter(seeds(2800).map(|seed| simulate(seed, false)));
     for machine in Machine::ALL {
         let here = || outcomes.iter().filter(|outcome| outcome.machine == machine);
         println!("{:<14} {}", format!("{machine:?}"), Rates::of(here()));
@@ -271,6 +284,42 @@ fn verdicts_match_the_truth() {
             "{harm:?}: {rates}"
         );
     }
+}
+
+#[test]
+fn absolute_verdicts_match_the_truth() {
+    if let Some(seed) = replayed_seed() {
+        return println!("{:?}", simulate(seed, true));
+    }
+    let outcomes = Vec::from_iter(seeds(560).map(|seed| simulate(seed, true)));
+    for harm in Harm::ALL {
+        println!(
+            "{:<17} {}",
+            format!("{harm:?}"),
+            Rates::of(outcomes.iter().filter(|outcome| outcome.harm == harm))
+        );
+    }
+    let rates = Machine::ALL
+        .map(|machine| Rates::of(outcomes.iter().filter(|outcome| outcome.machine == machine)));
+    for (machine, rates) in Machine::ALL.iter().zip(&rates) {
+        println!("{:<17} {rates}", format!("{machine:?}"));
+    }
+    let all = Rates::of(outcomes.iter());
+    // The truth of the overloaded machine includes stalls that come only after some runs have ended.
+    assert!(
+        all.wrong_passes <= 2.0 && all.wrong_failures <= 2.0,
+        "{all}"
+    );
+    assert!(rates[..3].iter().all(|rates| rates.wrong_passes <= 1.0));
+    assert!(
+        Rates::of(
+            outcomes
+                .iter()
+                .filter(|outcome| outcome.machine <= Machine::Shared)
+        )
+        .decided
+            >= 90.0
+    );
 }
 
 #[test]

@@ -23,8 +23,10 @@ const MAX_INTERVAL: Duration = Duration::from_secs(1000);
 /// A column that older `intervals.csv` do not have.
 const MEAN: &str = "mean_ms";
 
-/// Files of version 0.3.0 and earlier lack this column.
+/// Files of version 0.3.0 and earlier lack these columns.
 const FASTEST: &str = "fastest_ms";
+const FIRST_OK: &str = "first_ok_s";
+const LAST_OK: &str = "last_ok_s";
 
 /// The number of leading counters that every `nodes.csv` has. Older files lack the others.
 const REQUIRED_COUNTERS: usize = 13;
@@ -62,6 +64,12 @@ pub(super) fn interval_columns() -> Columns<Interval> {
             milliseconds(interval.latency.mean_ms().or(interval.figures.mean))
         })
         .with(FASTEST, |interval| milliseconds(interval.fastest_ms))
+        .with(FIRST_OK, |interval| {
+            or_empty(interval.answered.map(|(first, _)| seconds(first)))
+        })
+        .with(LAST_OK, |interval| {
+            or_empty(interval.answered.map(|(_, last)| seconds(last)))
+        })
 }
 
 pub(super) fn read_interval(fields: &RowFields<'_>) -> Result<IntervalRow, String> {
@@ -90,10 +98,15 @@ pub(super) fn read_interval(fields: &RowFields<'_>) -> Result<IntervalRow, Strin
         fastest_ms: fields
             .text(FASTEST)
             .map_or(Ok(None), |_| fields.optional(FASTEST))?,
+        answered: match fields.text(FIRST_OK) {
+            Ok("") | Err(_) => None,
+            Ok(_) => Some((time(fields, FIRST_OK)?, time(fields, LAST_OK)?)),
+        },
     };
     match fields.optional("late")? {
         Some(late) => {
             row.late = late;
+            row.figures.max = fields.optional("max_ms")?;
             row.dropped = fields.value("dropped")?;
             for kind in ErrorKind::known() {
                 let count = fields.value(&error_column(kind))?;

@@ -6,7 +6,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 use vocab::ids::Phase;
 use vocab::problem::{FieldPath, Problems, Validate};
-use vocab::units::Factor;
 
 use super::{Absence, Expectation, Limit};
 
@@ -18,9 +17,9 @@ use super::{Absence, Expectation, Limit};
 pub struct ExpectEntry {
     /// What is compared.
     pub of: Option<Metric>,
-    /// The least ratio to the baseline.
-    pub at_least: Option<Factor>,
-    /// The greatest ratio to the baseline. For `errors`, it is the greatest share of the requests, such as `1%`.
+    /// The lower limit: a ratio to the baseline such as `0.9x` or `90%`, or a value such as `150/s`.
+    pub at_least: Option<Limit>,
+    /// The upper limit: a ratio to the baseline such as `2x`, or a value such as `50ms`. For `errors`, it is a share of the requests.
     pub at_most: Option<Limit>,
     /// Judges only one kind of operation, or with `all` only their total. By default, the total and each kind must keep the bound.
     #[schemars(

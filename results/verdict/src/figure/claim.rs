@@ -116,7 +116,7 @@ impl ClaimSpec {
         let lenient = |bound: Option<Factor>| bound.map(|bound| self.accept.unwrap_or(bound));
         Expectation {
             of: self.of.clone(),
-            at_least: lenient(self.at_least),
+            at_least: lenient(self.at_least).map(Limit::Ratio),
             at_most: lenient(self.at_most).map(Limit::Ratio),
             op: Some(Ops::All),
             during: Phase::Fault,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use evidence::{Metric, MetricSamples, Ratio, tolerated_harm};
+use evidence::{Metric, MetricSamples, tolerated_harm};
 
 use super::RunMetrics;
 
@@ -21,6 +21,12 @@ pub struct Calibration {
 }
 
 impl Calibration {
+    /// Whether a line of an experiment file is one of the `lines` of an earlier calibration.
+    pub fn has_written(line: &str) -> bool {
+        line.trim_start().starts_with("# no bound for ")
+            || (line.contains("{of: ") && line.contains(" # from ") && line.ends_with(" values"))
+    }
+
     /// Derives bounds from runs in chronological order. An expectation applies to all cells of its target, so the worst
     /// cell decides.
     pub fn of(runs: &[RunMetrics], metrics: &[Metric]) -> Calibration {
@@ -63,7 +69,7 @@ impl Calibration {
                 if lacking[&(*cell, *phase, *of)] {
                     return Err(format!(
                         "{cell} has too few requests, because a p99 needs {} on each side",
-                        Ratio::MIN_TAIL_REQUESTS
+                        of.min_requests()
                     ));
                 }
                 tolerated_harm(of, runs, error).map_err(|why| format!("{cell} {why}"))

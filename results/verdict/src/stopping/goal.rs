@@ -76,7 +76,7 @@ impl CellAnalysis {
 
     fn bounded(&self, expected: &[Expectation]) -> Vec<(Bound, Option<Ratio>)> {
         let bounded = expected.iter().flat_map(|expectation| {
-            let comparison = self.comparison(expectation.during);
+            let comparison = expectation.comparison(self);
             let checks = expectation.checks(&comparison.kinds()).into_iter();
             checks.map(move |(ops, bound)| (bound, comparison.ratio(&expectation.of, ops)))
         });

@@ -130,10 +130,12 @@ impl Schedule<'_> {
         let mut questions = Vec::new();
         for expectation in self.expected {
             for (ops, bound) in expectation.checks(&log.judged_ops()) {
-                questions.extend(
+                let reading = if expectation.is_absolute() {
+                    log.absolute_reading(&expectation.of, ops)
+                } else {
                     log.reading(&expectation.of, ops)
-                        .map(|reading| (reading, Some(bound))),
-                );
+                };
+                questions.extend(reading.map(|reading| (reading, Some(bound))));
             }
         }
         if self.expected.is_empty() || matches!(self.goal(), Some(Goal::Precision(_))) {

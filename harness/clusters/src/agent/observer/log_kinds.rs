@@ -30,6 +30,11 @@ impl LogKinds {
         }
     }
 
+    /// The current lengths of both logs.
+    pub(super) fn lengths(&self) -> [u64; 2] {
+        self.logs.each_ref().map(|(path, _)| length(path))
+    }
+
     /// The first line of each kind that is new since the last call.
     pub(super) fn new_lines(&mut self) -> Vec<String> {
         let mut lines = Vec::new();

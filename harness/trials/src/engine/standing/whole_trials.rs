@@ -5,6 +5,7 @@ use std::time::Duration;
 use experiment::Cell;
 use results::stats::{CellAnalysis, Looks, Outlasting};
 use results::{Goal, Metric, Ops, StoppingRule};
+use vocab::ids::Phase;
 
 /// Returns how many trials the cell must have, of which the first `paired` have windows, and how long the missing ones
 /// may take. `spent` is the time that all trials of the run have taken.
@@ -48,19 +49,15 @@ pub(super) fn wanted(
 }
 
 fn needs_fresh_servers(cell: &Cell, found: &CellAnalysis, goal: Goal) -> bool {
-    found.tolerance.as_ref().is_some_and(|windows| {
-        let throughput = windows
-            .reading(&Metric::Throughput, Ops::All)
-            .filter(|_| matches!(goal, Goal::Precision(_)));
-        let expected = cell
-            .expect
-            .iter()
-            .flat_map(|expectation| windows.readings(&expectation.of));
-        expected.chain(throughput).any(|reading| {
-            reading
-                .choice
-                .outlasted
-                .is_some_and(Outlasting::needs_trials)
-        })
-    })
+    let comparison = found.comparison(Phase::Fault);
+    let throughput = comparison
+        .doubt(&Metric::Throughput, Ops::All)
+        .filter(|_| matches!(goal, Goal::Precision(_)));
+    let expected = cell.expect.iter().flat_map(|expectation| {
+        comparison
+            .kinds()
+            .into_iter()
+            .filter_map(|ops| comparison.doubt(&expectation.of, ops))
+    });
+    expected.chain(throughput).any(Outlasting::needs_trials)
 }

@@ -1,4 +1,4 @@
-//! The lines of `--tui`. They are redrawn above the bar, so the terminal keeps its mode, and no exit can leave it unusable.
+//! The lines of the live view. They are redrawn above the bar, so the terminal keeps its mode, and no exit can leave it unusable.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -19,6 +19,7 @@ const LEVELS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█
 pub(super) struct Dashboard {
     seconds: VecDeque<Second>,
     nodes: BTreeMap<NodeName, NodeRow>,
+    estimate: Option<String>,
 }
 
 /// The clients' results for one second.
@@ -49,6 +50,7 @@ impl Dashboard {
 
     pub(super) fn update(&mut self, update: &TrialUpdate<'_>) {
         match update {
+            TrialUpdate::Estimate(words) => self.estimate = Some((*words).to_owned()),
             TrialUpdate::Roles(roles) => roles
                 .iter()
                 .for_each(|(node, role)| self.row(node).role = *role),
@@ -139,6 +141,7 @@ impl Dashboard {
                 faults.join("; ")
             ));
         }
+        lines.extend(self.estimate.clone());
         lines.join("\n") + "\n"
     }
 

@@ -72,10 +72,12 @@ impl RunSession<'_> {
         let open = engine::open_planned_trials(self.experiment, outcomes);
         let total = self.in_turn(&open).map(PlannedTrial::estimate).sum();
         let count = open.iter().map(Vec::len).sum();
-        progress.plan(plan.trials.len(), count, total, longest);
-        if let (Some(longest), None) = (plan.longest_with_windows(), longest) {
-            progress.adds_windows(longest);
-        }
+        progress.plan(
+            plan.trials.len(),
+            count,
+            total,
+            longest.or(plan.longest_with_windows()),
+        );
         if !plan.searches.is_empty() {
             progress.say(&format!(
                 "the searches before the trials take at most about {}",

@@ -10,9 +10,11 @@ use clusters::agent::wire::LogLengths;
 use clusters::secrets::mask_bytes;
 use clusters::{Cluster, Node, NodeError};
 use results::TrialWriter;
+use results::record::LogLine;
 use results::table::thousands;
 use vocab::ids::NodeName;
 use vocab::terminal::escape_control;
+use vocab::time::TrialTime;
 
 /// The maximum number of lines of a log that a message quotes.
 const QUOTED_LINES: usize = 5;
@@ -66,14 +68,18 @@ impl LogOffsets {
 
     /// Copies what a program printed in this trial to the results, as far as it can be read. Returns a warning for each log that
     /// was cut.
+    /// `growth` has the lengths of the logs at known times, by which their lines are dated.
     pub(in crate::trial) async fn fetch(
         &self,
         node: &Node,
         program: &str,
+        growth: &[(TrialTime, LogLengths)],
         files: &TrialWriter,
     ) -> Vec<String> {
-        self.fetch_to(node, program, |stream| place(node, program, stream, files))
-            .await
+        self.fetch_to(node, program, growth, |stream| {
+            place(node, program, stream, files)
+        })
+        .await
     }
 
     /// Like [`LogOffsets::fetch`], to the file that `path` gives for each stream.
@@ -81,17 +87,26 @@ impl LogOffsets {
         &self,
         node: &Node,
         program: &str,
+        growth: &[(TrialTime, LogLengths)],
         path: impl Fn(&str) -> PathBuf,
     ) -> Vec<String> {
         let lengths = lengths(node).await.unwrap_or_default();
         let mut warnings = Vec::new();
-        for stream in STREAMS {
+        for (index, stream) in STREAMS.into_iter().enumerate() {
             let log = format!("{program}.{stream}");
             let end = lengths.get(&log).copied().unwrap_or_default();
-            let (kept, left_out) = both_ends(node, &log, self.begin_of(node, &log)..end).await;
+            let (kept, left_out, line_starts) =
+                both_ends(node, &log, self.begin_of(node, &log)..end).await;
             if !kept.is_empty() {
                 // A full disk is reported for more important files.
                 let _unwritten = std::fs::write(path(stream), kept);
+                let counts = growth.iter().map(|(at, lengths)| {
+                    (
+                        *at,
+                        line_starts.partition_point(|start| *start < lengths[index]),
+                    )
+                });
+                let _unwritten = LogLine::write_times(&path(stream), counts);
             }
             if left_out > 0 {
                 warnings.push(format!(
@@ -166,7 +181,7 @@ impl LogOffsets {
         for (index, stream) in STREAMS.into_iter().enumerate() {
             let log = format!("{program}.{stream}");
             let part = start[index].max(self.begin_of(node, &log))..end[index];
-            let (kept, _) = both_ends(node, &log, part).await;
+            let (kept, ..) = both_ends(node, &log, part).await;
             texts[index] = String::from_utf8_lossy(&kept).into_owned();
         }
         texts
@@ -178,9 +193,10 @@ impl LogOffsets {
     }
 }
 
-/// Reads the head and the tail of a range of a log, with a marker at any gap. It also returns the number of omitted
-/// bytes.
-async fn both_ends(node: &Node, log: &str, part: Range<u64>) -> (Vec<u8>, u64) {
+/// Reads the head and the tail of a range of a log, with a marker at any gap. It also returns the number of omitted bytes,
+/// and the offset in the log at which each line begins.
+async fn both_ends(node: &Node, log: &str, part: Range<u64>) -> (Vec<u8>, u64, Vec<u64>) {
+    let mut line_starts = vec![part.start];
     let middle =
         part.start + KEPT_BYTES_PER_LOG_END..part.end.saturating_sub(KEPT_BYTES_PER_LOG_END);
     let (mut kept, mut left_out, mut offset) = (Vec::new(), 0, part.start);
@@ -199,9 +215,17 @@ async fn both_ends(node: &Node, log: &str, part: Range<u64>) -> (Vec<u8>, u64) {
         piece.bytes.truncate(wanted as usize);
         offset += piece.extent();
         left_out += piece.left_out;
-        kept.extend(piece.marked());
+        let marked = piece.marked();
+        let breaks = marked
+            .iter()
+            .enumerate()
+            .filter(|(_, byte)| **byte == b'\n');
+        line_starts.extend(breaks.map(|(position, _)| {
+            offset - (marked.len() - position - 1).min(piece.bytes.len()) as u64
+        }));
+        kept.extend(marked);
     }
-    (mask_bytes(&kept), left_out)
+    (mask_bytes(&kept), left_out, line_starts)
 }
 
 /// The logs of a node, and how long each is.

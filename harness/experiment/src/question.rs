@@ -1,0 +1,196 @@
+//! The options that ask a question on the command line, such as `--target` and `--fault`. Each replaces a part of the document.
+
+use std::path::Path;
+
+use serde_json::json;
+use vocab::units::Span;
+
+use crate::changes::{unsweep, value_at};
+use crate::diagnostic::Diagnostic;
+use crate::document::{MapEntry, Source, SourceSpan, YamlNode, decode, parse};
+use crate::load::{MAX_FILE_BYTES, read_up_to};
+use crate::paths::{self, Nodes};
+use crate::secrets::{self, InlineSecrets};
+
+const ADD_FAULT: &str = "add a fault, such as `--fault net.delay=40ms`";
+
+/// The values of the options. An empty list leaves its part of the document as it is.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Question {
+    /// The names of targets, or files that describe some.
+    pub targets: Vec<String>,
+    /// The faults, which are measured one after another.
+    pub faults: Vec<String>,
+    /// The places of the faults, which are measured one after another.
+    pub places: Vec<String>,
+    /// The expectations.
+    pub expectations: Vec<String>,
+    /// How long each fault lasts.
+    pub length: Option<Span>,
+}
+
+impl Question {
+    pub(super) fn apply(
+        &self,
+        root: &mut YamlNode,
+        source: &mut Source,
+        nodes: Nodes,
+    ) -> Result<(), Diagnostic> {
+        if let Some(given) = values("--target", &self.targets, source)? {
+            let mut targets = Vec::new();
+            for target in given.elements() {
+                match target.text().filter(|text| text.contains(['.', '/'])) {
+                    Some(file) => {
+                        let described = description(Path::new(file), nodes)
+                            .map_err(|problem| Diagnostic::new(target.span, problem))?
+                            .moved(&|_| target.span);
+                        targets.extend(
+                            described
+                                .get("targets")
+                                .into_iter()
+                                .flat_map(YamlNode::elements)
+                                .cloned(),
+                        );
+                        // A system may depend on its load and its nodes. Other machines are used only where the user names them.
+                        let cluster = described
+                            .entry("cluster")
+                            .filter(|cluster| cluster.node.get("local").is_some());
+                        for entry in cluster.into_iter().chain(described.entry("workload")) {
+                            if root.get(&entry.key.text).is_none() {
+                                root.insert(&entry.key.text, entry.node.clone());
+                            }
+                        }
+                        for secret in described
+                            .get("secrets")
+                            .into_iter()
+                            .flat_map(YamlNode::entries)
+                        {
+                            if let Some(secrets) = root.get_or_insert("secrets", &json!({})) {
+                                secrets.insert(&secret.key.text, secret.node.clone());
+                            }
+                        }
+                    }
+                    None => targets.push(target.clone()),
+                }
+            }
+            root.get_or_insert("cluster", &json!({"local": {"servers": 3}}));
+            root.insert("targets", YamlNode::list(given.span, targets));
+            unsweep(root, |path| path.starts_with("targets."));
+        }
+        if let Some(types) = values("--fault", &self.faults, source)? {
+            let first = root.get("faults").and_then(|faults| faults.child(0));
+            let mut fault = first
+                .cloned()
+                .unwrap_or_else(|| YamlNode::map(types.span, Vec::new()));
+            fault.remove(|key| !["name", "on"].contains(&key));
+            fault.insert("type", types);
+            root.insert("faults", YamlNode::list(fault.span, vec![fault]));
+            unsweep(root, |path| path.starts_with("faults"));
+        }
+        if let Some(places) = values("--on", &self.places, source)? {
+            let Some([fault]) = root.get_mut("faults").map(YamlNode::elements_mut) else {
+                return Err(Diagnostic::new(
+                    places.span,
+                    "`--on` needs exactly one fault to place",
+                )
+                .help(ADD_FAULT));
+            };
+            fault.insert("on", places);
+            unsweep(root, |path| {
+                path.starts_with("faults.") && path.split('.').nth(2) == Some("on")
+            });
+        }
+        if let Some(expectations) = values("--expect", &self.expectations, source)? {
+            if root
+                .get("faults")
+                .or(root.get("phases"))
+                .or(root.get("cases"))
+                .is_none()
+            {
+                return Err(Diagnostic::new(
+                    expectations.span,
+                    "an objective is judged under a fault, but there is none",
+                )
+                .help(ADD_FAULT));
+            }
+            root.insert("expect", expectations);
+        }
+        if let Some((length, phases)) = self.length.zip(root.get_mut("phases")) {
+            let text = format!("--for {length}");
+            let length = YamlNode::from_json(
+                SourceSpan::of(&text).shifted(source.add_option(&text)),
+                &json!(length),
+            );
+            // Without either field, the length goes to the method that is chosen later.
+            if let Some(paired) = phases.get_mut("paired") {
+                paired.insert("hold", length);
+            } else if let Some(fault) = phases.get_mut("fault") {
+                *fault = length;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the values of a repeated option as a list. A value in braces is written as in a file.
+fn values(
+    option: &str,
+    texts: &[String],
+    source: &mut Source,
+) -> Result<Option<YamlNode>, Diagnostic> {
+    let mut values = Vec::new();
+    for text in texts {
+        let start = source.add_option(&format!("{option} {text}")) + option.len() + 1;
+        let span = SourceSpan::of(text).shifted(start);
+        if text.trim_start().starts_with('{') {
+            values.push(value_at(text, start)?);
+        } else if option == "--fault" {
+            values.push(YamlNode::from_json(span, &json!(text)));
+        } else {
+            values.extend(
+                text.split(',')
+                    .map(|item| YamlNode::from_json(span, &json!(item.trim()))),
+            );
+        }
+    }
+    Ok(values
+        .first()
+        .map(|first| first.span)
+        .map(|span| YamlNode::list(span, values)))
+}
+
+/// Reads an experiment, a single target or the settings of a `command` target, as a document that has `targets`.
+fn description(file: &Path, nodes: Nodes) -> Result<YamlNode, String> {
+    let name = file.display().to_string();
+    let bytes =
+        read_up_to(file, MAX_FILE_BYTES).map_err(|error| format!("cannot read {name}: {error}"))?;
+    if bytes.len() as u64 > MAX_FILE_BYTES {
+        return Err(format!("{name} is larger than the limit of 1 MiB"));
+    }
+    let source = Source::new(
+        &name,
+        decode(bytes).map_err(|_| format!("{name} is not a text file"))?,
+    );
+    let (root, problems) = parse(&source);
+    if let Some(problem) = problems.first() {
+        return Err(format!(
+            "{name}:{}: {}",
+            source.line_and_column(problem.span.start).0,
+            problem.message
+        ));
+    }
+    let mut root = root.ok_or_else(|| format!("{name} is empty"))?;
+    let under = |key, node: YamlNode| YamlNode::map(node.span, vec![MapEntry::new(key, node)]);
+    if root.get("targets").is_none() {
+        if root.entries().len() > 1 {
+            root = under("command", root);
+        }
+        if root.elements().is_empty() {
+            root = YamlNode::list(root.span, vec![root]);
+        }
+        root = under("targets", root);
+    }
+    paths::settle(&mut root, file.parent().unwrap_or(file), nodes);
+    secrets::settle(&mut root, &name, InlineSecrets::Keep);
+    Ok(root)
+}

@@ -1,0 +1,45 @@
+//! Reads an expectation that is written as a service objective, such as `p99 <= 50ms`.
+
+use results::Ops;
+use serde_json::{Value, json};
+
+/// No measurement can tell `<` from `<=`, so they mean the same.
+const SIGNS: [(&str, &str); 6] = [
+    ("<=", "at_most"),
+    (">=", "at_least"),
+    ("<", "at_most"),
+    (">", "at_least"),
+    ("≤", "at_most"),
+    ("≥", "at_least"),
+];
+
+/// Converts `[KIND] METRIC SIGN LIMIT [during PHASE]` or `never SYMPTOM` to the fields of an expectation, which are checked later.
+pub(super) fn parse(text: &str) -> Result<Value, String> {
+    if let Some(symptom) = text.strip_prefix("never ") {
+        return Ok(json!({"never": symptom.trim()}));
+    }
+    let (bound, phase) = text.split_once(" during ").unwrap_or((text, "fault"));
+    let parts = SIGNS
+        .iter()
+        .find_map(|(sign, field)| Some((bound.split_once(sign)?, *field)));
+    let Some(((subject, limit), field)) = parts else {
+        return Err(format!(
+            "`{text}` is not an expectation, such as 'p99 <= 50ms' or 'throughput >= 90%'"
+        ));
+    };
+    let subject = subject.trim().to_lowercase();
+    let is_kind = |word: &&str| word.trim_end_matches('s').parse::<Ops>().is_ok();
+    let (kinds, rest): (Vec<_>, Vec<_>) = subject
+        .split_whitespace()
+        .filter(|word| *word != "latency")
+        .partition(is_kind);
+    let op = kinds
+        .first()
+        .map(|_| kinds.join(" ").trim_end_matches('s').to_owned());
+    let metric = match rest[..] {
+[] => subject.clone(),
+["median"] => "p50".to_owned(),
+["recovery", ..] => return Err("the time of a recovery is reported, but not judged; write 'throughput >= 90% during recovery'".to_owned()),
+_ => rest.join(" ") };
+    Ok(json!({"of": metric, field: limit.trim(), "op": op, "during": phase.trim()}))
+}

@@ -1,0 +1,137 @@
+//! The experiment that `run`, `plan` and `check` are given: a file, a question in options, or a file that such options change.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use experiment::{
+    Experiment, ExperimentError, LoadPurpose, Override, Question, cluster_of, from_bytes_as,
+    load_as,
+};
+use vocab::ids::ExperimentName;
+use vocab::units::Span;
+
+use super::run::Changes;
+
+/// The name under which messages refer to a question without a file.
+const NO_FILE: &str = "the command line";
+
+#[derive(Debug, Args)]
+pub(super) struct QuestionArgs {
+    /// The experiment file. Without one, the options describe the experiment.
+    #[arg(group = "experiment")]
+    file: Option<PathBuf>,
+    /// The system to measure: a name from `depbench list`, or a YAML file that describes your own. Separate several with commas.
+    #[arg(long, value_name = "NAME", group = "experiment")]
+    target: Vec<String>,
+    /// The fault, such as `net.delay=40ms`, `disk.latency=10ms`, `cpu.quota=10%,of=usage`, `net.loss=1%` or `process.pause`.
+    /// `depbench list` shows all. Repeat the option, or list severities as in `net.delay=1ms,10ms`, to measure each in turn.
+    #[arg(long, value_name = "FAULT")]
+    fault: Vec<String>,
+    /// Where the fault is: `follower` (the default), `leader`, '2 followers' or a node such as `s2`. Separate several with commas
+    /// to measure each in turn.
+    #[arg(long, value_name = "ROLE")]
+    on: Vec<String>,
+    /// How long the fault lasts each time. The default is 10 to 20 s.
+    #[arg(long = "for", value_name = "TIME")]
+    length: Option<Span>,
+    /// Send requests at a fixed rate, such as `200/s`, or at several in turn. By default, the clients write as fast as they can.
+    #[arg(long, value_name = "RATE")]
+    rate: Option<String>,
+    /// The number of servers, or several numbers to compare. The default is 3.
+    #[arg(long, value_name = "N")]
+    servers: Option<String>,
+    /// The number of clients, or several numbers to compare. The default is 64.
+    #[arg(long, value_name = "N")]
+    clients: Option<String>,
+    /// The share of the requests that write, such as `50%`. The others read. The default is 100%.
+    #[arg(long, value_name = "SHARE")]
+    write: Option<String>,
+    /// An objective that decides the exit code: 'p99 <= 50ms', 'read p99.9 <= 2x', 'throughput >= 90%', 'throughput >= 150/s',
+    /// 'errors <= 1%', 'outage <= 3s' or 'never memory-growth'. Add 'during recovery' to judge the time after the fault.
+    /// Can be repeated.
+    #[arg(long, value_name = "BOUND")]
+    expect: Vec<String>,
+    /// Use the machines of this Ansible inventory or experiment file. The default is three servers on this machine.
+    #[arg(long, value_name = "FILE")]
+    cluster: Option<PathBuf>,
+    /// Measure until the answer is clear, but give each combination of system, fault and load at most about this long.
+    #[arg(long, value_name = "TIME")]
+    within: Option<String>,
+}
+
+impl QuestionArgs {
+    /// The group of the arguments of which at least one must be given.
+    pub(super) fn group() -> clap::ArgGroup {
+        clap::ArgGroup::new("experiment")
+            .required(true)
+            .multiple(true)
+    }
+
+    pub(super) fn file(&self) -> Option<&Path> {
+        self.file.as_deref()
+    }
+
+    /// Builds the experiment. `--set` applies after the question, so that it can change any part of it.
+    pub(super) fn load(
+        self,
+        changes: Changes,
+        purpose: LoadPurpose,
+    ) -> Result<Experiment, ExperimentError> {
+        let name = self.name();
+        let cluster = self.cluster.as_deref().map(cluster_of).transpose()?;
+        let question = Question {
+            targets: self.target,
+            faults: self.fault,
+            places: self.on,
+            expectations: self.expect,
+            length: self.length,
+        };
+        let asked = [
+            cluster.map(|cluster| Override::Set(format!("cluster={cluster}"))),
+            Some(Override::Question(question)),
+        ];
+        let with_unit = |rate: &str| {
+            if rate.ends_with(char::is_numeric) {
+                format!("{rate}/s")
+            } else {
+                rate.to_owned()
+            }
+        };
+        let rates = self
+            .rate
+            .map(|rates| Vec::from_iter(rates.split(',').map(with_unit)).join(","));
+        let lists = [
+            ("--rate", "workload.rate", rates),
+            ("--servers", "replicas", self.servers),
+            ("--clients", "workload.clients", self.clients),
+            ("--write", "workload.write", self.write),
+        ]
+        .map(|(option, path, values)| {
+            Some(Override::Values {
+                option,
+                path,
+                values: values?,
+            })
+        });
+        let mut options = changes.options(purpose);
+        options
+            .changes
+            .splice(..0, asked.into_iter().chain(lists).flatten());
+        options.changes.extend(self.within.map(Override::Within));
+        match &self.file {
+            Some(file) => load_as(file, &options),
+            None => from_bytes_as(NO_FILE, format!("name: '{name}'").into_bytes(), &options),
+        }
+    }
+
+    /// Names the run after its target, if it has only one.
+    fn name(&self) -> String {
+        let stem = match &self.target[..] {
+            [only] => Path::new(only).file_stem().and_then(|stem| stem.to_str()),
+            _ => None,
+        };
+        stem.filter(|stem| stem.parse::<ExperimentName>().is_ok())
+            .unwrap_or("question")
+            .to_owned()
+    }
+}

@@ -1,0 +1,198 @@
+//! Questions in one line, the short forms of files, and the method that depbench chooses for them.
+
+use std::fs;
+
+use experiment::{Experiment, LoadOptions, Override, Question, from_bytes_as};
+use results::Goal;
+
+use crate::{assert_has, experiment, names, printed};
+
+fn asked(body: &str) -> Experiment {
+    experiment(&format!(
+        "name: q\ncluster: {{local: {{servers: 5}}}}\n{body}"
+    ))
+}
+
+#[test]
+fn short_forms_mean_the_same_as_long_ones() {
+    let short = asked(
+        "targets: [etcd]
+workload: {rate: 200/s, write: 50%}
+faults: [{type: 'net.delay=10ms,40ms,jitter=1ms', on: 2 followers}]
+expect: [read p99.9 <= 50 ms, throughput>90%, Median latency < 2x]",
+    );
+    let long = asked("targets: [{etcd: {}}]
+workload: {mode: {open: {rate: 200/s}}, write: 50%}
+phases: {warmup: 3s, baseline: 10s, paired: {on: 500ms, off: 500ms}}
+faults: [{name: slow, type: {net.delay: {delay: 10ms, jitter: 1ms}}, on: {role: follower, count: 2}}]
+sweep: {faults.slow.type.net.delay.delay: [10ms, 40ms]}
+measure: {until: decided}
+expect: [{of: p99.9, op: read, at_most: 50ms}, {of: throughput, at_least: 90%}, {of: p50, at_most: 2x}]");
+    assert_eq!(short.resolved(), long.resolved());
+    assert_eq!(experiment(&short.resolved()).spec, short.spec);
+}
+
+#[test]
+fn short_forms_work_in_sweeps_and_cases() {
+    let found = asked(
+        "targets: [etcd]
+faults: [net.delay=1ms]
+sweep: {faults.slow.type: [net.loss=1%, disk.latency=5ms], workload.rate: [100/s]}
+exclude: [{faults.slow.type: net.loss=1%}]
+cases: [{labels: {at: top}, set: {faults.slow.on: leader}}]",
+    );
+    assert_eq!(names(&found.cells).len(), 1);
+    let cell = &found.cells[0];
+    assert_eq!(
+        (cell.faults[0].kind.name(), cell.faults[0].on.to_string()),
+        ("disk.latency", "one leader".to_owned())
+    );
+    assert!(cell.workload.is_open());
+}
+
+#[test]
+fn whole_trials_are_chosen_where_windows_cannot_answer() {
+    for (body, has_windows) in [
+        ("faults: [net.delay=40ms]", true),
+        ("faults: [net.delay=40ms]\nexpect: [p95 <= 50ms]", true),
+        ("faults: [process.pause]", false),
+        ("faults: [{type: [net.delay=40ms, process.kill]}]", false),
+        ("faults: [{type: net.delay=40ms, at: 2s}]", false),
+        ("faults: [net.delay=40ms]\nexpect: [outage <= 2s]", false),
+        (
+            "faults: [net.delay=40ms]\nexpect: [throughput >= 90% during recovery]",
+            false,
+        ),
+        (
+            "faults: [net.delay=40ms]\nexpect: [never stays-behind]",
+            false,
+        ),
+        (
+            "faults: [net.delay=40ms]\ncompare: {candidate: {workload.clients: 8}}",
+            false,
+        ),
+    ] {
+        let spec = asked(&format!("targets: [etcd]\n{body}")).spec;
+        assert_eq!(spec.phases.paired.is_some(), has_windows, "{body}");
+        assert!(spec.measure.is_some() || spec.trials.get() > 1, "{body}");
+    }
+}
+
+#[test]
+fn a_file_keeps_what_it_says_about_the_method() {
+    for body in ["", "faults: [net.delay=40ms]\nphases: {fault: 5s}"] {
+        let spec = asked(&format!("targets: [etcd]\n{body}")).spec;
+        assert_eq!(
+            (
+                spec.measure,
+                spec.phases.paired,
+                spec.phases.warmup.to_string()
+            ),
+            (None, None, "5s".to_owned())
+        );
+    }
+    let spec = asked("targets: [etcd]\nfaults: [net.delay=40ms]\nphases: {warmup: 30s}\nmeasure: {until: {precision: 2%}}").spec;
+    assert_eq!(spec.phases.warmup.to_string(), "30s");
+    assert_eq!(
+        spec.measure.unwrap().until,
+        Goal::Precision("2%".parse().unwrap())
+    );
+}
+
+#[test]
+fn options_make_an_experiment_or_change_a_file() {
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(
+        dir.path().join("own.yaml"),
+        "name: mine\nstart: [my-server, '{port}']\nport: 7000\ndriver: resp\ndurability: memory\n",
+    )
+    .unwrap();
+    fs::write(
+        dir.path().join("five.yaml"),
+        asked("targets: [etcd]\nfaults: [{type: 'net.loss=1%,2%', on: leader}]").resolved(),
+    )
+    .unwrap();
+    for (line, parts) in [
+        (
+            "--target etcd,depfast-raft --fault net.delay=1ms,9ms --on leader,s2 --rate 100,200/s",
+            &["of 16 cells", "etcd,delay=9ms"][..],
+        ),
+        (
+            "--target etcd --fault net.loss=1% --fault disk.latency=5ms --for 60s",
+            &["of 2 cells", "one follower", "held for 1m"],
+        ),
+        (
+            "--target own.yaml --cluster five.yaml --fault process.pause --on s5 --within 10m",
+            &["mine/1", "on s5", "at most about 10:00"],
+        ),
+        (
+            "five.yaml --fault net.delay=7ms --for 30s",
+            &["of 1 cell", "7ms", "on one leader", "held for 30s"],
+        ),
+        ("--target five.yaml --fault net.loss=1% --on s5", &["on s5"]),
+        (
+            "--target etcd --servers 3,5 --clients 1,8 --write 50%",
+            &["etcd,servers=5,clients=8"],
+        ),
+        (
+            "--target etcd --set workload.rate=5/s --set faults=[net.loss=1%]",
+            &["net.loss"],
+        ),
+    ] {
+        assert_has(&printed(dir.path(), &format!("plan {line}"), 0), parts);
+    }
+}
+
+#[test]
+fn a_wrong_question_names_its_mistake() {
+    let dir = tempfile::tempdir().unwrap();
+    for (options, words) in [
+        ("--fault net.latency=5ms", "did you mean `net.delay`?"),
+        ("--fault disk.delay=5ms", "did you mean `disk.latency`?"),
+        ("--fault net.delay=5ms,7", "`net.delay=7`"),
+        ("--fault net.loss=1% --on leder", "a role such as `leader`"),
+        ("--expect p99<=5ms", "add a fault"),
+        ("--on leader", "`--on` needs exactly one fault"),
+        (
+            "--fault net.loss=1% --expect p99<=50",
+            "`50` is not a limit",
+        ),
+        (
+            "--fault net.loss=1% --expect p99<=5/s",
+            "a time such as `50ms`",
+        ),
+        (
+            "--fault net.loss=1% --expect p100<=5s",
+            "unknown name `p100`",
+        ),
+        ("--fault net.loss=1% --expect fast", "is not an expectation"),
+        ("--target absent.yaml", "cannot read absent.yaml"),
+    ] {
+        assert_has(
+            &printed(dir.path(), &format!("plan --target etcd {options}"), 3),
+            &[words, "1 problem"],
+        );
+    }
+}
+
+#[test]
+fn a_described_target_brings_its_load() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("mine.yaml");
+    fs::write(&file, "targets: [etcd]\nworkload: {clients: 4}").unwrap();
+    let question = Question {
+        targets: vec![file.display().to_string()],
+        faults: vec!["net.delay=5ms".to_owned()],
+        expectations: vec!["median write latency < 20ms".to_owned()],
+        ..Question::default()
+    };
+    let options = LoadOptions {
+        changes: vec![Override::Question(question)],
+        ..LoadOptions::default()
+    };
+    let cell = &from_bytes_as("q", "name: q".into(), &options)
+        .unwrap()
+        .cells[0];
+    assert_eq!(cell.workload.clients.get(), 4);
+    assert_eq!(cell.expect[0].to_string(), "p50 during fault at most 20ms");
+}

@@ -1,3 +1,0 @@
-name: x
-cluster: {local: {servers: 3}}
-targets: [etcd]

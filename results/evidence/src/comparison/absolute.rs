@@ -1,0 +1,102 @@
+//! The absolute value of a comparison's subject, for bounds such as "p99 is at most 50 ms".
+
+use records::Ops;
+use vocab::ids::Phase;
+use vocab::numbers::MedianRange;
+
+use super::Comparison;
+use crate::metric::Metric;
+use crate::ratio::{Ratio, TrialPair};
+
+impl Comparison<'_> {
+    pub(super) fn level(self, metric: &Metric, ops: Ops) -> Option<Ratio> {
+        let (cell, phase) = (self.own_cell()?, self.subject.phase());
+        if *metric == Metric::Outage {
+            return self.longest_outage();
+        }
+        let trials = self
+            .subject
+            .trials(metric, ops)
+            .into_values()
+            .zip(cell.valid_trials());
+        let values = trials.map(|(own, trial)| {
+            own.map(|(value, noise)| (value, [noise, trial.interference.noise(Phase::Baseline)]))
+        });
+        let of_trials = self
+            .over_trials(&Vec::from_iter(values), metric)
+            .map(|found| found.based_on([self.subject.requests(metric, ops), u64::MAX], metric));
+        if cell.tolerance.is_none() || phase > Phase::Fault {
+            return of_trials;
+        }
+        let each = cell.valid_trials().map(|trial| match phase {
+            Phase::Fault => trial.log.absolute_reading(metric, ops)?.ratio,
+            _ => trial.log.fault_free_level(metric, ops),
+        });
+        match each.collect::<Option<Vec<_>>>()?[..] {
+            [only] => Some(only),
+            ref several => {
+                let mut all = Ratio {
+                    unbiased: None,
+                    ..of_trials?
+                };
+                for trial in several {
+                    all.include(trial.worse_end(metric)?);
+                }
+                Some(all)
+            }
+        }
+    }
+
+    /// Combines one value of each trial, which comes with the noise of its phase and of its baseline.
+    fn over_trials(self, trials: &[Option<(f64, [f64; 2])>], metric: &Metric) -> Option<Ratio> {
+        // The interval of ratios counts an outage as a fixed factor from 1, so the values are scaled to lie around 1.
+        let served = trials
+            .iter()
+            .flatten()
+            .map(|(value, _)| *value)
+            .filter(|value| value.is_normal());
+        let unit = MedianRange::of(served).map_or(1.0, |values| values.median);
+        let pairs = trials.iter().map(|trial| {
+            trial.map(|(value, noise)| TrialPair {
+                values: [value, unit],
+                noise,
+            })
+        });
+        let mut found = Ratio::of_trials(pairs, metric, self.looks())?.scaled(unit);
+        if found.range.0.is_infinite() {
+            found.interval = found.interval.and(Some(found.range));
+        }
+        Some(found)
+    }
+
+    /// An outage that was seen in any trial is certain. The upper end allows for how much the trials differ.
+    fn longest_outage(self) -> Option<Ratio> {
+        let phase = self.subject.phase();
+        let each = Vec::from_iter(self.own_cell()?.valid_trials().map(|trial| {
+            trial
+                .comparable(phase, Ops::All)
+                .and(trial.outages.get(&phase))
+        }));
+        let seen = each
+            .iter()
+            .flatten()
+            .map(|outage| outage.seen)
+            .reduce(f64::max)?;
+        let possible = each
+            .iter()
+            .map(|trial| trial.map(|outage| (outage.possible, [0.0; 2])));
+        let possible = self.over_trials(&Vec::from_iter(possible), &Metric::Outage)?;
+        let range = (
+            seen,
+            possible
+                .undecided()
+                .map_or(f64::INFINITY, |(_, high)| high.max(possible.range.1)),
+        );
+        Some(Ratio {
+            estimate: seen,
+            interval: Some(range),
+            range,
+            ..possible
+        })
+    }
+}

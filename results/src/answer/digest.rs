@@ -1,0 +1,137 @@
+//! The answer on one screen. The terminal, the report, `summary.md` and `junit.xml` all render this one model.
+
+mod headline;
+mod next;
+mod notes;
+mod render;
+mod table;
+
+use sheet::Sheet;
+use verdict::{Analysis, BoundVerdict};
+
+use super::Answer;
+use super::finding;
+use super::names;
+
+/// A headline, a table, the notes that a reader must not miss, and the next step.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Digest {
+    /// How the run has turned out.
+    pub tone: Tone,
+    /// Names the system, the fault and the effect.
+    pub headline: String,
+    /// The cluster, the load and the length of the faults, if all cells share them.
+    pub setup: Option<String>,
+    /// The metrics of a single cell, or a row for each of several.
+    pub table: Sheet,
+    /// The table for a terminal that has no room for all columns.
+    narrow_table: Sheet,
+    /// The notes, the most important first.
+    pub notes: Vec<Note>,
+    /// The command to run next.
+    pub next: String,
+    /// The number of cells, each of which may take a further row of the screen.
+    cells: usize,
+}
+
+/// How a run has turned out. Only a run with expectations can pass.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Tone {
+    /// The run has this verdict.
+    Judged(BoundVerdict),
+    /// Nothing was expected, and the clients or the members suffered.
+    Harmful,
+    /// Nothing was expected, and no harm was shown.
+    Neutral,
+}
+
+/// A remark below the table.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Note {
+    /// What the note is about.
+    pub kind: NoteKind,
+    /// One or more whole sentences.
+    pub text: String,
+}
+
+/// The kinds of notes, the most important first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum NoteKind {
+    /// Why the run has failed or is undecided.
+    Why,
+    /// The result of a search, a claim or a further comparison.
+    Found,
+    /// Cells that this cluster cannot run.
+    Skipped,
+    /// An expectation that holds.
+    Holds,
+    /// Something without which the numbers would be misread.
+    Warning,
+    /// A likely cause of the harm.
+    Cause,
+    /// Something else that has happened.
+    Also,
+    /// Conditions that may distort the numbers.
+    Caveats,
+}
+
+impl Digest {
+    /// Condenses an answer. `dir` is the run's directory, as the next command should name it.
+    pub fn of(analysis: &Analysis, answer: &Answer, dir: &std::path::Path) -> Digest {
+        let (findings, names) = (finding::of_all(analysis), names::full(&analysis.cells));
+        let tone = match answer.verdict {
+            BoundVerdict::Inside
+                if !answer.has_conditions && analysis.cells.iter().any(headline::is_harmed) =>
+            {
+                Tone::Harmful
+            }
+            BoundVerdict::Inside if !answer.has_conditions => Tone::Neutral,
+            verdict => Tone::Judged(verdict),
+        };
+        let headline = headline::of(analysis, &findings);
+        let mut notes = notes::of(analysis, answer, &findings, &names);
+        notes.retain(|note| note.text != headline);
+        Digest {
+            tone,
+            headline,
+            notes,
+            setup: headline::setup(analysis),
+            table: table::of(analysis, answer, &findings, &names, false),
+            narrow_table: table::of(analysis, answer, &findings, &names, true),
+            next: next::command(analysis, dir),
+            cells: analysis.cells.len(),
+        }
+    }
+}
+
+impl Tone {
+    /// The word before the headline, if the run has a verdict.
+    pub fn word(self) -> Option<String> {
+        matches!(self, Tone::Judged(_)).then(|| self.name().to_uppercase())
+    }
+
+    /// The name of the style in which the headline is shown.
+    pub fn name(self) -> &'static str {
+        match self {
+            Tone::Judged(verdict) => verdict.outcome(),
+            Tone::Harmful => "harmful",
+            Tone::Neutral => "measured",
+        }
+    }
+}
+
+impl NoteKind {
+    /// The word that stands before a note.
+    pub fn label(self) -> &'static str {
+        match self {
+            NoteKind::Why => "why",
+            NoteKind::Found => "found",
+            NoteKind::Skipped => "skipped",
+            NoteKind::Holds => "holds",
+            NoteKind::Warning => "beware",
+            NoteKind::Cause => "cause",
+            NoteKind::Also => "also",
+            NoteKind::Caveats => "caveat",
+        }
+    }
+}

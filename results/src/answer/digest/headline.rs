@@ -1,0 +1,198 @@
+//! The sentence that names the system, the fault and the effect.
+
+use evidence::{Metric, NOTICEABLE_SPEED, Ratio, Symptom};
+use verdict::{Analysis, CellAnalysis};
+use vocab::ids::Phase;
+
+use crate::answer::change::{Change, number};
+use crate::answer::finding::{
+    self, Finding, SHARP_CHANGE_FACTOR, biased, has_fault_phase, has_violation,
+};
+use crate::answer::sentence;
+
+/// A smaller share of failed requests is left to the table.
+const NOTABLE_FAILURES: f64 = 0.01;
+
+/// Of several cells, the headline contrasts the worst with the mildest. If the worst has lost throughput, that is all it compares.
+pub(super) fn of(analysis: &Analysis, findings: &[Finding]) -> String {
+    if let Some(worst) = analysis
+        .comparisons
+        .iter()
+        .max_by_key(|comparison| comparison.outcome())
+    {
+        return worst.sentence();
+    }
+    if let Some(words) = analysis
+        .figures
+        .iter()
+        .find_map(verdict::figure::FigureData::sentence)
+    {
+        return format!("Figure {words}.");
+    }
+    let cell = |finding: &Finding| &analysis.cells[finding.cell];
+    let mut measured =
+        Vec::from_iter(findings.iter().filter(|finding| {
+            !cell(finding).phases.is_empty() || cell(finding).crashes().is_some()
+        }));
+    if measured
+        .iter()
+        .any(|finding| has_fault_phase(cell(finding)))
+    {
+        measured.retain(|finding| has_fault_phase(cell(finding)));
+    }
+    let clause = |finding: &Finding, is_brief| {
+        let target = &cell(finding).target;
+        let system = match finding
+            .name
+            .trim_start_matches(target)
+            .trim_start_matches(", ")
+        {
+            "" => target.clone(),
+            settings => format!("{target} ({settings})"),
+        };
+        effect(cell(finding), &system, is_brief)
+    };
+    sentence(&match (&measured[..], findings.first()) {
+        (_, None) => "no trial was started".to_owned(),
+        ([], Some(first)) => format!(
+            "{}, {} could not be measured",
+            first.condition,
+            cell(first).target
+        ),
+        ([only], _) => format!("{}, {}", only.condition, clause(only, false)),
+        ([worst, .., mildest], _) => {
+            let is_brief = has_suffered(cell(worst), &Metric::Throughput);
+            let joint = if worst.condition == mildest.condition {
+                ", while".to_owned()
+            } else {
+                format!(". {},", mildest.condition)
+            };
+            format!(
+                "{}, {}{joint} {}",
+                worst.condition,
+                clause(worst, is_brief),
+                clause(mildest, is_brief)
+            )
+        }
+    })
+}
+
+/// Describes a cell by its throughput and its most telling latency, which is left out if the description `is_brief`.
+fn effect(cell: &CellAnalysis, system: &str, is_brief: bool) -> String {
+    if let Some(crashes) = cell.crashes() {
+        return format!("{system} {crashes}");
+    }
+    if has_violation(cell) {
+        return format!("{system} gave answers that are not linearizable");
+    }
+    let Some(throughput) = cell.ratio(&Metric::Throughput, Phase::Fault) else {
+        return match cell
+            .phase(Phase::Baseline)
+            .filter(|_| !has_fault_phase(cell))
+        {
+            Some(phase) => format!(
+                "the throughput of {system} was {}",
+                Metric::Throughput.show(phase.rps.median)
+            ),
+            None => format!("{system} could not be compared with its baseline"),
+        };
+    };
+    let asked = Vec::from_iter(
+        cell.expectations
+            .iter()
+            .map(|result| result.expectation.of.clone())
+            .filter(|metric| !metric.more_is_better() && !metric.is_always_absolute()),
+    );
+    let latencies = match cell.ratio(&Metric::P50, Phase::Fault) {
+        _ if !asked.is_empty() => asked,
+        Some(_) => vec![Metric::P99, Metric::P50],
+        None => vec![Metric::Mean],
+    }
+    .into_iter();
+    let latencies =
+        latencies.filter_map(|metric| Some((cell.ratio(&metric, Phase::Fault)?, metric)));
+    let latency = latencies
+        .filter(|(ratio, _)| ratio.estimate.is_finite())
+        .min_by_key(|(_, metric)| !has_suffered(cell, metric));
+    let how = if biased(cell).is_some() {
+        "changed no more than other work on the machine could explain".to_owned()
+    } else {
+        in_words(throughput)
+    };
+    let first = format!("the throughput of {system} {how}");
+    match (failures(cell), latency) {
+        _ if throughput.estimate == 0.0
+            || (is_brief && has_suffered(cell, &Metric::Throughput)) =>
+        {
+            first
+        }
+        (Some(share), _) => format!(
+            "{first}, and {:.0} % of its requests were not served",
+            100.0 * share
+        ),
+        (None, Some((ratio, metric))) if !is_brief => {
+            format!("{first}, and its {} {}", metric.in_words(), in_words(ratio))
+        }
+        _ => first,
+    }
+}
+
+/// A few trials that agree can show more than their interval. The table has only the interval, so that is said only of a sharp change.
+fn change(ratio: Ratio) -> Option<Change> {
+    if ratio.estimate.max(ratio.estimate.recip()) >= SHARP_CHANGE_FACTOR {
+        finding::change(ratio)
+    } else {
+        Some(Change::of(ratio.estimate, ratio.interval?))
+    }
+}
+
+fn in_words(ratio: Ratio) -> String {
+    match change(ratio) {
+        Some(Change::Unclear) if ratio.estimate <= SHARP_CHANGE_FACTOR.recip() => {
+            "may have fallen sharply".to_owned()
+        }
+        Some(Change::Unclear) if ratio.estimate >= SHARP_CHANGE_FACTOR => {
+            "may have risen sharply".to_owned()
+        }
+        Some(change) => change.to_string(),
+        None => format!("was {} times normal", number(ratio.estimate)),
+    }
+}
+
+/// Whether a metric is noticeably worse with the faults, and its interval does not put that in doubt.
+fn has_suffered(cell: &CellAnalysis, metric: &Metric) -> bool {
+    cell.ratio(metric, Phase::Fault).is_some_and(|ratio| {
+        metric.harm(ratio.estimate) * NOTICEABLE_SPEED > 1.0
+            && change(ratio) != Some(Change::Unclear)
+    })
+}
+
+fn failures(cell: &CellAnalysis) -> Option<f64> {
+    Some(cell.ratio(&Metric::Errors, Phase::Fault)?.estimate)
+        .filter(|share| *share >= NOTABLE_FAILURES)
+}
+
+pub(super) fn is_harmed(cell: &CellAnalysis) -> bool {
+    cell.crashes().is_some()
+        || failures(cell).is_some()
+        || has_suffered(cell, &Metric::Throughput)
+        || cell.diagnosis().is_some_and(|found| found.hurt)
+        || Symptom::ALL
+            .into_iter()
+            .any(|symptom| cell.symptom(symptom).is_some())
+}
+
+/// Says under which conditions the headline holds. A fault that lasts longer may do more harm.
+pub(super) fn setup(analysis: &Analysis) -> Option<String> {
+    let trials = analysis.cells.iter().flat_map(|cell| cell.valid_trials());
+    let lengths = trials.filter_map(|trial| {
+        trial
+            .longest_window
+            .or(Some(trial.phase(Phase::Fault, records::Ops::All)?.covered))
+    });
+    let lasted = lengths
+        .min()
+        .map(|length| format!("The fault lasted {:.0} s.", length.as_secs_f64()));
+    let parts = Vec::from_iter(analysis.setup.iter().cloned().chain(lasted));
+    (!parts.is_empty()).then(|| parts.join(" "))
+}

@@ -1,0 +1,159 @@
+//! Chooses the one command that takes the reader further.
+
+use std::path::Path;
+use std::time::Duration;
+
+use evidence::Cause;
+use evidence::Weakness;
+use records::InvalidCause;
+use verdict::{Analysis, BoundVerdict, CellAnalysis, Reason};
+use vocab::ids::Phase;
+
+use super::notes::hidden_delay;
+use crate::answer::finding::{is_vague, lacks_interval};
+use crate::answer::reasons::MAX_ADVISED_TIME;
+
+/// A further attempt is at least this many times as long.
+const LONGER: u32 = 3;
+
+/// So few clients form no queue to speak of.
+const FEW_CLIENTS: u32 = 4;
+
+pub(super) fn command(analysis: &Analysis, dir: &Path) -> String {
+    let [file, dir] =
+        [&dir.join("experiment.yaml"), dir].map(|path| quoted(&path.to_string_lossy()));
+    let cells = || analysis.cells.iter();
+    let complete = cells()
+        .flat_map(|cell| &cell.trials)
+        .filter(|trial| trial.record.is_complete())
+        .count();
+    let arguments = if analysis.planned.is_some_and(|planned| complete < planned) {
+        format!("run --resume {dir}")
+    } else if cells().any(|cell| cell.crashes().is_some()) {
+        format!("logs {dir}")
+    } else if let Some(options) = cells().find_map(|cell| for_verdict(analysis, cell)) {
+        format!("run {file} {options}")
+    } else if cells().any(|cell| cell.is_skipped()) {
+        format!("check {file}")
+    } else if cells().any(|cell| cell.phases.is_empty()) {
+        format!("logs {dir}")
+    } else if let Some(options) = cells().find_map(|cell| for_clearer_answer(analysis, cell)) {
+        format!("run {file} {options}")
+    } else if cells().all(|cell| cell.invalid().is_empty())
+        && cells().any(|cell| cell.diagnosis().is_some_and(|found| found.hurt))
+    {
+        format!("explain {dir}")
+    } else {
+        format!("run {file}")
+    };
+    format!("depbench {arguments}")
+}
+
+fn quoted(word: &str) -> String {
+    shell_escape::unix::escape(word.into()).into_owned()
+}
+
+/// Returns the options that may give a cell the verdict that it lacks.
+fn for_verdict(analysis: &Analysis, cell: &CellAnalysis) -> Option<String> {
+    if cell
+        .trials
+        .iter()
+        .any(|trial| trial.record.invalid_cause() == Some(InvalidCause::Unhealthy))
+    {
+        return Some(longer(cell, Phase::Warmup));
+    }
+    let comparisons = analysis
+        .comparisons
+        .iter()
+        .filter(|comparison| comparison.reference == cell.id);
+    let verdict = BoundVerdict::of_all(
+        comparisons
+            .map(|comparison| comparison.outcome().verdict())
+            .chain(cell.verdicts()),
+    );
+    (verdict == BoundVerdict::Undecided && !cell.phases.is_empty()).then(|| to_decide(cell))
+}
+
+/// Returns the options that would tell the effect of the fault apart from noise, or from that of the load.
+fn for_clearer_answer(analysis: &Analysis, cell: &CellAnalysis) -> Option<String> {
+    let may_be_clients = cell.diagnosis().is_some_and(|found| {
+        found.hurt
+            && found
+                .causes
+                .iter()
+                .all(|cause| cause.name == Cause::AttachedClients)
+    });
+    if lacks_interval(cell) {
+        Some("--trials 5".to_owned())
+    } else if may_be_clients && analysis.spread_clients.contains(&cell.id) {
+        Some(format!(
+            "--set {}",
+            quoted(&format!("targets.{}.endpoints=leader", cell.target))
+        ))
+    } else if hidden_delay(analysis, cell).is_some()
+        && cell.trials[0].record.clients > Some(FEW_CLIENTS)
+        && !cell.trials[0].record.fixed_rate
+    {
+        Some(format!("--clients {FEW_CLIENTS}"))
+    } else {
+        (analysis.comparisons.is_empty() && cell.verdicts().is_empty() && is_vague(cell))
+            .then(|| to_decide(cell))
+    }
+}
+
+/// Returns the options that remove what has kept a cell undecided.
+fn to_decide(cell: &CellAnalysis) -> String {
+    let longer = |phase| longer(cell, phase);
+    let mut open = cell
+        .expectations
+        .iter()
+        .filter(|result| result.verdict == BoundVerdict::Undecided)
+        .peekable();
+    if let (None, Some(absence)) = (
+        open.peek(),
+        cell.absences
+            .iter()
+            .find(|result| result.verdict == BoundVerdict::Undecided),
+    ) {
+        return longer(absence.expectation.never.phase());
+    }
+    let phase = open.find_map(|result| match result.reason {
+        Some(Reason::Weak(Weakness::RisingBaseline)) => Some(Phase::Warmup),
+        Some(Reason::Weak(Weakness::ShortBaseline | Weakness::UnevenBaseline)) => {
+            Some(Phase::Baseline)
+        }
+        Some(Reason::UnendedOutage) => Some(result.expectation.during),
+        _ => None,
+    });
+    let took: Duration = cell.trials.iter().map(|trial| trial.record.took()).sum();
+    let more = cell
+        .more_time_needed()
+        .filter(|more| *more <= MAX_ADVISED_TIME);
+    let needed = (took + more.unwrap_or_default()).max(took * LONGER);
+    let within = format!("--within {}m", needed.as_secs() / 60 + 1);
+    Vec::from_iter(phase.map(longer).into_iter().chain([within])).join(" ")
+}
+
+/// Returns the option that lengthens a phase.
+fn longer(cell: &CellAnalysis, phase: Phase) -> String {
+    let first = &cell.trials[0];
+    let planned = first
+        .record
+        .setup
+        .phases
+        .iter()
+        .find(|span| span.phase == phase)
+        .map(|span| span.length);
+    let length = first
+        .longest_window
+        .filter(|_| phase == Phase::Fault)
+        .or(planned);
+    let seconds = length
+        .map_or(0, |length| length.duration().as_secs())
+        .max(5)
+        * u64::from(LONGER);
+    match phase {
+        Phase::Fault => format!("--for {seconds}s"),
+        _ => format!("--set phases.{phase}={seconds}s"),
+    }
+}

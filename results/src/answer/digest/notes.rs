@@ -1,0 +1,234 @@
+//! Chooses the notes of a digest. Of several cells, only the worst has its causes named.
+
+use evidence::Metric;
+use records::Ops;
+use verdict::{Analysis, BoundVerdict, CandidateComparison, CellAnalysis, ExpectationResult};
+use vocab::ids::Phase;
+
+use super::headline::is_harmed;
+use super::{Note, NoteKind};
+use crate::answer::finding::{self, Finding};
+use crate::answer::{
+    Answer, candidates, counted, exits, listed, overview, reasons, sentence, turns,
+};
+
+const NOTABLE_OUTAGE_MS: f64 = 1000.0;
+
+pub(super) fn of(
+    analysis: &Analysis,
+    answer: &Answer,
+    findings: &[Finding],
+    names: &[String],
+) -> Vec<Note> {
+    let mut notes = Vec::new();
+    let mut add = |kind, name: &str, texts: Vec<String>| {
+        notes.extend(texts.iter().map(|text| Note {
+            kind,
+            text: if name.is_empty() {
+                sentence(text)
+            } else {
+                format!("{name}: {}", sentence(text))
+            },
+        }));
+    };
+    if answer.verdict != BoundVerdict::Inside {
+        let mut why = reasons::in_short(analysis, &answer.assertions, names, findings);
+        // The sentence of each comparison already says why it has not passed.
+        let repeated = BoundVerdict::ALL
+            .map(|verdict| candidates::reason(&analysis.comparisons, verdict))
+            .concat();
+        why.retain(|reason| repeated.iter().all(|words| sentence(words) != *reason));
+        add(NoteKind::Why, "", why);
+    }
+    add(NoteKind::Skipped, "", Vec::from_iter(skipped(analysis)));
+    add(
+        NoteKind::Found,
+        "",
+        if analysis.comparisons.is_empty() {
+            answer.opening()
+        } else {
+            analysis
+                .comparisons
+                .iter()
+                .map(CandidateComparison::sentence)
+                .collect()
+        },
+    );
+    add(NoteKind::Holds, "", held(analysis));
+    add(
+        NoteKind::Warning,
+        "",
+        Vec::from_iter(CellAnalysis::starvation(&analysis.cells)),
+    );
+    for (place, found) in findings.iter().enumerate().take(overview::MAX_ROWS) {
+        let (cell, name) = (&analysis.cells[found.cell], &names[found.cell]);
+        add(NoteKind::Warning, name, finding::warnings(cell));
+        add(
+            NoteKind::Warning,
+            name,
+            hidden_delay(analysis, cell)
+                .into_iter()
+                .chain(outage_of_clients(cell))
+                .collect(),
+        );
+        let diagnosis = cell.diagnosis();
+        add(
+            NoteKind::Warning,
+            name,
+            diagnosis
+                .iter()
+                .flat_map(|found| &found.symptoms)
+                .map(verdict::Repeated::text)
+                .collect(),
+        );
+        if place == 0 {
+            let unknown = diagnosis
+                .iter()
+                .filter(|found| found.hurt && cell.crashes().is_none())
+                .filter_map(|found| found.unknown.as_ref());
+            add(
+                NoteKind::Cause,
+                name,
+                unknown
+                    .map(|why| format!("the cause is unknown: {why}"))
+                    .collect(),
+            );
+            add(
+                NoteKind::Cause,
+                name,
+                diagnosis
+                    .iter()
+                    .flat_map(|found| &found.causes)
+                    .map(verdict::Repeated::text)
+                    .chain(cell.crashes().map(|crashes| {
+                        format!(
+                            "the last words of the member were \"{}\"",
+                            crashes.last_words
+                        )
+                    }))
+                    .collect(),
+            );
+        }
+        let events = [
+            Vec::from_iter(
+                notable_outage(cell)
+                    .filter(|_| findings.len() > 1)
+                    .map(|ms| format!("the longest outage was {}", Metric::Outage.show(ms))),
+            ),
+            finding::events(cell),
+            exits::sentences(cell),
+            Vec::from_iter(turns::sentence(cell)),
+        ]
+        .concat();
+        if !events.is_empty() {
+            add(
+                NoteKind::Also,
+                name,
+                vec![Vec::from_iter(events.iter().map(|words| sentence(words))).join(" ")],
+            );
+        }
+    }
+    if analysis.cells.iter().any(finding::lacks_interval) {
+        add(
+            NoteKind::Warning,
+            "",
+            vec!["one trial gives no interval, so a difference may be due to chance".to_owned()],
+        );
+    }
+    add(
+        NoteKind::Caveats,
+        "",
+        answer
+            .caveats
+            .iter()
+            .map(|caveats| caveats.topics.clone())
+            .collect(),
+    );
+    // What holds matters little beside what does not.
+    notes.sort_by_key(|note| match note.kind {
+        NoteKind::Holds if answer.verdict != BoundVerdict::Inside => NoteKind::Also,
+        kind => kind,
+    });
+    notes
+}
+
+fn skipped(analysis: &Analysis) -> Option<String> {
+    let cells = Vec::from_iter(analysis.cells.iter().filter(|cell| cell.is_skipped()));
+    let (_, reason) = cells.first()?.invalid().into_iter().next()?;
+    Some(format!(
+        "{} could not run here: {}",
+        counted(cells.len(), "cell"),
+        reason.lines().next()?
+    ))
+}
+
+/// The expectations that hold in every cell. Each bound comes with its worst value.
+fn held(analysis: &Analysis) -> Vec<String> {
+    let cells = || analysis.cells.iter();
+    let bounds = reasons::grouped(
+        cells()
+            .flat_map(|cell| &cell.expectations)
+            .map(|result| (&result.expectation, result)),
+    );
+    let mut sentences = Vec::from_iter(
+        bounds
+            .into_iter()
+            .filter(|(_, results)| {
+                results
+                    .iter()
+                    .all(|result| result.verdict == BoundVerdict::Inside)
+            })
+            .filter_map(|(expected, results)| {
+                let harm = |result: &ExpectationResult| {
+                    result
+                        .ratio
+                        .map_or(0.0, |ratio| expected.of.harm(ratio.estimate))
+                };
+                let worst = results.iter().max_by(|a, b| harm(a).total_cmp(&harm(b)))?;
+                let scope = if results.len() > 1 { " at worst" } else { "" };
+                Some(format!(
+                    "{} is {}: {}{scope}",
+                    reasons::subject(worst),
+                    reasons::bounds(expected),
+                    reasons::found(worst)
+                ))
+            }),
+    );
+    let absences = reasons::grouped(
+        cells()
+            .flat_map(|cell| &cell.absences)
+            .map(|result| (result.expectation.in_words(), result.verdict)),
+    );
+    let absent = Vec::from_iter(
+        absences
+            .into_iter()
+            .filter(|(_, verdicts)| {
+                verdicts
+                    .iter()
+                    .all(|verdict| *verdict == BoundVerdict::Inside)
+            })
+            .map(|(words, _)| words.to_owned()),
+    );
+    sentences.extend((!absent.is_empty()).then(|| listed(&absent)));
+    sentences
+}
+
+/// The longest outage under the faults in milliseconds, unless it is a mere stall.
+pub(super) fn notable_outage(cell: &CellAnalysis) -> Option<f64> {
+    cell.compared_value(&Metric::Outage, Ops::All, Phase::Fault)
+        .filter(|ms| *ms >= NOTABLE_OUTAGE_MS)
+}
+
+/// Clients that all wait for a stopped member notice its successor only when they give up.
+fn outage_of_clients(cell: &CellAnalysis) -> Option<String> {
+    let timeout = cell.valid_trials().next()?.record.timeout?;
+    let is_as_long = (notable_outage(cell)? / 1e3 / timeout.as_secs_f64() - 1.0).abs() < 0.05;
+    is_as_long.then(|| format!("the outage was as long as the clients wait for an answer (`workload.timeout: {timeout}`), so the system may have been back sooner"))
+}
+
+/// A saturated system can wait for a slow member at no cost, because its requests would have spent that time in a queue anyway.
+pub(super) fn hidden_delay(analysis: &Analysis, cell: &CellAnalysis) -> Option<String> {
+    let delay = analysis.delays.get(&cell.id)?;
+    let normal = cell.compared_value(&Metric::P50, Ops::All, Phase::Baseline)?;
+    (normal > 1e3 * delay.as_secs_f64() && !is_harmed(cell)).then(|| format!("the median request took {} even without the fault, so this load can hide a delay of {delay}", Metric::P50.show(normal)))
+}

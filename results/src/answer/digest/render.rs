@@ -1,0 +1,118 @@
+//! Renders a digest for terminals and as Markdown.
+
+use std::fmt::Write;
+
+use sheet::{Sheet, aligned, markdown_text};
+use verdict::BoundVerdict;
+use vocab::terminal::{Color, escape_control};
+
+use super::{Digest, NoteKind, Tone};
+use crate::answer::counted;
+use crate::answer::terminal::hanging;
+
+/// The columns and rows that a small terminal has above the line that names the report and the prompt.
+const SCREEN: (usize, usize) = (80, 22);
+
+/// The width of the labels before the notes, which is that of the line that names the report.
+const LABEL: usize = 8;
+
+impl Digest {
+    /// Renders the digest with all control characters escaped. `columns` is `None` for a file or a pipe, whose lines are not broken.
+    pub fn text(&self, columns: Option<usize>, has_color: bool) -> String {
+        // The same notes are chosen for every width, so that a log says what the screen said.
+        let rows = SCREEN.1 + self.cells.saturating_sub(1).min(self.table.rows.len());
+        let fits = |count: &usize| {
+            self.with_notes(*count, SCREEN.0, false)
+                .lines()
+                .map(|line| line.chars().count().div_ceil(SCREEN.0).max(1))
+                .sum::<usize>()
+                <= rows
+        };
+        let results = self
+            .notes
+            .iter()
+            .rposition(|note| matches!(note.kind, NoteKind::Found | NoteKind::Skipped));
+        let least = (results.unwrap_or(0) + 1).min(self.notes.len());
+        let count = (least..=self.notes.len()).rev().find(fits).unwrap_or(least);
+        self.with_notes(count, columns.unwrap_or(usize::MAX), has_color)
+    }
+
+    fn with_notes(&self, count: usize, columns: usize, has_color: bool) -> String {
+        let wrap =
+            |label: &str, text: &str| hanging(label, &escape_control(text), label.len(), columns);
+        let mut text = wrap(
+            &self.tone.word().map_or(String::new(), |word| word + "  "),
+            &self.headline,
+        );
+        if has_color {
+            text = match self.tone {
+                Tone::Judged(BoundVerdict::Inside) => Color::Green,
+                Tone::Judged(BoundVerdict::Undecided) => Color::Yellow,
+                Tone::Judged(BoundVerdict::Outside) | Tone::Harmful => Color::Red,
+                Tone::Neutral => Color::Bold,
+            }
+            .paint(text.trim_end())
+                + "\n";
+        }
+        text.extend(self.setup.iter().map(|setup| wrap("", setup)));
+        if !self.table.rows.is_empty() {
+            text = text + "\n" + &escape_control(&fitted(&self.table, &self.narrow_table, columns));
+        }
+        text.push('\n');
+        let label = |word: &str| format!("{:LABEL$}", format!("{word}: "));
+        text.extend(
+            self.notes[..count]
+                .iter()
+                .map(|note| wrap(&label(note.kind.label()), &note.text)),
+        );
+        if let more @ 1.. = self.notes.len() - count {
+            text += &wrap(
+                &label("more"),
+                &format!("The report has {}.", counted(more, "more note")),
+            );
+        }
+        // A command is never broken, so that it can be pasted.
+        text + &label("next") + &escape_control(&self.next) + "\n"
+    }
+
+    /// Renders the digest as Markdown, to follow a heading that states the verdict.
+    pub fn markdown(&self) -> String {
+        let mut text = format!(
+            "**{}** {}\n\n",
+            markdown_text(&self.headline),
+            markdown_text(self.setup.as_deref().unwrap_or_default())
+        );
+        if !self.table.rows.is_empty() {
+            text = text + &self.table.markdown() + "\n";
+        }
+        for note in &self.notes {
+            writeln!(
+                text,
+                "- **{}:** {}",
+                note.kind.label(),
+                markdown_text(&note.text)
+            )
+            .expect("memory takes text");
+        }
+        text
+    }
+}
+
+/// Lays a table out so that no number is broken. If even the narrow one is too wide, the name of each row gets a line of its own.
+fn fitted(wide: &Sheet, table: &Sheet, columns: usize) -> String {
+    let fits = |text: &String| text.lines().all(|line| line.chars().count() <= columns);
+    if let Some(text) = [wide.text(), table.text()].into_iter().find(fits) {
+        return text;
+    }
+    let numbers = aligned(&Vec::from_iter(table.lines().map(|row| row[1..].to_vec())));
+    let names = table
+        .rows
+        .iter()
+        .map(|row| hanging("", &row[0], 0, columns));
+    [String::new()]
+        .into_iter()
+        .chain(names)
+        .zip(numbers.lines())
+        .map(|(name, numbers)| format!("{name}  {numbers}\n"))
+        .collect()
+}

@@ -1,0 +1,147 @@
+//! Absolute bounds, further percentiles and the longest outage.
+
+use std::ops::Range;
+
+use depbench_results::answer::{Answer, Digest};
+use depbench_results::stats::BoundVerdict::{self, Inside, Outside, Undecided};
+use depbench_results::{Analysis, ErrorKind, PhaseSpan, TrialSetup, Validity};
+use model::fixture::{run, second, seconds, setup, wall};
+use vocab::ids::Phase::{Baseline, Fault};
+use vocab::units::Span;
+
+/// Three trials with a request every 10 ms, which takes 10 ms. From second 4 to 10, one in 25 takes 80 ms. Those that are due in
+/// the `outage` fail. A load that is not `exact` does not say when its answers came.
+fn measured(outage: &Range<f64>, exact: bool) -> Analysis {
+    let run = run();
+    for number in 1..=3 {
+        let phases = PhaseSpan::in_turn([(Baseline, Span::seconds(4)), (Fault, Span::seconds(6))]);
+        let mut writer = run
+            .trial(
+                TrialSetup {
+                    phases,
+                    ..setup("etcd", number)
+                },
+                wall(),
+            )
+            .unwrap();
+        for start in 0..10 {
+            let mut interval = second(if start < 4 { Baseline } else { Fault }, start.into(), &[]);
+            for step in 0..100 {
+                let at = f64::from(start) + f64::from(step) / 100.0;
+                if outage.contains(&at) {
+                    *interval.errors.entry(ErrorKind::Server).or_default() += 1;
+                    continue;
+                }
+                interval.ok += 1;
+                interval
+                    .latency
+                    .record_micros(if start >= 4 && step % 25 == 0 {
+                        80_000
+                    } else {
+                        10_000
+                    });
+                interval.note_answer(seconds(at));
+            }
+            interval.answered.take_if(|_| !exact);
+            writer.interval(&interval).unwrap();
+        }
+        writer.finish(Validity::Valid, wall()).unwrap();
+    }
+    Analysis::of(&run).unwrap()
+}
+
+fn judged(analysis: &mut Analysis, metric: &str, limit: &str) -> BoundVerdict {
+    let side = if metric == "throughput" {
+        "at_least"
+    } else {
+        "at_most"
+    };
+    analysis
+        .expect(&[serde_json::from_value(serde_json::json!({"of": metric, side: limit})).unwrap()]);
+    analysis.cells[0].expectations[0].verdict
+}
+
+#[test]
+fn values_and_any_percentile_are_judged() {
+    let mut analysis = measured(&(0.0..0.0), true);
+    for (metric, limit, verdict) in [
+        ("p95", "50ms", Inside),
+        ("p97.5", "50ms", Outside),
+        ("p97.5", "2x", Outside),
+        ("p95", "2x", Inside),
+        ("p99", "0.1s", Inside),
+        // This would need 3,688 requests.
+        ("p99.9", "1s", Undecided),
+        ("throughput", "90/s", Inside),
+        ("throughput", "150/s", Outside),
+        ("throughput", "90%", Inside),
+        ("outage", "300ms", Inside),
+    ] {
+        assert_eq!(
+            judged(&mut analysis, metric, limit),
+            verdict,
+            "{metric} {limit}"
+        );
+    }
+}
+
+#[test]
+fn the_answer_says_if_the_healthy_system_misses_the_bound_too() {
+    let mut analysis = measured(&(0.0..0.0), true);
+    for (limit, is_missed) in [("5ms", true), ("50ms", false)] {
+        assert_eq!(judged(&mut analysis, "p99", limit), Outside);
+        let text = Digest::of(&analysis, &Answer::of(&analysis), "run".as_ref()).text(None, false);
+        assert_eq!(
+            text.contains("even without the fault it was no better than 10.0 ms"),
+            is_missed,
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn an_outage_never_passes_because_of_where_it_lies() {
+    for (outage, exact, limit, verdict) in [
+        // Every second has some successes.
+        (5.1..6.9, true, "1.5s", Outside),
+        (5.1..6.9, true, "2s", Inside),
+        (5.1..6.9, false, "1.5s", Undecided),
+        (5.1..5.9, true, "500ms", Undecided),
+        (5.0..8.0, false, "2s", Outside),
+        // Nobody knows how long these would have lasted.
+        (7.0..10.0, true, "60s", Undecided),
+        (7.0..10.0, true, "2s", Outside),
+    ] {
+        assert_eq!(
+            judged(&mut measured(&outage, exact), "outage", limit),
+            verdict,
+            "{outage:?} {exact} {limit}"
+        );
+    }
+}
+
+#[test]
+fn a_latency_bound_of_any_size_is_broken_if_nothing_is_served() {
+    assert_eq!(
+        judged(&mut measured(&(4.0..10.0), true), "p50", "10s"),
+        Outside
+    );
+}
+
+#[test]
+fn the_answer_warns_if_the_load_can_hide_the_delay() {
+    let mut analysis = measured(&(0.0..0.0), true);
+
+    for (ms, is_hidden) in [(2, true), (70, false)] {
+        analysis
+            .delays
+            .insert(analysis.cells[0].id.clone(), Span::millis(ms));
+        let text =
+            Digest::of(&analysis, &Answer::of(&analysis), "my run".as_ref()).text(None, false);
+        assert_eq!(text.contains("can hide a delay"), is_hidden, "{text}");
+        assert!(
+            text.contains("depbench run 'my run/experiment.yaml'"),
+            "{text}"
+        );
+    }
+}
