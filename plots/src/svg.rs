@@ -41,7 +41,10 @@ pub(crate) fn render(scene: &Scene) -> String {
             axis.onset,
         ]
         .map(number);
-        svg.put(format_args!("<rect class=\"time\" x=\"{x}\" y=\"{y}\" width=\"{width}\" height=\"{height}\" fill=\"none\" data-end=\"{end}\" data-onset=\"{onset}\"/>\n"));
+        svg.put(format_args!(
+            "<rect class=\"time\" x=\"{x}\" y=\"{y}\" width=\"{width}\" height=\"{height}\" \
+             fill=\"none\" data-end=\"{end}\" data-onset=\"{onset}\"/>\n"
+        ));
     }
     svg.put(format_args!("</svg>\n"));
     svg.0

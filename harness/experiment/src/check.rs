@@ -358,7 +358,11 @@ fn majority(spec: &Spec, members: &TargetMembers, problems: &mut Problems) {
                 format!(
                     "up to {hit} of {count} servers become slow, more than a minority ({minority})"
                 ),
-                format!("a quorum tolerates only a slow minority; if this is intended, write `allow_majority: true` or `--set faults.{}.on.allow_majority=true`", fault.name),
+                format!(
+                    "a quorum tolerates only a slow minority; if this is intended, write \
+                     `allow_majority: true` or `--set faults.{}.on.allow_majority=true`",
+                    fault.name
+                ),
             );
             return;
         }

@@ -35,5 +35,8 @@ fn add_short_forms(types: &mut Value) {
     if let Some(targets) = types["TargetSpec"]["oneOf"].as_array_mut() {
         targets.push(short("etcd"));
     }
-    types["Workload"]["properties"]["rate"] = json!({"type": "string", "description": "A fixed rate such as `200/s`, as a short form of `mode`."});
+    types["Workload"]["properties"]["rate"] = json!({
+        "type": "string",
+        "description": "A fixed rate such as `200/s`, as a short form of `mode`.",
+    });
 }

@@ -15,13 +15,17 @@ const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../experiments/tutori
 
 /// For each command of the page, in order: its part of the tutorial, its exit code, and phrases that both the page and the program must show.
 const EXPECTED: [(&str, i32, &[&str]); 8] = [
-    ("first", 0, &["fault-effective", "Verdict: measured"]),
-    ("first", 2, &["Verdict: undecided", "no effect"]),
+    (
+        "first",
+        0,
+        &["the throughput of depfast-raft was", "--trials 5"],
+    ),
+    ("first", 2, &["UNDECIDED  With", "no effect"]),
     ("store", 0, &["s1: leader", "one group"]),
     ("store", 0, &["wait for the slow member"]),
     ("store", 0, &["follower s2", "follower s3", "is confirmed"]),
-    ("guard", 0, &["Verdict: pass"]),
-    ("guard", 1, &["Verdict: fail"]),
+    ("guard", 0, &["PASS  With"]),
+    ("guard", 1, &["FAIL  With"]),
     (
         "audit",
         1,

@@ -151,6 +151,10 @@ fn plan_shows_the_changed_experiment() {
         "workload.clients=8",
         "--set",
         "faults.slow.type.cpu.quota.share=1%",
+        "--set",
+        "phases={warmup: 2s, baseline: 6s, paired: {on: 500ms, off: 500ms}}",
+        "--within",
+        "3m",
     ];
     let output = depbench(&[&["plan", file][..], &change].concat());
     let plan = text(&output.stdout);
@@ -158,8 +162,8 @@ fn plan_shows_the_changed_experiment() {
         plan.starts_with("quickstart: 8 trials of 2 cells"),
         "{plan}"
     );
-    // Each of the four trials has 8 s of other phases, 3 min of windows, and 2 s to start and stop.
-    assert!(plan.contains("for at most about 12:40 in all"), "{plan}");
+    // Each of the eight trials has 8 s of other phases, 3 min of windows, and 2 s to start and stop.
+    assert!(plan.contains("for at most about 25:20 in all"), "{plan}");
     assert!(
         plan.contains("cpu.quota 1% of usage on one leader"),
         "{plan}"

@@ -5,7 +5,7 @@ use std::fs;
 use experiment::{Experiment, LoadOptions, Override, Question, from_bytes_as};
 use results::Goal;
 
-use crate::{assert_has, experiment, names, printed};
+use crate::{assert_has, depbench, experiment, names, printed, text};
 
 fn asked(body: &str) -> Experiment {
     experiment(&format!(
@@ -195,4 +195,20 @@ fn a_described_target_brings_its_load() {
         .cells[0];
     assert_eq!(cell.workload.clients.get(), 4);
     assert_eq!(cell.expect[0].to_string(), "p50 during fault at most 20ms");
+}
+
+#[test]
+fn a_question_about_lost_writes_leads_to_the_check_of_the_history() {
+    let output = depbench(&[
+        "plan",
+        "--target=etcd",
+        "--fault=net.loss=1%",
+        "--expect=never lost-writes",
+    ]);
+    assert_has(&text(&output.stderr), &["--set workload.sample_keys=16"]);
+    assert!(
+        depbench(&["plan", "--target=etcd", "--set=workload.sample_keys=16"])
+            .status
+            .success()
+    );
 }

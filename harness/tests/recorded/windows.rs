@@ -57,3 +57,12 @@ fn a_delay_at_a_fixed_rate_costs_no_throughput() {
     assert_within(ratio.estimate, 0.95..1.05);
     run.assert_snapshots();
 }
+
+/// A write is delayed twice by 300 ms, on its way to the followers and back to the client. No window of 500 ms holds both delays.
+#[test]
+fn requests_that_outlast_a_window_are_judged_by_the_holds() {
+    let run = Run::judge("windows-long-requests");
+    assert_eq!(run.bounds(), [Outside, Inside]);
+    assert_within(run.ratio(0), 600.0..650.0);
+    run.assert_snapshots();
+}

@@ -15,6 +15,9 @@ use crate::scale::{Scale, Tick};
 use crate::scene::{Point, Scene, Shape, Stroke, ThemeColor};
 use crate::{font, legend};
 
+const CAPTION: &str = "The bands are 95 % intervals. A cross marks requests that were not served, \
+                       and a gap marks a cell that crashed or has no valid trial.";
+
 /// Two values make no curve.
 const MIN_VALUES: usize = 3;
 
@@ -47,24 +50,72 @@ pub(crate) fn sweeps(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figure> {
         return Vec::new();
     };
     let curves = distinct(cells.iter().map(|swept| &swept.curve));
-    Vec::from_iter(curves.chunks(per_figure(curves.len(), ThemeColor::DISTINCT)).enumerate().map(|(part, curves)| {
-let mut scene = Scene::new(PAGE_WIDTH, format!("Throughput and p99 against {name}"));
-scene.data = Sheet::new(["cell", "swept", "metric", "value", "low", "high"]);
-let keys = curves.iter().enumerate().map(|(index, curve)| (legend::LegendSymbol::Line(stroke(index), Some(Shape::Circle)), (*curve).clone()));
-let top = legend::draw(&mut scene, 66.0, 6.0, &Vec::from_iter(keys)) + 10.0;
-for (metric, left) in [(Metric::Throughput, 66.0), (Metric::P99, 400.0)] {
-let panel = Panel { left, top, right: left + 250.0, bottom: top + 200.0 };
-let found = |swept: &SweptCell<'_>| {
-let comparison = if has_faults { swept.cell.comparison(Phase::Fault) } else { swept.cell.comparison(Phase::Baseline).absolute() };
-comparison.ratio(&metric, Ops::All).filter(|_| swept.cell.crashes().is_none()) };
-let points = curves.iter().map(|curve| Vec::from_iter(cells.iter().filter(|swept| swept.curve == **curve).map(|swept| (swept, found(swept)))));
-draw(&mut scene, &panel, &x_scale(&cells, &panel), &metric, &Vec::from_iter(points));
-panel.x_title(&mut scene, name);
-panel.y_title(&mut scene, left - 50.0, &if has_faults { format!("{metric} (1 is normal)") } else { metric.title() });
-scene.height = panel.bottom + 40.0;
-}
-Figure { name: file_name::of_part("sweep", part), scene, caption: "The bands are 95 % intervals. A cross marks requests that were not served, and a gap marks a cell that crashed or has no valid trial.".to_owned() }
-}))
+    Vec::from_iter(
+        curves
+            .chunks(per_figure(curves.len(), ThemeColor::DISTINCT))
+            .enumerate()
+            .map(|(part, curves)| {
+                let mut scene =
+                    Scene::new(PAGE_WIDTH, format!("Throughput and p99 against {name}"));
+                scene.data = Sheet::new(["cell", "swept", "metric", "value", "low", "high"]);
+                let keys = curves.iter().enumerate().map(|(index, curve)| {
+                    (
+                        legend::LegendSymbol::Line(stroke(index), Some(Shape::Circle)),
+                        (*curve).clone(),
+                    )
+                });
+                let top = legend::draw(&mut scene, 66.0, 6.0, &Vec::from_iter(keys)) + 10.0;
+                for (metric, left) in [(Metric::Throughput, 66.0), (Metric::P99, 400.0)] {
+                    let panel = Panel {
+                        left,
+                        top,
+                        right: left + 250.0,
+                        bottom: top + 200.0,
+                    };
+                    let found = |swept: &SweptCell<'_>| {
+                        let comparison = if has_faults {
+                            swept.cell.comparison(Phase::Fault)
+                        } else {
+                            swept.cell.comparison(Phase::Baseline).absolute()
+                        };
+                        comparison
+                            .ratio(&metric, Ops::All)
+                            .filter(|_| swept.cell.crashes().is_none())
+                    };
+                    let points = curves.iter().map(|curve| {
+                        Vec::from_iter(
+                            cells
+                                .iter()
+                                .filter(|swept| swept.curve == **curve)
+                                .map(|swept| (swept, found(swept))),
+                        )
+                    });
+                    draw(
+                        &mut scene,
+                        &panel,
+                        &x_scale(&cells, &panel),
+                        &metric,
+                        &Vec::from_iter(points),
+                    );
+                    panel.x_title(&mut scene, name);
+                    panel.y_title(
+                        &mut scene,
+                        left - 50.0,
+                        &if has_faults {
+                            format!("{metric} (1 is normal)")
+                        } else {
+                            metric.title()
+                        },
+                    );
+                    scene.height = panel.bottom + 40.0;
+                }
+                Figure {
+                    name: file_name::of_part("sweep", part),
+                    scene,
+                    caption: CAPTION.to_owned(),
+                }
+            }),
+    )
 }
 
 /// Returns the cells that have the field at `path` in ascending order, if all its values are quantities.

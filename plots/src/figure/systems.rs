@@ -13,6 +13,9 @@ use crate::panel::{Labels, NOTE, Panel};
 use crate::scale::Scale;
 use crate::scene::{Anchor, Dash, Point, Scene, Stroke, Style, ThemeColor};
 
+const CAPTION: &str = "A bar is the throughput with the fault, its outline is that without, and \
+                       its whisker is the 95 % interval of their ratio.";
+
 const LEFT: f64 = 66.0;
 const MAX_ROWS: usize = 6;
 
@@ -31,36 +34,81 @@ pub(crate) fn systems(
             .map(move |rows| (lineup, rows))
     });
     Vec::from_iter(parts.enumerate().map(|(part, (lineup, rows))| {
-let mut scene = Scene::new(PAGE_WIDTH, "Throughput and latency by system and fault");
-scene.data = Sheet::new(["cells", "phase", "rps", "p50_ms", "p99_ms"]);
-let keys = [lineup.legend(), axes.as_ref().map(Axes::legend).unwrap_or_default()].concat();
-let mut bottom = legend::draw(&mut scene, LEFT, 6.0, &keys);
-let cells = rows.iter().flat_map(|row| &row.cells).map(|(_, cell)| &analysis.cells[*cell]);
-let highest = cells.flat_map(throughputs).flatten().fold(0.0, f64::max);
-for (index, row) in rows.iter().enumerate() {
-let top = bottom + Contest::TITLE_HEIGHT;
-bottom = top + if rows.len() > 2 { 115.0 } else { 190.0 };
-row.draw_title(&mut scene, Point(LEFT, top), PAGE_WIDTH - LEFT - 10.0);
-let bars = Panel { left: LEFT, top, right: 310.0, bottom };
-let scale = Scale::from_zero(1.15 * highest, bars.upwards(), 5);
-bars.y_axis(&mut scene, &scale, Labels::Shown);
-bars.y_title(&mut scene, 14.0, "operations/s");
-let each = (bars.right - bars.left) / lineup.systems.len() as f64;
-for &(system, cell) in &row.cells {
-let left = bars.left + (system as f64 + 0.15) * each;
-draw_bar(&mut scene, &Panel { left, right: left + 0.7 * each, ..bars }, &scale, ThemeColor::Series(system), &analysis.cells[cell]);
-}
-bars.edges(&mut scene);
-let is_last = index + 1 == rows.len();
-if is_last { bars.x_title(&mut scene, "throughput"); }
-if let Some(axes) = &axes {
-let x_labels = if is_last { Labels::Shown } else { Labels::Hidden };
-axes.draw(&mut scene, &Panel { left: 400.0, right: PAGE_WIDTH - 20.0, ..bars }, row, [x_labels, Labels::Shown]);
-}}
-scene.height = bottom + 40.0;
-let curves = axes.as_ref().map(|axes| axes.caption(rows)).unwrap_or_default();
-Figure { name: file_name::of_part("systems", part), scene, caption: format!("A bar is the throughput with the fault, its outline is that without, and its whisker is the 95 % interval of their ratio. {curves}") }
-}))
+        let mut scene = Scene::new(PAGE_WIDTH, "Throughput and latency by system and fault");
+        scene.data = Sheet::new(["cells", "phase", "rps", "p50_ms", "p99_ms"]);
+        let keys = [
+            lineup.legend(),
+            axes.as_ref().map(Axes::legend).unwrap_or_default(),
+        ]
+        .concat();
+        let mut bottom = legend::draw(&mut scene, LEFT, 6.0, &keys);
+        let cells = rows
+            .iter()
+            .flat_map(|row| &row.cells)
+            .map(|(_, cell)| &analysis.cells[*cell]);
+        let highest = cells.flat_map(throughputs).flatten().fold(0.0, f64::max);
+        for (index, row) in rows.iter().enumerate() {
+            let top = bottom + Contest::TITLE_HEIGHT;
+            bottom = top + if rows.len() > 2 { 115.0 } else { 190.0 };
+            row.draw_title(&mut scene, Point(LEFT, top), PAGE_WIDTH - LEFT - 10.0);
+            let bars = Panel {
+                left: LEFT,
+                top,
+                right: 310.0,
+                bottom,
+            };
+            let scale = Scale::from_zero(1.15 * highest, bars.upwards(), 5);
+            bars.y_axis(&mut scene, &scale, Labels::Shown);
+            bars.y_title(&mut scene, 14.0, "operations/s");
+            let each = (bars.right - bars.left) / lineup.systems.len() as f64;
+            for &(system, cell) in &row.cells {
+                let left = bars.left + (system as f64 + 0.15) * each;
+                draw_bar(
+                    &mut scene,
+                    &Panel {
+                        left,
+                        right: left + 0.7 * each,
+                        ..bars
+                    },
+                    &scale,
+                    ThemeColor::Series(system),
+                    &analysis.cells[cell],
+                );
+            }
+            bars.edges(&mut scene);
+            let is_last = index + 1 == rows.len();
+            if is_last {
+                bars.x_title(&mut scene, "throughput");
+            }
+            if let Some(axes) = &axes {
+                let x_labels = if is_last {
+                    Labels::Shown
+                } else {
+                    Labels::Hidden
+                };
+                axes.draw(
+                    &mut scene,
+                    &Panel {
+                        left: 400.0,
+                        right: PAGE_WIDTH - 20.0,
+                        ..bars
+                    },
+                    row,
+                    [x_labels, Labels::Shown],
+                );
+            }
+        }
+        scene.height = bottom + 40.0;
+        let curves = axes
+            .as_ref()
+            .map(|axes| axes.caption(rows))
+            .unwrap_or_default();
+        Figure {
+            name: file_name::of_part("systems", part),
+            scene,
+            caption: format!("{CAPTION} {curves}"),
+        }
+    }))
 }
 
 /// The throughput without the faults and with them. The survivors of a cell with crashes would flatter it.

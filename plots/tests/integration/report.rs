@@ -104,7 +104,11 @@ fn draws_all_figures_and_the_report_of_a_comparison() {
     assert_eq!(page.matches("<svg").count(), 4 + 12);
     assert!(page.contains("etcd, share 50%, trials 1, 2, 3"));
     let (opening, _) = page.split_once("<h2").unwrap();
-    assert!(opening.contains("id=\"overview\"") && opening.contains("second by second"));
+    assert!(
+        opening.contains("id=\"digest\"")
+            && opening.contains("by system and fault")
+            && opening.contains("second by second")
+    );
     // In its outage etcd served fewer than 99 of 100.
     assert!(page.contains("<td data-of=\"p99 (ms)\">not served</td>"));
     assert!(page.contains("the remaining requests were not served"));

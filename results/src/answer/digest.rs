@@ -79,14 +79,22 @@ impl Digest {
     /// Condenses an answer. `dir` is the run's directory, as the next command should name it.
     pub fn of(analysis: &Analysis, answer: &Answer, dir: &std::path::Path) -> Digest {
         let (findings, names) = (finding::of_all(analysis), names::full(&analysis.cells));
-        let tone = match answer.verdict {
-            BoundVerdict::Inside
-                if !answer.has_conditions && analysis.cells.iter().any(headline::is_harmed) =>
-            {
-                Tone::Harmful
-            }
-            BoundVerdict::Inside if !answer.has_conditions => Tone::Neutral,
-            verdict => Tone::Judged(verdict),
+        // If nothing is expected, cells that cannot run here leave no question open, and get only a note.
+        let is_skipped = |id: &str| {
+            analysis
+                .cells
+                .iter()
+                .any(|cell| cell.id.as_str() == id && cell.is_skipped())
+        };
+        let is_sound = answer.assertions.iter().all(|assertion| {
+            assertion.verdict == BoundVerdict::Inside || is_skipped(&assertion.cell)
+        });
+        let tone = if answer.has_conditions || !is_sound {
+            Tone::Judged(answer.verdict)
+        } else if analysis.cells.iter().any(headline::is_harmed) {
+            Tone::Harmful
+        } else {
+            Tone::Neutral
         };
         let headline = headline::of(analysis, &findings);
         let mut notes = notes::of(analysis, answer, &findings, &names);

@@ -52,7 +52,7 @@ impl Answer {
     }
 }
 
-/// Breaks a paragraph between words, but not between a number and its per cent sign. Further lines are indented.
+/// Breaks a paragraph between words, but not between a number and `%` or `ms`. Further lines are indented.
 pub(crate) fn wrapped(paragraph: &str, columns: usize) -> String {
     let indent = paragraph.len() - paragraph.trim_start_matches(' ').len();
     hanging(&" ".repeat(indent), paragraph, indent + 2, columns)
@@ -62,7 +62,10 @@ pub(crate) fn wrapped(paragraph: &str, columns: usize) -> String {
 pub(super) fn hanging(label: &str, paragraph: &str, indent: usize, columns: usize) -> String {
     let mut words: Vec<String> = Vec::new();
     for word in paragraph.split_whitespace() {
-        match words.last_mut().filter(|_| word.starts_with('%')) {
+        match words
+            .last_mut()
+            .filter(|_| word.starts_with('%') || word.trim_end_matches([',', '.', ']']) == "ms")
+        {
             Some(number) => *number = format!("{number} {word}"),
             None => words.push(word.to_owned()),
         }

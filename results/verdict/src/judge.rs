@@ -183,8 +183,7 @@ impl fmt::Display for Reason {
             ),
             Reason::Windows(doubt) if doubt.needs_trials() => write!(
                 f,
-                "{doubt}, so deciding it takes whole trials, which `measure` adds if its \
-                 `longest` leaves time"
+                "{doubt}, so deciding it takes whole trials, which need a longer time limit"
             ),
             Reason::Windows(doubt) => write!(f, "{doubt}, so deciding it takes more holds"),
             Reason::Weak(Weakness::UnevenBaseline) => f.write_str(

@@ -13,9 +13,21 @@ const SIGNS: [(&str, &str); 6] = [
     ("≥", "at_least"),
 ];
 
+const HISTORY: &str = "to check for lost writes and stale reads, use \
+                       `--set workload.sample_keys=16` instead";
+
+const RECOVERY: &str = "the time of a recovery is reported, but not judged; write \
+                        'throughput >= 90% during recovery'";
+
 /// Converts `[KIND] METRIC SIGN LIMIT [during PHASE]` or `never SYMPTOM` to the fields of an expectation, which are checked later.
 pub(super) fn parse(text: &str) -> Result<Value, String> {
     if let Some(symptom) = text.strip_prefix("never ") {
+        if ["lost", "loss", "stale"]
+            .iter()
+            .any(|word| symptom.contains(word))
+        {
+            return Err(HISTORY.to_owned());
+        }
         return Ok(json!({"never": symptom.trim()}));
     }
     let (bound, phase) = text.split_once(" during ").unwrap_or((text, "fault"));
@@ -37,9 +49,10 @@ pub(super) fn parse(text: &str) -> Result<Value, String> {
         .first()
         .map(|_| kinds.join(" ").trim_end_matches('s').to_owned());
     let metric = match rest[..] {
-[] => subject.clone(),
-["median"] => "p50".to_owned(),
-["recovery", ..] => return Err("the time of a recovery is reported, but not judged; write 'throughput >= 90% during recovery'".to_owned()),
-_ => rest.join(" ") };
+        [] => subject.clone(),
+        ["median"] => "p50".to_owned(),
+        ["recovery", ..] => return Err(RECOVERY.to_owned()),
+        _ => rest.join(" "),
+    };
     Ok(json!({"of": metric, field: limit.trim(), "op": op, "during": phase.trim()}))
 }

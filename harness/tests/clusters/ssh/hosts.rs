@@ -218,6 +218,8 @@ impl Hosts {
         let mut command = Command::new(SCRIPT);
         command.arg("in").arg(self.dir()).arg(program);
         command.current_dir(self.temp.path());
+        // Tests wait for single events, which only the full output has.
+        command.env("DEPBENCH_VERBOSE", "1");
         command
     }
 

@@ -8,7 +8,7 @@ use crate::answer::change::{Change, number};
 use crate::answer::finding::{
     self, Finding, SHARP_CHANGE_FACTOR, biased, has_fault_phase, has_violation,
 };
-use crate::answer::sentence;
+use crate::answer::{reasons, sentence};
 
 /// A smaller share of failed requests is left to the table.
 const NOTABLE_FAILURES: f64 = 0.01;
@@ -59,7 +59,12 @@ pub(super) fn of(analysis: &Analysis, findings: &[Finding]) -> String {
             first.condition,
             cell(first).target
         ),
-        ([only], _) => format!("{}, {}", only.condition, clause(only, false)),
+        ([only], _) => format!(
+            "{}, {}{}",
+            only.condition,
+            clause(only, false),
+            objective(cell(only))
+        ),
         ([worst, .., mildest], _) => {
             let is_brief = has_suffered(cell(worst), &Metric::Throughput);
             let joint = if worst.condition == mildest.condition {
@@ -75,6 +80,18 @@ pub(super) fn of(analysis: &Analysis, findings: &[Finding]) -> String {
             )
         }
     })
+}
+
+/// Names the only objective of a cell, without which a pass beside a loss would look like a contradiction.
+fn objective(cell: &CellAnalysis) -> String {
+    match (&cell.expectations[..], &cell.absences[..]) {
+        ([only], []) => format!(
+            ". The objective is that {} is {}",
+            reasons::subject(only),
+            reasons::bounds(&only.expectation)
+        ),
+        _ => String::new(),
+    }
 }
 
 /// Describes a cell by its throughput and its most telling latency, which is left out if the description `is_brief`.

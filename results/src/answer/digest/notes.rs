@@ -209,6 +209,14 @@ fn held(analysis: &Analysis) -> Vec<String> {
             })
             .map(|(words, _)| words.to_owned()),
     );
+    let histories = Vec::from_iter(
+        cells()
+            .flat_map(|cell| &cell.trials)
+            .filter_map(|trial| trial.record.history.as_ref()),
+    );
+    if !histories.is_empty() && cells().all(|cell| cell.doubtful_histories().next().is_none()) {
+        sentences.push("the history of the sampled keys is linearizable".to_owned());
+    }
     sentences.extend((!absent.is_empty()).then(|| listed(&absent)));
     sentences
 }
@@ -223,12 +231,23 @@ pub(super) fn notable_outage(cell: &CellAnalysis) -> Option<f64> {
 fn outage_of_clients(cell: &CellAnalysis) -> Option<String> {
     let timeout = cell.valid_trials().next()?.record.timeout?;
     let is_as_long = (notable_outage(cell)? / 1e3 / timeout.as_secs_f64() - 1.0).abs() < 0.05;
-    is_as_long.then(|| format!("the outage was as long as the clients wait for an answer (`workload.timeout: {timeout}`), so the system may have been back sooner"))
+    is_as_long.then(|| {
+        format!(
+            "the outage was as long as the clients wait for an answer (`workload.timeout: \
+             {timeout}`), so the system may have been back sooner"
+        )
+    })
 }
 
 /// A saturated system can wait for a slow member at no cost, because its requests would have spent that time in a queue anyway.
 pub(super) fn hidden_delay(analysis: &Analysis, cell: &CellAnalysis) -> Option<String> {
     let delay = analysis.delays.get(&cell.id)?;
     let normal = cell.compared_value(&Metric::P50, Ops::All, Phase::Baseline)?;
-    (normal > 1e3 * delay.as_secs_f64() && !is_harmed(cell)).then(|| format!("the median request took {} even without the fault, so this load can hide a delay of {delay}", Metric::P50.show(normal)))
+    (normal > 1e3 * delay.as_secs_f64() && !is_harmed(cell)).then(|| {
+        format!(
+            "the median request took {} even without the fault, so this load can hide a delay of \
+             {delay}",
+            Metric::P50.show(normal)
+        )
+    })
 }
