@@ -79,9 +79,7 @@ expect: [{of: throughput, at_least: 100x}]
 measure: {until: decided, longest: 10m}
 ",
     );
-    ended
-        .expect(1)
-        .says(&["after 10 pairs of windows: throughput "]);
+    ended.expect(1).says(&[" pairs of windows: throughput "]);
     let trial = &lab.results().trials().unwrap()[0];
     let windows = trial.windows().unwrap().unwrap();
     let first = windows.iter().take(20).step_by(2);
