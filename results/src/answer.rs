@@ -12,6 +12,7 @@ mod markdown;
 mod names;
 mod overview;
 mod reasons;
+mod remarks;
 mod terminal;
 mod turns;
 
@@ -155,7 +156,7 @@ fn sentence(words: &str) -> String {
 }
 
 /// Formats a count with its noun, such as `1 trial` or `2 trials`.
-fn counted(count: usize, noun: &str) -> String {
+pub fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 

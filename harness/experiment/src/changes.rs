@@ -28,7 +28,7 @@ pub enum Override {
     },
     /// `--within TIME`: the time limit for each cell.
     Within(String),
-    /// `--target`, `--fault`, `--on` and `--expect`.
+    /// `--target`, `--fault`, `--on`, `--for` and `--expect`.
     Question(Question),
 }
 

@@ -83,9 +83,18 @@ impl Question {
                 .cloned()
                 .unwrap_or_else(|| YamlNode::map(types.span, Vec::new()));
             fault.remove(|key| !["name", "on"].contains(&key));
+            let name = fault
+                .get("name")
+                .and_then(YamlNode::text)
+                .map(str::to_owned);
             fault.insert("type", types);
             root.insert("faults", YamlNode::list(fault.span, vec![fault]));
-            unsweep(root, |path| path.starts_with("faults"));
+            // The new fault goes to every place that the first one had.
+            unsweep(root, |path| {
+                path.starts_with("faults")
+                    && placed_fault(path)
+                        .is_none_or(|placed| name.as_ref().is_some_and(|name| name != placed))
+            });
         }
         if let Some(places) = values("--on", &self.places, source)? {
             let Some([fault]) = root.get_mut("faults").map(YamlNode::elements_mut) else {
@@ -96,9 +105,7 @@ impl Question {
                 .help(ADD_FAULT));
             };
             fault.insert("on", places);
-            unsweep(root, |path| {
-                path.starts_with("faults.") && path.split('.').nth(2) == Some("on")
-            });
+            unsweep(root, |path| placed_fault(path).is_some());
         }
         if let Some(expectations) = values("--expect", &self.expectations, source)? {
             if root
@@ -130,6 +137,12 @@ impl Question {
         }
         Ok(())
     }
+}
+
+/// Returns the name of the fault if the path of an axis leads to its place.
+fn placed_fault(path: &str) -> Option<&str> {
+    let mut keys = path.strip_prefix("faults.")?.split('.');
+    keys.next().filter(|_| keys.next() == Some("on"))
 }
 
 /// Returns the values of a repeated option as a list. A value in braces is written as in a file.

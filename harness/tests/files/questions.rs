@@ -112,10 +112,19 @@ fn options_make_an_experiment_or_change_a_file() {
         asked("targets: [etcd]\nfaults: [{type: 'net.loss=1%,2%', on: leader}]").resolved(),
     )
     .unwrap();
+    fs::write(
+        dir.path().join("places.yaml"),
+        asked("targets: [etcd]\nfaults: [{type: 'net.loss=1%,2%', on: [leader, s5]}]").resolved(),
+    )
+    .unwrap();
     for (line, parts) in [
         (
+            "places.yaml --fault net.delay=7ms",
+            &["of 2 cells", "on s5"][..],
+        ),
+        (
             "--target etcd,depfast-raft --fault net.delay=1ms,9ms --on leader,s2 --rate 100,200/s",
-            &["of 16 cells", "etcd,delay=9ms"][..],
+            &["of 16 cells", "etcd,delay=9ms"],
         ),
         (
             "--target etcd --fault net.loss=1% --fault disk.latency=5ms --for 60s",

@@ -87,7 +87,7 @@ pub(crate) fn timeline(
     if turns.is_some() {
         keys.push((
             LegendSymbol::Line(IN_TURNS, None),
-            "short windows with it".to_owned(),
+            "brief fault windows".to_owned(),
         ));
     }
     let marks = marks::legend(&trial.events, end);

@@ -7,7 +7,7 @@ use vocab::numbers::MedianRange;
 use crate::cell::{CellEvidence, looks};
 use crate::comparison::value;
 use crate::metric::Metric;
-use crate::ratio::{Looks, Ratio, TrialPair};
+use crate::ratio::{Looks, Ratio};
 
 /// The median of a metric over the trials of a cell, and its uncertainty.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -22,16 +22,10 @@ pub struct Estimate {
 
 impl Estimate {
     fn of(values: &[f64], metric: &Metric, looks: Looks) -> Option<Estimate> {
-        // The interval of ratios counts an outage as a fixed factor from 1, so the values are scaled to lie around 1.
-        let served = values.iter().copied().filter(|value| value.is_normal());
-        let interval = MedianRange::of(served).and_then(|typical| {
-            let pairs = values.iter().map(|value| TrialPair {
-                values: [*value, typical.median],
-                noise: [0.0; 2],
-            });
-            let (low, high) = Ratio::of_shuffled_trials(pairs.map(Some), metric, looks)?.interval?;
-            Some((low * typical.median, high * typical.median))
-        });
+        let trials = Vec::from_iter(values.iter().map(|value| Some((*value, [0.0; 2]))));
+        let interval = Ratio::of_absolute_trials(&trials, metric, looks)?
+            .interval
+            .filter(|_| values.iter().any(|value| value.is_normal()));
         Some(Estimate {
             median: MedianRange::of(values.iter().copied())?.median,
             interval,

@@ -81,18 +81,6 @@ impl Ratio {
         effort.is_finite().then_some(effort)
     }
 
-    /// Multiplies all values by a positive factor.
-    pub(crate) fn scaled(self, factor: f64) -> Ratio {
-        let scale = |(low, high): (f64, f64)| (low * factor, high * factor);
-        Ratio {
-            estimate: self.estimate * factor,
-            interval: self.interval.map(scale),
-            range: scale(self.range),
-            unbiased: self.unbiased.map(scale),
-            ..self
-        }
-    }
-
     /// Formats an absolute value of a metric and its interval: `1.20 % [0.800 %, 1.70 %]`.
     pub fn show_as(self, metric: &Metric) -> String {
         let end = |value: f64| {

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use evidence::Ratio;
+
 /// An interval that includes 1 and lies within this distance of it is described as "stayed within N %".
 const MAX_WITHIN_DISTANCE: f64 = 0.1;
 
@@ -138,6 +140,55 @@ pub(super) fn number(ratio: f64) -> String {
     }
 }
 
+pub(super) fn change(ratio: Ratio) -> Option<Change> {
+    clear_case(ratio).or(Some(Change::of(ratio.estimate, ratio.interval?)))
+}
+
+/// Returns the change if a few values are all far from 1, although their interval includes 1. Verdicts use the same rule.
+fn clear_case(ratio: Ratio) -> Option<Change> {
+    let includes_one = |(low, high)| (low..=high).contains(&1.0);
+    let narrowed = ratio.undecided()?;
+    (includes_one(ratio.interval?) && !includes_one(narrowed))
+        .then(|| Change::of(ratio.estimate, narrowed))
+}
+
+/// Readers take "did not clearly change" for good news, so it is not said of an estimate that is this factor away from 1.
+pub(super) const SHARP_CHANGE_FACTOR: f64 = 2.0;
+
+/// Describes the change that a ratio shows, which is `None` if it has no interval.
+pub(super) fn in_words(change: Option<Change>, ratio: Ratio) -> String {
+    match change {
+        Some(Change::Unclear) if ratio.estimate <= SHARP_CHANGE_FACTOR.recip() => {
+            "may have fallen sharply".to_owned()
+        }
+        Some(Change::Unclear) if ratio.estimate >= SHARP_CHANGE_FACTOR => {
+            "may have risen sharply".to_owned()
+        }
+        Some(change) => change.to_string(),
+        None => format!("was {} times normal", number(ratio.estimate)),
+    }
+}
+
+pub(super) fn with_numbers(ratio: Ratio) -> String {
+    let value = number(ratio.estimate);
+    match change(ratio).zip(spread(ratio)) {
+        Some(_) if ratio.range.1 == 0.0 => Change::FellTo(0.0).to_string(),
+        Some((change, _)) if clear_case(ratio).is_some() => format!(
+            "{change} ({} measurements gave {} to {})",
+            ratio.count,
+            number(ratio.range.0),
+            number(ratio.range.1)
+        ),
+        Some((change, spread)) => format!("{} ({value}, {spread})", in_words(Some(change), ratio)),
+        None => in_words(None, ratio),
+    }
+}
+
+pub(super) fn spread(ratio: Ratio) -> Option<String> {
+    let (low, high) = ratio.interval?;
+    Some(format!("from {} to {}", number(low), number(high)))
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -221,6 +272,45 @@ mod tests {
             let (low, high) = (ratio / below.powi(3).exp(), ratio * above.powi(3).exp());
             let words = Change::of(ratio, (low, high)).to_string();
             prop_assert!(is_true(&words, low, high), "{words}: {ratio} from {low} to {high}");
+        }
+    }
+
+    #[test]
+    fn a_clear_case_is_not_called_unclear() {
+        let ratio = Ratio {
+            estimate: 0.4,
+            interval: Some((0.02, 9.0)),
+            range: (0.3, 0.5),
+            count: 2,
+            ..Ratio::single(1.0)
+        };
+
+        assert_eq!(
+            with_numbers(ratio),
+            "fell by at least 30 % (2 measurements gave 0.30 to 0.50)"
+        );
+        let near = Ratio {
+            range: (0.3, 0.9),
+            ..ratio
+        };
+        assert_eq!(change(near), Some(Change::Unclear));
+    }
+
+    #[test]
+    fn a_large_change_with_a_wide_interval_does_not_sound_harmless() {
+        for (estimate, words) in [
+            (0.1, "may have fallen sharply (0.10, from 0 to 9.00)"),
+            (0.8, "did not clearly change (0.80, from 0 to 9.00)"),
+            (3.0, "may have risen sharply (3.00, from 0 to 9.00)"),
+        ] {
+            let ratio = Ratio {
+                estimate,
+                interval: Some((0.0, 9.0)),
+                range: (0.05, 4.0),
+                count: 3,
+                ..Ratio::single(1.0)
+            };
+            assert_eq!(with_numbers(ratio), words);
         }
     }
 }

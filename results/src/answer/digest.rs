@@ -1,4 +1,4 @@
-//! The answer on one screen. The terminal, the report, `summary.md` and `junit.xml` all render this one model.
+//! The answer on one screen. The terminal, the report and `summary.md` all render this one model.
 
 mod headline;
 mod next;
@@ -63,10 +63,10 @@ pub enum NoteKind {
     Found,
     /// Cells that this cluster cannot run.
     Skipped,
-    /// An expectation that holds.
-    Holds,
     /// Something without which the numbers would be misread.
     Warning,
+    /// An expectation that holds.
+    Holds,
     /// A likely cause of the harm.
     Cause,
     /// Something else that has happened.

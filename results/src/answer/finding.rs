@@ -3,15 +3,15 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use evidence::{CellPhase, Metric, NOTICEABLE_SPEED, Ratio, Recovery, Symptom, TrialAnalysis};
-use records::{HistoryVerdict, Ops};
+use evidence::{CellPhase, Metric, Ratio, Symptom, TrialAnalysis};
+use records::HistoryVerdict;
 use sheet::{about, thousands};
-use verdict::{Analysis, Bound, BoundVerdict, CellAnalysis, CellDiagnosis, Reason, judge};
+use verdict::{Analysis, BoundVerdict, CellAnalysis, CellDiagnosis};
 use vocab::ids::Phase;
-use vocab::numbers::{MedianRange, significant};
+use vocab::numbers::significant;
 
-use super::caveats::cell::outages;
-use super::change::{Change, number};
+use super::change::{Change, change, with_numbers};
+use super::remarks::{remarks, throughput, unused_members};
 use super::{Paragraph, counted, listed, losses, names, sentence};
 
 /// The sentences about one cell.
@@ -110,14 +110,6 @@ pub(super) fn of_all(analysis: &Analysis) -> Vec<Finding> {
     all
 }
 
-fn unused_members(cell: &CellAnalysis) -> Option<String> {
-    cell.valid_trials().any(|trial| trial.diagnosis.slow_members_unused).then(|| {
-        "the fault was on a member that had no TCP traffic with the other members or the clients, even in the baseline. Unless \
-         they communicate by other means, this run says nothing about a replicated system"
-            .to_owned()
-    })
-}
-
 /// The causes and symptoms. They refer to members by name, whereas the opening may only say "one follower", so a first
 /// sentence connects the two where that is needed.
 fn diagnosis(cell: &CellAnalysis, are_named: bool) -> Vec<String> {
@@ -158,10 +150,6 @@ fn diagnosis(cell: &CellAnalysis, are_named: bool) -> Vec<String> {
 
 pub(super) fn has_fault_phase(cell: &CellAnalysis) -> bool {
     cell.has_phase(Phase::Fault)
-}
-
-fn throughput(cell: &CellAnalysis) -> Option<Ratio> {
-    cell.ratio(&Metric::Throughput, Phase::Fault)
 }
 
 /// Orders crashed cells first, then failed ones, then undecided ones, and each group by the share of throughput that
@@ -299,229 +287,6 @@ fn changes(cell: &CellAnalysis, phase: Phase) -> String {
     )
 }
 
-pub(super) fn change(ratio: Ratio) -> Option<Change> {
-    clear_case(ratio).or(Some(Change::of(ratio.estimate, ratio.interval?)))
-}
-
-/// Returns the change if a few values are all far from 1, although their interval includes 1. Verdicts use the same rule.
-fn clear_case(ratio: Ratio) -> Option<Change> {
-    let includes_one = |(low, high)| (low..=high).contains(&1.0);
-    let narrowed = ratio.undecided()?;
-    (includes_one(ratio.interval?) && !includes_one(narrowed))
-        .then(|| Change::of(ratio.estimate, narrowed))
-}
-
-/// Readers take "did not clearly change" for good news, so it is not said of an estimate that is this factor away from 1.
-pub(super) const SHARP_CHANGE_FACTOR: f64 = 2.0;
-
-fn with_numbers(ratio: Ratio) -> String {
-    let value = number(ratio.estimate);
-    match change(ratio).zip(spread(ratio)) {
-        Some(_) if ratio.range.1 == 0.0 => Change::FellTo(0.0).to_string(),
-        Some((change, _)) if clear_case(ratio).is_some() => format!(
-            "{change} ({} measurements gave {} to {})",
-            ratio.count,
-            number(ratio.range.0),
-            number(ratio.range.1)
-        ),
-        Some((Change::Unclear, spread)) if ratio.estimate <= SHARP_CHANGE_FACTOR.recip() => {
-            format!("may have fallen sharply ({value}, {spread})")
-        }
-        Some((Change::Unclear, spread)) if ratio.estimate >= SHARP_CHANGE_FACTOR => {
-            format!("may have risen sharply ({value}, {spread})")
-        }
-        Some((change, spread)) => format!("{change} ({value}, {spread})"),
-        None => format!("was {value} times normal"),
-    }
-}
-
-pub(super) fn spread(ratio: Ratio) -> Option<String> {
-    let (low, high) = ratio.interval?;
-    Some(format!("from {} to {}", number(low), number(high)))
-}
-
-/// Returns a warning if interference in one of the two phases could explain the change in throughput.
-pub(super) fn biased(cell: &CellAnalysis) -> Option<String> {
-    let ratio = throughput(cell)?;
-    let ((low, high), (least, most)) = ratio.undecided().zip(ratio.unbiased)?;
-    let (least, most) = (least.min(low), most.max(high));
-    let is_open = change(ratio)? != Change::Unclear
-        && Change::of(ratio.estimate, (least, most)) == Change::Unclear;
-    is_open.then(|| format!(
-        "other work disturbed one phase more than the other; without it, the ratio might be anything from {} to {}",
-        number(least), number(most)
-    ))
-}
-
-/// Returns a short sentence for each other notable event.
-pub(super) fn events(cell: &CellAnalysis) -> Vec<String> {
-    let mut remarks = Vec::new();
-    let changed = cell
-        .valid_trials()
-        .filter(|trial| trial.effects.leader_changes > 0);
-    remarks.extend(in_trials("the leader changed", changed.count(), cell));
-    remarks.extend(recovery(cell));
-    remarks
-}
-
-/// Returns the sentences without which the numbers would be misread.
-pub(super) fn warnings(cell: &CellAnalysis) -> Vec<String> {
-    let doubt = [Metric::Throughput, Metric::P50]
-        .iter()
-        .find_map(|metric| cell.comparison(Phase::Fault).doubt(metric, Ops::All));
-    let doubt = doubt
-        .filter(|_| is_vague(cell))
-        .map(|why| format!("the lasting effect is uncertain, because {why}"));
-    cell.not_local()
-        .into_iter()
-        .chain(
-            [
-                unused_members(cell),
-                biased(cell),
-                poor_baseline(cell),
-                doubt,
-            ]
-            .into_iter()
-            .flatten(),
-        )
-        .collect()
-}
-
-/// Whether the interval of the throughput is so wide that it could hide a noticeable loss.
-pub(super) fn is_vague(cell: &CellAnalysis) -> bool {
-    throughput(cell)
-        .and_then(|ratio| ratio.precision())
-        .is_some_and(|reach| reach > 1.0 - NOTICEABLE_SPEED)
-}
-
-fn remarks(cell: &CellAnalysis) -> Vec<String> {
-    let mut remarks = outages(cell);
-    let silent = cell
-        .valid_trials()
-        .map(|trial| trial.effects.unavailable_for().as_secs_f64());
-    let longest = silent.fold(0.0, f64::max);
-    if remarks.is_empty() && longest > 0.0 {
-        remarks.push(format!(
-            "no request succeeded for up to {longest:.1} s of a trial"
-        ));
-    }
-
-    remarks.extend(
-        [
-            hidden_median(cell),
-            biased(cell),
-            poor_baseline(cell),
-            unserved(cell),
-        ]
-        .into_iter()
-        .flatten(),
-    );
-    remarks.extend(events(cell));
-    if let Some(left_out @ 1..) = throughput(cell).map(|ratio| ratio.not_compared) {
-        let noun = if cell.tolerance.is_some() {
-            "pair"
-        } else {
-            "trial"
-        };
-        remarks.push(format!(
-            "this leaves out {} that could not be compared",
-            counted(left_out, noun)
-        ));
-    }
-    remarks
-}
-
-/// Names a flaw of the baseline that could hide a noticeable loss, or that makes the fault look like a gain.
-fn poor_baseline(cell: &CellAnalysis) -> Option<String> {
-    Metric::COMPARED.iter().find_map(|metric| {
-        let ratio = cell
-            .ratio(metric, Phase::Fault)
-            .filter(|_| cell.tolerance.is_none())?;
-        let (possible, (low, high)) = ratio.reservation.zip(ratio.undecided())?;
-        let end = metric.harm(metric.worse(low, high));
-        let matters = end < NOTICEABLE_SPEED * metric.harm(possible.ratio)
-            && (metric.more_is_better() || end < 1.0);
-        matters.then(|| Reason::Weak(possible.weakness).to_string())
-    })
-}
-
-/// A stall in the baseline can make the p99 look unharmed, although most requests became far slower.
-fn hidden_median(cell: &CellAnalysis) -> Option<String> {
-    let [p50, p99] = [Metric::P50, Metric::P99].map(|metric| cell.ratio(&metric, Phase::Fault));
-    let (p50, p99) = p50.zip(p99)?;
-    (p50.estimate.is_finite() && p50.estimate >= 2.0 && p99.estimate < p50.estimate.sqrt())
-        .then(|| format!("the median latency {}", with_numbers(p50)))
-}
-
-fn unserved(cell: &CellAnalysis) -> Option<String> {
-    let phase = cell
-        .phase(Phase::Fault)
-        .or_else(|| cell.phase(Phase::Baseline))?;
-    let (errors, dropped) = (phase.errors?, phase.dropped.unwrap_or(0));
-    let what = match (errors, dropped) {
-        (0, 0) => return None,
-        (_, 0) => "failed",
-        (0, _) => "could not be sent",
-        _ => "failed or could not be sent",
-    };
-    let [unserved, all] =
-        [errors + dropped, errors + dropped + phase.n].map(|count| thousands(count as f64));
-    Some(format!("{unserved} of {all} requests {what}"))
-}
-
-fn recovery(cell: &CellAnalysis) -> Option<String> {
-    let all = || cell.valid_trials().map(|trial| trial.effects.recovery);
-    // Without a recovery phase, too little was observed after the fault.
-    cell.phase(Phase::Recovery)?;
-    if cell.symptom(Symptom::StaysSlow).is_some() {
-        // The diagnosis already reports this symptom, with its numbers.
-        return None;
-    }
-    let fell = |phase| {
-        cell.ratio(&Metric::Throughput, phase).is_some_and(|ratio| {
-            ratio.estimate < NOTICEABLE_SPEED && change(ratio).is_none_or(Change::is_fall)
-        })
-    };
-    if !fell(Phase::Fault) && !fell(Phase::Recovery) {
-        return None;
-    }
-    let late = all().filter(|recovery| matches!(recovery, Recovery::NotWithin(_)));
-    if let Some(late) = in_trials(
-        "throughput did not return to normal afterwards",
-        late.count(),
-        cell,
-    ) {
-        // Single seconds are often a little slower than the baseline by chance, so the comparison has to bear them out.
-        let normal = Bound::no_worse(&Metric::Throughput, None);
-        let found = judge(
-            cell.comparison(Phase::Recovery),
-            &Metric::Throughput,
-            Some(Ops::All),
-            &[normal],
-        );
-        let is_only_value = found.reason == Some(Reason::SingleValue)
-            && found.ratio?.estimate < 1.0 - Metric::Throughput.default_tolerance();
-        return (is_only_value || found.verdict == BoundVerdict::Outside).then_some(late);
-    }
-    let times = all().filter_map(|recovery| match recovery {
-        Recovery::After(span) => Some(span.as_secs_f64()),
-        Recovery::NotWithin(_) | Recovery::Unknown => None,
-    });
-    let seconds = MedianRange::of(times)?.median;
-    Some(format!(
-        "throughput was back to normal {seconds:.1} s after the fault ended"
-    ))
-}
-
-fn in_trials(what: &str, count: usize, cell: &CellAnalysis) -> Option<String> {
-    match (count, cell.valid_trials().count()) {
-        (0, _) => None,
-        (_, 1) => Some(what.to_owned()),
-        (count, all) if count == all => Some(format!("{what} in every trial")),
-        (count, all) => Some(format!("{what} in {count} of {all} trials")),
-    }
-}
-
 /// Counts the cells with a fault by how their throughput changed. Returns `None` if none has an interval or a crash.
 pub(super) fn tally(cells: &[CellAnalysis]) -> Option<String> {
     const OUTCOMES: [&str; 6] = [
@@ -596,48 +361,4 @@ fn without_interval(cells: &[CellAnalysis]) -> Option<String> {
         "{what} on a single trial, which gives no confidence interval, so a difference may be due to chance. To get an \
          interval, run it with --trials 5."
     ))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_clear_case_is_not_called_unclear() {
-        let ratio = Ratio {
-            estimate: 0.4,
-            interval: Some((0.02, 9.0)),
-            range: (0.3, 0.5),
-            count: 2,
-            ..Ratio::single(1.0)
-        };
-
-        assert_eq!(
-            with_numbers(ratio),
-            "fell by at least 30 % (2 measurements gave 0.30 to 0.50)"
-        );
-        let near = Ratio {
-            range: (0.3, 0.9),
-            ..ratio
-        };
-        assert_eq!(change(near), Some(Change::Unclear));
-    }
-
-    #[test]
-    fn a_large_change_with_a_wide_interval_does_not_sound_harmless() {
-        for (estimate, words) in [
-            (0.1, "may have fallen sharply (0.10, from 0 to 9.00)"),
-            (0.8, "did not clearly change (0.80, from 0 to 9.00)"),
-            (3.0, "may have risen sharply (3.00, from 0 to 9.00)"),
-        ] {
-            let ratio = Ratio {
-                estimate,
-                interval: Some((0.0, 9.0)),
-                range: (0.05, 4.0),
-                count: 3,
-                ..Ratio::single(1.0)
-            };
-            assert_eq!(with_numbers(ratio), words);
-        }
-    }
 }

@@ -7,7 +7,8 @@ use vocab::ids::Phase;
 use vocab::numbers::significant;
 
 use super::change::number;
-use super::finding::{Finding, biased, has_fault_phase, has_violation};
+use super::finding::{Finding, has_fault_phase, has_violation};
+use super::remarks::biased;
 use super::{counted, estimates, outcome};
 use sheet::thousands;
 

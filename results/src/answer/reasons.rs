@@ -6,13 +6,13 @@ use records::HistoryVerdict;
 use records::Ops;
 use sheet::about;
 use verdict::{
-    AbsenceResult, Analysis, Assertion, BoundVerdict, CellAnalysis, Expectation, ExpectationResult,
-    Limit, Reason,
+    AbsenceResult, Analysis, Assertion, BoundVerdict, CandidateComparison, CellAnalysis,
+    Expectation, ExpectationResult, Limit, Reason,
 };
 use vocab::ids::Phase;
 
-use super::change::number;
-use super::finding::{Finding, spread};
+use super::change::{number, spread};
+use super::finding::Finding;
 use super::{candidates, counted, listed, sentence};
 
 /// Reasons beyond this number are counted instead of listed.
@@ -34,6 +34,16 @@ pub(super) fn of_run(
     if Assertion::overall(assertions) == BoundVerdict::Inside {
         return vec![passed(analysis)];
     }
+    not_passed(analysis, assertions, names, findings, &analysis.comparisons)
+}
+
+fn not_passed(
+    analysis: &Analysis,
+    assertions: &[Assertion],
+    names: &[String],
+    findings: &[Finding],
+    comparisons: &[CandidateComparison],
+) -> Vec<String> {
     let cells = findings
         .iter()
         .map(|finding| (&analysis.cells[finding.cell], &names[finding.cell]));
@@ -44,7 +54,7 @@ pub(super) fn of_run(
     let mut reasons = [
         histories(&cells, true),
         crashes(analysis, findings),
-        candidates::reason(&analysis.comparisons, BoundVerdict::Outside),
+        candidates::reason(comparisons, BoundVerdict::Outside),
         expectations(analysis, findings, BoundVerdict::Outside),
         absences(analysis, findings, BoundVerdict::Outside),
         invalid_trials(&cells),
@@ -52,7 +62,7 @@ pub(super) fn of_run(
             .map(|assertion| format!("only {} planned trials were run", assertion.found))
             .collect(),
         histories(&cells, false),
-        candidates::reason(&analysis.comparisons, BoundVerdict::Undecided),
+        candidates::reason(comparisons, BoundVerdict::Undecided),
         expectations(analysis, findings, BoundVerdict::Undecided),
         absences(analysis, findings, BoundVerdict::Undecided),
     ]
@@ -64,7 +74,7 @@ pub(super) fn of_run(
     reasons.iter().map(|words| sentence(words)).collect()
 }
 
-/// Like [`of_run`], for a reader who has the faults from the headline, and the skipped cells from a note of their own.
+/// Says why a run has not passed, but leaves the faults, the comparisons and the skipped cells to the rest of a digest.
 pub(super) fn in_short(
     analysis: &Analysis,
     assertions: &[Assertion],
@@ -74,11 +84,12 @@ pub(super) fn in_short(
     let measured = findings
         .iter()
         .filter(|finding| !analysis.cells[finding.cell].is_skipped());
-    of_run(
+    not_passed(
         analysis,
         assertions,
         names,
         &Vec::from_iter(measured.map(|finding| finding.named(&names[finding.cell]))),
+        &[],
     )
 }
 

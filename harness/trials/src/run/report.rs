@@ -7,6 +7,7 @@ use experiment::{Cell, Experiment, ExperimentError};
 use faults::spec::FaultType;
 use results::answer::Answer;
 use results::answer::Digest;
+use results::answer::counted;
 use results::figure::FigureData;
 use results::regression::RunMetrics;
 use results::{Analysis, ResultsError, RunDir, table};
@@ -182,8 +183,7 @@ fn setup_in_words(cell: &Cell) -> Option<String> {
     let load = Some(&cell.workload).filter(|load| {
         load.command.is_none() && load.find.is_none() && load.rate_changes.is_empty()
     })?;
-    let counted =
-        |count: usize, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
+
     let kind = match load.kinds()[..] {
         [only] => format!("{only}s"),
         _ => "mixed requests".to_owned(),

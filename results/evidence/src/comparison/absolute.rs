@@ -2,11 +2,10 @@
 
 use records::Ops;
 use vocab::ids::Phase;
-use vocab::numbers::MedianRange;
 
 use super::Comparison;
 use crate::metric::Metric;
-use crate::ratio::{Ratio, TrialPair};
+use crate::ratio::Ratio;
 
 impl Comparison<'_> {
     pub(super) fn level(self, metric: &Metric, ops: Ops) -> Option<Ratio> {
@@ -35,34 +34,20 @@ impl Comparison<'_> {
         match each.collect::<Option<Vec<_>>>()?[..] {
             [only] => Some(only),
             ref several => {
-                let mut all = Ratio {
+                let all = Ratio {
                     unbiased: None,
                     ..of_trials?
                 };
-                for trial in several {
-                    all.include(trial.worse_end(metric)?);
-                }
-                Some(all)
+                several
+                    .iter()
+                    .try_fold(all, |all, trial| all.cover(trial, metric))
             }
         }
     }
 
-    /// Combines one value of each trial, which comes with the noise of its phase and of its baseline.
+    /// Like [`Ratio::of_absolute_trials`], but a value that was infinite in every trial is certain.
     fn over_trials(self, trials: &[Option<(f64, [f64; 2])>], metric: &Metric) -> Option<Ratio> {
-        // The interval of ratios counts an outage as a fixed factor from 1, so the values are scaled to lie around 1.
-        let served = trials
-            .iter()
-            .flatten()
-            .map(|(value, _)| *value)
-            .filter(|value| value.is_normal());
-        let unit = MedianRange::of(served).map_or(1.0, |values| values.median);
-        let pairs = trials.iter().map(|trial| {
-            trial.map(|(value, noise)| TrialPair {
-                values: [value, unit],
-                noise,
-            })
-        });
-        let mut found = Ratio::of_trials(pairs, metric, self.looks())?.scaled(unit);
+        let mut found = Ratio::of_absolute_trials(trials, metric, self.looks())?;
         if found.range.0.is_infinite() {
             found.interval = found.interval.and(Some(found.range));
         }

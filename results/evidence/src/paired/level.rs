@@ -55,8 +55,18 @@ impl WindowLog {
         }
         found.reserve_further(self.luck(), Weakness::FewHolds, metric);
         let requests = [self.served(ops)[0], u64::MAX];
+        // The requests of short windows add nothing to a tail that is read from the holds alone.
+        let counted = if holds_suffice {
+            HOLDS
+                .iter()
+                .flat_map(|part| self.stretches(*part))
+                .map(|slices| Sample::of(slices, ops).ok)
+                .sum()
+        } else {
+            requests[0]
+        };
         Some(Reading {
-            ratio: Some(found.based_on(requests, metric)),
+            ratio: Some(found.based_on([counted, u64::MAX], metric)),
             immediate: short.map(|short| short.based_on(requests, metric)),
             held: None,
             ..reading

@@ -54,10 +54,44 @@ impl Ratio {
         }
     }
 
+    /// Leaves open all the harm that `part` leaves open, so that the whole passes no bound that its part does not.
+    pub(crate) fn cover(mut self, part: &Ratio, metric: &Metric) -> Option<Ratio> {
+        self.include(part.worse_end(metric)?);
+        if let Some(possible) = part.reservation {
+            self.reserve(possible.ratio, possible.weakness, metric);
+        }
+        Some(self)
+    }
+
     /// Extends the interval to include `value`.
     pub(crate) fn include(&mut self, value: f64) {
         for (low, high) in self.interval.iter_mut().chain([&mut self.range]) {
             (*low, *high) = (low.min(value), high.max(value));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_whole_keeps_the_reservation_of_its_part() {
+        let whole = Ratio {
+            interval: Some((38.0, 42.0)),
+            range: (38.0, 42.0),
+            count: 10,
+            ..Ratio::single(40.0)
+        };
+        let mut part = whole;
+        part.include(45.0);
+        part.reserve(60.0, Weakness::FewHolds, &Metric::P99);
+
+        let covered = whole.cover(&part, &Metric::P99).unwrap();
+        assert_eq!(covered.interval, Some((38.0, 45.0)));
+        assert_eq!(
+            covered.reservation.map(|possible| possible.ratio),
+            Some(60.0)
+        );
     }
 }

@@ -5,7 +5,7 @@
 //!
 //! Ranks would overlook harm that hits a minority of the trials, so on its bad side the interval also includes that of the mean.
 
-use vocab::numbers::quantile;
+use vocab::numbers::{MedianRange, quantile};
 
 use super::few::widen_for_small_sample;
 use super::noise::{heavier_by, max_noise_harm};
@@ -60,6 +60,36 @@ impl Ratio {
 
             unbiased: unbiased(&compared, &ratio, metric, looks),
             ..ratio
+        })
+    }
+
+    /// Combines an absolute value of each trial, which comes with the noise of its phase and of its baseline.
+    pub(crate) fn of_absolute_trials(
+        trials: &[Option<(f64, [f64; 2])>],
+        metric: &Metric,
+        looks: Looks,
+    ) -> Option<Ratio> {
+        // The interval of ratios counts an outage as a fixed factor from 1, so the values are scaled to lie around 1.
+        let served = trials
+            .iter()
+            .flatten()
+            .map(|(value, _)| *value)
+            .filter(|value| value.is_normal());
+        let unit = MedianRange::of(served).map_or(1.0, |values| values.median);
+        let pairs = trials.iter().map(|trial| {
+            trial.map(|(value, noise)| TrialPair {
+                values: [value, unit],
+                noise,
+            })
+        });
+        let found = Ratio::of_trials(pairs, metric, looks)?;
+        let scale = |(low, high): (f64, f64)| (low * unit, high * unit);
+        Some(Ratio {
+            estimate: found.estimate * unit,
+            interval: found.interval.map(scale),
+            range: scale(found.range),
+            unbiased: found.unbiased.map(scale),
+            ..found
         })
     }
 

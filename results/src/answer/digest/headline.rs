@@ -4,10 +4,9 @@ use evidence::{Metric, NOTICEABLE_SPEED, Ratio, Symptom};
 use verdict::{Analysis, CellAnalysis};
 use vocab::ids::Phase;
 
-use crate::answer::change::{Change, number};
-use crate::answer::finding::{
-    self, Finding, SHARP_CHANGE_FACTOR, biased, has_fault_phase, has_violation,
-};
+use crate::answer::change::{self, Change, SHARP_CHANGE_FACTOR, in_words};
+use crate::answer::finding::{Finding, has_fault_phase, has_violation};
+use crate::answer::remarks::biased;
 use crate::answer::{reasons, sentence};
 
 /// A smaller share of failed requests is left to the table.
@@ -42,11 +41,8 @@ pub(super) fn of(analysis: &Analysis, findings: &[Finding]) -> String {
     }
     let clause = |finding: &Finding, is_brief| {
         let target = &cell(finding).target;
-        let system = match finding
-            .name
-            .trim_start_matches(target)
-            .trim_start_matches(", ")
-        {
+        let settings = finding.name.split(", ").filter(|part| part != target);
+        let system = match Vec::from_iter(settings).join(", ").as_str() {
             "" => target.clone(),
             settings => format!("{target} ({settings})"),
         };
@@ -134,7 +130,7 @@ fn effect(cell: &CellAnalysis, system: &str, is_brief: bool) -> String {
     let how = if biased(cell).is_some() {
         "changed no more than other work on the machine could explain".to_owned()
     } else {
-        in_words(throughput)
+        in_words(change(throughput), throughput)
     };
     let first = format!("the throughput of {system} {how}");
     match (failures(cell), latency) {
@@ -148,7 +144,11 @@ fn effect(cell: &CellAnalysis, system: &str, is_brief: bool) -> String {
             100.0 * share
         ),
         (None, Some((ratio, metric))) if !is_brief => {
-            format!("{first}, and its {} {}", metric.in_words(), in_words(ratio))
+            format!(
+                "{first}, and its {} {}",
+                metric.in_words(),
+                in_words(change(ratio), ratio)
+            )
         }
         _ => first,
     }
@@ -157,22 +157,9 @@ fn effect(cell: &CellAnalysis, system: &str, is_brief: bool) -> String {
 /// A few trials that agree can show more than their interval. The table has only the interval, so that is said only of a sharp change.
 fn change(ratio: Ratio) -> Option<Change> {
     if ratio.estimate.max(ratio.estimate.recip()) >= SHARP_CHANGE_FACTOR {
-        finding::change(ratio)
+        change::change(ratio)
     } else {
         Some(Change::of(ratio.estimate, ratio.interval?))
-    }
-}
-
-fn in_words(ratio: Ratio) -> String {
-    match change(ratio) {
-        Some(Change::Unclear) if ratio.estimate <= SHARP_CHANGE_FACTOR.recip() => {
-            "may have fallen sharply".to_owned()
-        }
-        Some(Change::Unclear) if ratio.estimate >= SHARP_CHANGE_FACTOR => {
-            "may have risen sharply".to_owned()
-        }
-        Some(change) => change.to_string(),
-        None => format!("was {} times normal", number(ratio.estimate)),
     }
 }
 
@@ -205,7 +192,7 @@ pub(super) fn setup(analysis: &Analysis) -> Option<String> {
     let lengths = trials.filter_map(|trial| {
         trial
             .longest_window
-            .or(Some(trial.phase(Phase::Fault, records::Ops::All)?.covered))
+            .or_else(|| Some(trial.phase(Phase::Fault, records::Ops::All)?.covered))
     });
     let lasted = lengths
         .min()

@@ -10,8 +10,9 @@ use verdict::{Analysis, BoundVerdict, CellAnalysis, Reason};
 use vocab::ids::Phase;
 
 use super::notes::hidden_delay;
-use crate::answer::finding::{is_vague, lacks_interval};
+use crate::answer::finding::lacks_interval;
 use crate::answer::reasons::MAX_ADVISED_TIME;
+use crate::answer::remarks::is_vague;
 
 /// A further attempt is at least this many times as long.
 const LONGER: u32 = 3;

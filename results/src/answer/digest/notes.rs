@@ -8,9 +8,7 @@ use vocab::ids::Phase;
 use super::headline::is_harmed;
 use super::{Note, NoteKind};
 use crate::answer::finding::{self, Finding};
-use crate::answer::{
-    Answer, candidates, counted, exits, listed, overview, reasons, sentence, turns,
-};
+use crate::answer::{Answer, counted, exits, listed, overview, reasons, remarks, sentence, turns};
 
 const NOTABLE_OUTAGE_MS: f64 = 1000.0;
 
@@ -32,12 +30,8 @@ pub(super) fn of(
         }));
     };
     if answer.verdict != BoundVerdict::Inside {
-        let mut why = reasons::in_short(analysis, &answer.assertions, names, findings);
-        // The sentence of each comparison already says why it has not passed.
-        let repeated = BoundVerdict::ALL
-            .map(|verdict| candidates::reason(&analysis.comparisons, verdict))
-            .concat();
-        why.retain(|reason| repeated.iter().all(|words| sentence(words) != *reason));
+        let why = reasons::in_short(analysis, &answer.assertions, names, findings);
+
         add(NoteKind::Why, "", why);
     }
     add(NoteKind::Skipped, "", Vec::from_iter(skipped(analysis)));
@@ -62,7 +56,7 @@ pub(super) fn of(
     );
     for (place, found) in findings.iter().enumerate().take(overview::MAX_ROWS) {
         let (cell, name) = (&analysis.cells[found.cell], &names[found.cell]);
-        add(NoteKind::Warning, name, finding::warnings(cell));
+        add(NoteKind::Warning, name, remarks::warnings(cell));
         add(
             NoteKind::Warning,
             name,
@@ -115,7 +109,7 @@ pub(super) fn of(
                     .filter(|_| findings.len() > 1)
                     .map(|ms| format!("the longest outage was {}", Metric::Outage.show(ms))),
             ),
-            finding::events(cell),
+            remarks::events(cell),
             exits::sentences(cell),
             Vec::from_iter(turns::sentence(cell)),
         ]

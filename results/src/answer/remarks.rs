@@ -1,0 +1,206 @@
+//! The warnings and events that a reader needs beside the numbers of a cell.
+
+use evidence::{Metric, NOTICEABLE_SPEED, Ratio, Recovery, Symptom};
+use records::Ops;
+use sheet::thousands;
+use verdict::{Bound, BoundVerdict, CellAnalysis, Reason, judge};
+use vocab::ids::Phase;
+use vocab::numbers::MedianRange;
+
+use super::caveats::cell::outages;
+use super::change::{Change, change, number, with_numbers};
+use super::counted;
+
+pub(super) fn throughput(cell: &CellAnalysis) -> Option<Ratio> {
+    cell.ratio(&Metric::Throughput, Phase::Fault)
+}
+
+pub(super) fn unused_members(cell: &CellAnalysis) -> Option<String> {
+    cell.valid_trials().any(|trial| trial.diagnosis.slow_members_unused).then(|| {
+        "the fault was on a member that had no TCP traffic with the other members or the clients, even in the baseline. Unless \
+         they communicate by other means, this run says nothing about a replicated system"
+            .to_owned()
+    })
+}
+
+/// Returns a warning if interference in one of the two phases could explain the change in throughput.
+pub(super) fn biased(cell: &CellAnalysis) -> Option<String> {
+    let ratio = throughput(cell)?;
+    let ((low, high), (least, most)) = ratio.undecided().zip(ratio.unbiased)?;
+    let (least, most) = (least.min(low), most.max(high));
+    let is_open = change(ratio)? != Change::Unclear
+        && Change::of(ratio.estimate, (least, most)) == Change::Unclear;
+    is_open.then(|| format!(
+        "other work disturbed one phase more than the other; without it, the ratio might be anything from {} to {}",
+        number(least), number(most)
+    ))
+}
+
+/// Returns a short sentence for each other notable event.
+pub(super) fn events(cell: &CellAnalysis) -> Vec<String> {
+    let mut remarks = Vec::new();
+    let changed = cell
+        .valid_trials()
+        .filter(|trial| trial.effects.leader_changes > 0);
+    remarks.extend(in_trials("the leader changed", changed.count(), cell));
+    remarks.extend(recovery(cell));
+    remarks
+}
+
+/// Returns the sentences without which the numbers would be misread.
+pub(super) fn warnings(cell: &CellAnalysis) -> Vec<String> {
+    let doubt = [Metric::Throughput, Metric::P50]
+        .iter()
+        .find_map(|metric| cell.comparison(Phase::Fault).doubt(metric, Ops::All));
+    let doubt = doubt
+        .filter(|_| is_vague(cell))
+        .map(|why| format!("the lasting effect is uncertain, because {why}"));
+    cell.not_local()
+        .into_iter()
+        .chain(
+            [
+                unused_members(cell),
+                biased(cell),
+                poor_baseline(cell),
+                doubt,
+            ]
+            .into_iter()
+            .flatten(),
+        )
+        .collect()
+}
+
+/// Whether the interval of the throughput is so wide that it could hide a noticeable loss.
+pub(super) fn is_vague(cell: &CellAnalysis) -> bool {
+    throughput(cell)
+        .and_then(|ratio| ratio.precision())
+        .is_some_and(|reach| reach > 1.0 - NOTICEABLE_SPEED)
+}
+
+pub(super) fn remarks(cell: &CellAnalysis) -> Vec<String> {
+    let mut remarks = outages(cell);
+    let silent = cell
+        .valid_trials()
+        .map(|trial| trial.effects.unavailable_for().as_secs_f64());
+    let longest = silent.fold(0.0, f64::max);
+    if remarks.is_empty() && longest > 0.0 {
+        remarks.push(format!(
+            "no request succeeded for up to {longest:.1} s of a trial"
+        ));
+    }
+
+    remarks.extend(
+        [
+            hidden_median(cell),
+            biased(cell),
+            poor_baseline(cell),
+            unserved(cell),
+        ]
+        .into_iter()
+        .flatten(),
+    );
+    remarks.extend(events(cell));
+    if let Some(left_out @ 1..) = throughput(cell).map(|ratio| ratio.not_compared) {
+        let noun = if cell.tolerance.is_some() {
+            "pair"
+        } else {
+            "trial"
+        };
+        remarks.push(format!(
+            "this leaves out {} that could not be compared",
+            counted(left_out, noun)
+        ));
+    }
+    remarks
+}
+
+/// Names a flaw of the baseline that could hide a noticeable loss, or that makes the fault look like a gain.
+fn poor_baseline(cell: &CellAnalysis) -> Option<String> {
+    Metric::COMPARED.iter().find_map(|metric| {
+        let ratio = cell
+            .ratio(metric, Phase::Fault)
+            .filter(|_| cell.tolerance.is_none())?;
+        let (possible, (low, high)) = ratio.reservation.zip(ratio.undecided())?;
+        let end = metric.harm(metric.worse(low, high));
+        let matters = end < NOTICEABLE_SPEED * metric.harm(possible.ratio)
+            && (metric.more_is_better() || end < 1.0);
+        matters.then(|| Reason::Weak(possible.weakness).to_string())
+    })
+}
+
+/// A stall in the baseline can make the p99 look unharmed, although most requests became far slower.
+fn hidden_median(cell: &CellAnalysis) -> Option<String> {
+    let [p50, p99] = [Metric::P50, Metric::P99].map(|metric| cell.ratio(&metric, Phase::Fault));
+    let (p50, p99) = p50.zip(p99)?;
+    (p50.estimate.is_finite() && p50.estimate >= 2.0 && p99.estimate < p50.estimate.sqrt())
+        .then(|| format!("the median latency {}", with_numbers(p50)))
+}
+
+fn unserved(cell: &CellAnalysis) -> Option<String> {
+    let phase = cell
+        .phase(Phase::Fault)
+        .or_else(|| cell.phase(Phase::Baseline))?;
+    let (errors, dropped) = (phase.errors?, phase.dropped.unwrap_or(0));
+    let what = match (errors, dropped) {
+        (0, 0) => return None,
+        (_, 0) => "failed",
+        (0, _) => "could not be sent",
+        _ => "failed or could not be sent",
+    };
+    let [unserved, all] =
+        [errors + dropped, errors + dropped + phase.n].map(|count| thousands(count as f64));
+    Some(format!("{unserved} of {all} requests {what}"))
+}
+
+fn recovery(cell: &CellAnalysis) -> Option<String> {
+    let all = || cell.valid_trials().map(|trial| trial.effects.recovery);
+    // Without a recovery phase, too little was observed after the fault.
+    cell.phase(Phase::Recovery)?;
+    if cell.symptom(Symptom::StaysSlow).is_some() {
+        // The diagnosis already reports this symptom, with its numbers.
+        return None;
+    }
+    let fell = |phase| {
+        cell.ratio(&Metric::Throughput, phase).is_some_and(|ratio| {
+            ratio.estimate < NOTICEABLE_SPEED && change(ratio).is_none_or(Change::is_fall)
+        })
+    };
+    if !fell(Phase::Fault) && !fell(Phase::Recovery) {
+        return None;
+    }
+    let late = all().filter(|recovery| matches!(recovery, Recovery::NotWithin(_)));
+    if let Some(late) = in_trials(
+        "throughput did not return to normal afterwards",
+        late.count(),
+        cell,
+    ) {
+        // Single seconds are often a little slower than the baseline by chance, so the comparison has to bear them out.
+        let normal = Bound::no_worse(&Metric::Throughput, None);
+        let found = judge(
+            cell.comparison(Phase::Recovery),
+            &Metric::Throughput,
+            Some(Ops::All),
+            &[normal],
+        );
+        let is_only_value = found.reason == Some(Reason::SingleValue)
+            && found.ratio?.estimate < 1.0 - Metric::Throughput.default_tolerance();
+        return (is_only_value || found.verdict == BoundVerdict::Outside).then_some(late);
+    }
+    let times = all().filter_map(|recovery| match recovery {
+        Recovery::After(span) => Some(span.as_secs_f64()),
+        Recovery::NotWithin(_) | Recovery::Unknown => None,
+    });
+    let seconds = MedianRange::of(times)?.median;
+    Some(format!(
+        "throughput was back to normal {seconds:.1} s after the fault ended"
+    ))
+}
+
+fn in_trials(what: &str, count: usize, cell: &CellAnalysis) -> Option<String> {
+    match (count, cell.valid_trials().count()) {
+        (0, _) => None,
+        (_, 1) => Some(what.to_owned()),
+        (count, all) if count == all => Some(format!("{what} in every trial")),
+        (count, all) => Some(format!("{what} in {count} of {all} trials")),
+    }
+}
