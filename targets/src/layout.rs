@@ -30,6 +30,8 @@ pub struct MemberAddress {
     pub ip: IpAddr,
     /// An empty directory on the node, on the disk that the experiment measures.
     pub data: PathBuf,
+    /// Whether the node belongs to a local cluster, whose nodes share one machine.
+    pub is_local: bool,
 }
 
 /// The commands, files and status queries of one member. All its programs get the same environment.
@@ -86,6 +88,7 @@ pub(crate) fn example(members: usize) -> Layout {
                 node: format!("s{i}").parse().unwrap(),
                 ip: IpAddr::from([10, 0, 0, i as u8]),
                 data: "/data".into(),
+                is_local: true,
             })
             .collect(),
         program: "/opt/depbench".into(),

@@ -147,6 +147,7 @@ mod tests {
             node: format!("s{number}").parse().unwrap(),
             ip: [10, 77, number, 2].into(),
             data: "/data".into(),
+            is_local: true,
         };
         let layout = Layout {
             members: (1..=members).map(node).collect(),

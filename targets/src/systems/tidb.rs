@@ -27,31 +27,27 @@ const TIKV_STATUS_PORT: u16 = 20180;
 /// of 4,096.
 const OPEN_FILES: u32 = 1024;
 
+/// The block cache of members that share a machine. By itself, each TiKV would take 45 % of that machine's memory.
+const LOCAL_BLOCK_CACHE: Bytes = Bytes(1 << 30);
+
 /// TiDB 6.5.1 or newer, with PD, TiKV and TiDB on every server. The first one leads all regions, so the others only follow.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Tidb {
     /// The folder with `pd-server`, `tikv-server` and `tidb-server`; without it, they are on the node's PATH.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
-    /// The block cache of each TiKV. By itself each would take 45 % of the machine's memory, even if they share a machine.
-    pub block_cache: Bytes,
-}
-
-impl Default for Tidb {
-    fn default() -> Self {
-        Tidb {
-            path: None,
-            block_cache: Bytes(1 << 30),
-        }
-    }
+    /// The block cache of each TiKV, which also sets its memory limit to 5/3 of this. The default is 1GiB in a local cluster, and
+    /// TiKV's own 45 % of the memory over SSH.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub block_cache: Option<Bytes>,
 }
 
 impl Validate for Tidb {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         super::check_program(self.path.as_deref(), at, problems);
-        if self.block_cache < Bytes(1 << 20) {
-            let message = format!("a block cache of {} is less than 1MiB", self.block_cache);
+        if let Some(size) = self.block_cache.filter(|size| *size < Bytes(1 << 20)) {
+            let message = format!("a block cache of {size} is less than 1MiB");
             problems.add(at.key("block_cache"), message);
         }
     }
@@ -63,14 +59,18 @@ impl Tidb {
     }
 
     /// The content of `tikv.toml`. Without `reserve-space`, TiKV fills gigabytes of the disk with placeholders.
-    fn tikv_settings(&self) -> String {
+    fn tikv_settings(&self, is_local: bool) -> String {
+        // TiKV derives its memory limit from the block cache, so a small cache would also waste a machine of its own.
+        let cache = self.block_cache.or(is_local.then_some(LOCAL_BLOCK_CACHE));
+        let cache = cache.map_or_else(String::new, |size| {
+            // TiKV's "MB" means MiB.
+            format!("[storage.block-cache]\ncapacity = \"{}MB\"\n", size.0 >> 20)
+        });
         format!(
             "[storage]\nreserve-space = \"0MB\"\nreserve-raft-space = \"0MB\"\n\
-             [storage.block-cache]\ncapacity = \"{}MB\"\n\
+             {cache}\
              [rocksdb]\nmax-open-files = {OPEN_FILES}\n\
-             [raftdb]\nmax-open-files = {OPEN_FILES}\n",
-            // TiKV's "MB" means MiB.
-            self.block_cache.0 >> 20
+             [raftdb]\nmax-open-files = {OPEN_FILES}\n"
         )
     }
 
@@ -168,7 +168,7 @@ impl Target for Tidb {
 
     fn member(&self, layout: &Layout, index: usize) -> MemberCommand {
         let replication = format!("[replication]\nmax-replicas = {}\n", layout.members.len());
-        let tikv = self.tikv_settings();
+        let tikv = self.tikv_settings(layout.members[index].is_local);
         let files = [
             ("pd.toml", replication.as_str()),
             ("tikv.toml", tikv.as_str()),
@@ -206,5 +206,32 @@ impl Target for Tidb {
             self.program("tidb-server").to_string_lossy().into_owned(),
             "-V".to_owned(),
         ])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::layout;
+
+    #[test]
+    fn tikv_sizes_its_own_memory_on_a_machine_of_its_own() {
+        for (is_local, block_cache, expected) in [
+            (false, None, None),
+            (true, None, Some(r#"capacity = "1024MB""#)),
+            (false, Some(Bytes(1 << 30)), Some(r#"capacity = "1024MB""#)),
+            (true, Some(Bytes(64 << 20)), Some(r#"capacity = "64MB""#)),
+        ] {
+            let mut layout = layout::example(1);
+            layout.members[0].is_local = is_local;
+            let files = Tidb {
+                path: None,
+                block_cache,
+            }
+            .member(&layout, 0)
+            .files;
+            let mut lines = files["tikv.toml"].lines();
+            assert_eq!(lines.find(|line| line.starts_with("capacity")), expected);
+        }
     }
 }

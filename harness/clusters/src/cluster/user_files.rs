@@ -57,6 +57,7 @@ impl CellCommands {
             node: member.name().clone(),
             ip: member.address(),
             data: member.data(),
+            is_local: member.agent_pid().is_some(),
         });
         let layout = Layout {
             members: members.collect(),

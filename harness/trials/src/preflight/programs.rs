@@ -59,6 +59,7 @@ impl Programs {
                 node: server.name().clone(),
                 ip: server.address(),
                 data: server.data(),
+                is_local: server.agent_pid().is_some(),
             }],
             program: server.program().to_owned(),
         };

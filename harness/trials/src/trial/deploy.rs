@@ -68,6 +68,7 @@ impl Deployment {
             node: node.name().clone(),
             ip: node.address(),
             data: node.data(),
+            is_local: node.agent_pid().is_some(),
         });
         let mut layout = Layout {
             members: members.collect(),
