@@ -1,4 +1,5 @@
 # yaml-language-server: $schema=../depbench.schema.json
+# libPaxos and S-Paxos are your own builds: --set targets.libpaxos.path=FOLDER --set targets.s-paxos.path=FOLDER
 
 name: smr-table1
 description: Where the leader's time goes with one connection, with three and nine replicas.
@@ -8,6 +9,8 @@ targets:
   - depfast-raft: {durability: memory}
   - etcd: {durability: memory, endpoints: leader}
   - zookeeper: {durability: memory, endpoints: leader, heap: 256MiB}
+  - libpaxos: {path: ./libpaxos/build}
+  - s-paxos: {path: ./S-Paxos, endpoints: leader}
 skip_impossible: true
 workload: {clients: 1, connections: 1, keys: {uniform: {count: 1000}}}
 phases: {warmup: 4s, baseline: 3s}
@@ -29,9 +32,12 @@ figures:
       data: smr-table1
       differences:
         - There each replica had a host with 24 cores, on a network of 40 Gbit/s. Replicas that share a machine also slow each other by its CPUs.
-        - libPaxos, Crane and S-Paxos do not run here; DepFast-Raft and etcd were not measured there.
+        - Crane is absent because it needs Ubuntu 14.04 with LXC and CRIU. APUS needs RDMA, and the study has no numbers for it.
+        - DepFast-Raft and etcd were not measured there.
+        - The study gives no versions or settings. There S-Paxos waited for a batch to fill, which more replicas did sooner. Here it does not wait.
         - At the quick scale Java has not warmed up.
         - The mean is that of clients. Only DepFast-Raft traces its leader.
+        - S-Paxos replies to a single client only every 10 ms. That would hide the published fall from 865.1 to 739.1 µs, which is therefore not judged.
     claims:
       - says: With one connection, ZooKeeper's latency grows by 30.3 % from three to nine replicas.
         section: table 1
@@ -51,3 +57,9 @@ figures:
         against: {replicas: 3}
         of: trace.majority
         at_least: 1.29x
+      - says: With one connection, the latency of libPaxos grows from 81.6 µs with three replicas to 208.3 µs with nine.
+        section: table 1
+        where: {target: libpaxos, replicas: 9}
+        against: {replicas: 3}
+        of: mean
+        at_least: 2.552x

@@ -101,9 +101,9 @@ mod tests {
 
     /// Without further settings, systems are compared with equal durability, as far as they offer it.
     #[test]
-    fn all_but_galera_sync_on_a_majority_by_default() {
+    fn all_that_can_sync_on_a_majority_by_default() {
         let mut all = TargetSpec::all();
-        all.retain(|spec| !matches!(spec, TargetSpec::Galera(_)));
+        all.retain(|spec| !matches!(spec.target().name(), "galera" | "s-paxos" | "libpaxos"));
         assert_eq!(unequal_durability(&all), None);
         for (index, spec) in all.iter().enumerate() {
             let mut mixed = all.clone();

@@ -127,7 +127,7 @@ pub trait Target: Validate {
         true
     }
 
-    /// Whether it listens only at addresses that a link has, which nodes of mode `plain` lack.
+    /// Whether each member needs a network link of its own, which nodes of mode `plain` lack.
     fn needs_own_link(&self) -> bool {
         false
     }

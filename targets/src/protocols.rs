@@ -46,6 +46,8 @@ impl ProtocolQueries {
             },
             DriverKind::Genericsmr
             | DriverKind::Deptran
+            | DriverKind::SPaxos
+            | DriverKind::Libpaxos
             | DriverKind::Mysql
             | DriverKind::Nats
             | DriverKind::Http

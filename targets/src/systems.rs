@@ -8,11 +8,14 @@ mod depfast_copilot;
 mod depfast_cpp;
 mod depfast_raft;
 mod etcd;
+mod libpaxos;
 mod mongodb;
+mod paxos_library;
 mod postgres;
 mod redis;
 mod reference_copilot;
 mod rethinkdb;
+mod s_paxos;
 mod shipped;
 mod tidb;
 mod zookeeper;
@@ -52,6 +55,10 @@ targets! {
         tidb::Tidb {},
         /// RethinkDB.
         rethinkdb::Rethinkdb { durability },
+        /// S-Paxos, from your own build.
+        s_paxos::SPaxos {},
+        /// libPaxos 3, from your own build.
+        libpaxos::Libpaxos {},
     }
     described {
         /// One unreplicated Valkey.
@@ -87,6 +94,17 @@ fn settings(system: &impl Serialize) -> BTreeMap<String, String> {
             (name.clone(), text.unwrap_or_else(|| value.to_string()))
         })
         .collect()
+}
+
+/// Requires the path of the user's own build. `folder` tells the user which folder is meant.
+fn check_build(path: Option<&str>, folder: &str, at: &FieldPath, problems: &mut Problems) {
+    if path.unwrap_or_default().trim().is_empty() {
+        problems.add_with_help(
+            at.key("path"),
+            "the path of the build is missing",
+            format!("write `path: FOLDER`, {folder}"),
+        );
+    }
 }
 
 /// Refuses an empty program path.

@@ -9,6 +9,7 @@ pub mod depfast_cpp;
 pub mod etcd;
 pub mod genericsmr;
 mod http;
+mod libpaxos;
 pub mod mongodb;
 mod mysql;
 mod nats;
@@ -16,6 +17,7 @@ mod none;
 pub mod postgres;
 pub(crate) mod redis;
 pub mod rethinkdb;
+mod s_paxos;
 pub mod zookeeper;
 
 pub use self::adapter::AdapterSpec;
@@ -49,6 +51,10 @@ drivers! {
     "genericsmr" => Genericsmr(genericsmr::GenericsmrDriver),
     /// The client of DepFast's C++ artifact, which is asked what it saw.
     "deptran" => Deptran(depfast_cpp::DeptranDriver),
+    /// The map service of S-Paxos, which has only writes.
+    "s-paxos" => SPaxos(s_paxos::SPaxosDriver),
+    /// libPaxos 3: a write is done when a majority of the acceptors has voted for it.
+    "libpaxos" => Libpaxos(libpaxos::LibpaxosDriver),
     /// A protocol that depbench does not know: `workload.command` makes the load.
     "none" => None(none::NoDriver),
 }

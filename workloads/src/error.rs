@@ -34,6 +34,9 @@ pub enum LoadError {
         "depbench does not speak the protocol of this target: name a program that makes the load, as `workload.command`"
     )]
     NoDriver,
+    /// The job reads from a system that only takes writes.
+    #[error("the system has no reads")]
+    NoReads,
     /// The job lists no servers.
     #[error("the job names no server")]
     NoServers,

@@ -1,6 +1,6 @@
 //! Starter experiments for `depbench init`.
 
-use targets::{DepfastCpp, ReferenceCopilot, TargetSpec};
+use targets::{DepfastCpp, Libpaxos, ReferenceCopilot, SPaxos, TargetSpec};
 use vocab::ids::Role;
 
 /// The default starter, which shows every part of an experiment file and runs unchanged.
@@ -73,6 +73,13 @@ pub fn of_target(name: &str) -> Option<String> {
         TargetSpec::DepfastCpp(artifact) => TargetSpec::DepfastCpp(DepfastCpp {
             path: Some("~/depfast-ae".to_owned()),
             ..artifact
+        }),
+        TargetSpec::SPaxos(paxos) => TargetSpec::SPaxos(SPaxos {
+            path: Some("~/S-Paxos".to_owned()),
+            ..paxos
+        }),
+        TargetSpec::Libpaxos(_) => TargetSpec::Libpaxos(Libpaxos {
+            path: Some("~/libpaxos/build".to_owned()),
         }),
         spec => spec,
     };

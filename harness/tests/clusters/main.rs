@@ -28,6 +28,7 @@ mod measured;
 mod other_machines;
 mod output;
 mod papers;
+mod paxos_libraries;
 mod process_trees;
 mod question;
 mod quickstart;

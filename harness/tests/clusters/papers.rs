@@ -24,6 +24,8 @@ fn the_leader_is_traced_and_missing_systems_leave_gaps() {
     }
     lab.depbench(&arguments).end().expect(2).says(&[
         "not possible here: target etcd",
+        "not possible here: target s-paxos",
+        "not possible here: target libpaxos",
         "smr-table1: same shape: undecided",
     ]);
     assert_figures(&lab, &["figure-smr-table1"]);

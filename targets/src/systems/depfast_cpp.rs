@@ -38,13 +38,8 @@ impl Default for DepfastCpp {
 
 impl Validate for DepfastCpp {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
-        if self.path.as_deref().unwrap_or_default().trim().is_empty() {
-            problems.add_with_help(
-                at.key("path"),
-                "the path of the build is missing",
-                "write `path: FOLDER`, the checkout with `build/deptran_server`",
-            );
-        }
+        let folder = "the checkout with `build/deptran_server`";
+        super::check_build(self.path.as_deref(), folder, at, problems);
     }
 }
 

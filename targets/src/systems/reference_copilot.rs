@@ -63,13 +63,8 @@ const SPARE_IDS: u32 = 20;
 
 impl Validate for ReferenceCopilot {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
-        if self.path.as_deref().unwrap_or_default().trim().is_empty() {
-            problems.add_with_help(
-                at.key("path"),
-                "the path of the build is missing",
-                "write `path: FOLDER`, where its programs `master` and `server` are",
-            );
-        }
+        let folder = "where its programs `master` and `server` are";
+        super::check_build(self.path.as_deref(), folder, at, problems);
     }
 }
 

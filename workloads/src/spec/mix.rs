@@ -131,6 +131,11 @@ impl Workload {
         shares.map(|share| share.map_or(0.0, Share::fraction))
     }
 
+    /// Returns whether no request reads.
+    pub fn only_writes(&self) -> bool {
+        self.with_ycsb_expanded().kinds() == [OpKind::Write]
+    }
+
     /// Returns the kinds of operation that occur. There is always at least one.
     pub fn kinds(&self) -> Vec<OpKind> {
         let [write, insert, modify, scan] = self.shares();

@@ -193,7 +193,7 @@ impl Session<'_> {
                     Span::millis(DELAY_MS.0 as u64),
                 )
                 .await?;
-                let path = unmeasured(*operation, entry, roles);
+                let path = unmeasured(target.driver(), *operation, entry, roles);
                 let outcome = self
                     .one_request(inquiry, path, &mut client, found, progress)
                     .await;
@@ -301,6 +301,7 @@ fn default_delay(latency_ms: f64) -> Span {
 }
 
 fn unmeasured(
+    driver: DriverKind,
     operation: OpKind,
     entry: NodeName,
     roles: BTreeMap<NodeName, Option<Role>>,
@@ -312,7 +313,12 @@ fn unmeasured(
         (Component::Link, Inference::among(others)),
         (Component::Flush, Inference::among(all.clone())),
     ]);
-    if roles.values().any(|role| *role == Some(Role::Copilot)) {
+    // These votes go straight to the client, so a write makes no round trip between members.
+    let client_counts_votes = driver == DriverKind::Libpaxos;
+    if client_counts_votes {
+        components.remove(&Component::Link);
+    }
+    if client_counts_votes || roles.values().any(|role| *role == Some(Role::Copilot)) {
         components.insert(Component::Answer, Inference::among(all));
     }
     RequestPath {
@@ -329,6 +335,14 @@ fn unmeasured(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn delays_the_votes_that_the_client_counts() {
+        let entry = "s1".parse().unwrap();
+        let path = unmeasured(DriverKind::Libpaxos, OpKind::Write, entry, BTreeMap::new());
+        assert!(path.components.contains_key(&Component::Answer));
+        assert!(!path.components.contains_key(&Component::Link));
+    }
 
     #[test]
     fn raises_the_delay_for_slow_systems() {
