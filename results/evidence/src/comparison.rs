@@ -27,7 +27,7 @@ use crate::metric::Metric;
 use crate::paired::Reading;
 use crate::paired::{Outlasting, PairedRatios};
 use crate::ratio::{Looks, Ratio, TrialPair, Weakness};
-use crate::steadiness::{FURTHER_RISE, systematic};
+use crate::steadiness::{FURTHER_RISE, systematic, warming_up};
 use crate::stored::welch;
 use crate::summary::judged_operations;
 use crate::trial::TrialAnalysis;
@@ -233,10 +233,11 @@ impl<'a> Comparison<'a> {
                 [self.subject.phase(), Phase::Baseline].map(|phase| trial.phase(phase, Ops::All));
             trial.steadiness.dip(metric, subject?, baseline?)
         }));
-        let rise = systematic(
+        let rises = Vec::from_iter(
             cell.valid_trials()
                 .filter_map(|trial| trial.steadiness.rise(metric)),
         );
+        let rise = warming_up(&rises, metric.harm(ratio.estimate).recip());
         ratio.reserve_further(dip, Weakness::UnevenBaseline, metric);
         ratio.reserve_further(
             rise.map(|rise| rise.powi(FURTHER_RISE)),

@@ -1,3 +1,4 @@
+mod correction;
 mod few;
 mod looks;
 mod noise;

@@ -6,6 +6,7 @@ use vocab::ids::Phase;
 use vocab::numbers::{MedianRange, quantile};
 
 use crate::metric::Metric;
+use crate::ratio::student::moments;
 use crate::scale::{MIN_DUE_REQUESTS, NEGLIGIBLE_FACTOR, SEVERE_THROUGHPUT};
 use crate::slot::{TimeSlot, whole_slots};
 use crate::summary::PhaseSummary;
@@ -130,4 +131,19 @@ pub(crate) fn systematic(factors: impl Iterator<Item = f64>) -> Option<f64> {
         .count();
     let all = MedianRange::of(factors)?;
     (flawed as f64 / all.count as f64 >= MIN_SHARE_OF_TRIALS).then_some(all.median)
+}
+
+/// Returns the factor by which a system was still getting faster, given that of each trial's baseline. Noise can hide such a rise, so
+/// a `gain` under the fault is put down to one, as far as the baselines cannot rule that out.
+pub(crate) fn warming_up(rises: &[f64], gain: f64) -> Option<f64> {
+    let logs = Vec::from_iter(rises.iter().map(|rise| rise.ln()));
+    let possible = moments(&logs)
+        .map(|(mean, variance)| (mean + 2.0 * (variance / logs.len() as f64).sqrt()).exp());
+    let hidden = possible
+        .map(|rise| rise.min(gain))
+        .filter(|rise| *rise > NEGLIGIBLE_FACTOR);
+    systematic(rises.iter().copied())
+        .into_iter()
+        .chain(hidden)
+        .reduce(f64::max)
 }

@@ -195,8 +195,7 @@ impl fmt::Display for Rate {
 enum Mistake {
     FalsePass,
     FalsePassOfFewTrials,
-    /// On a busy machine, three seconds of baseline do not always show that a system is still warming up.
-    FalsePassWhenColdAndBusy,
+
     FalseFailure,
     Uncovered,
     UncoveredByFewTrials,
@@ -217,9 +216,7 @@ impl Mistake {
             _ if matches!(harm, Harm::StalledBaseline | Harm::DriftingBaseline) => None,
             Mistake::Uncovered | Mistake::UncoveredByFewTrials => Some(0.06),
             Mistake::Undecided => harm.hit_chance().is_none().then_some(0.1),
-            Mistake::FalsePassWhenColdAndBusy
-            | Mistake::UndecidedWhenBusy
-            | Mistake::HarmNeverMet => None,
+            Mistake::UndecidedWhenBusy | Mistake::HarmNeverMet => None,
         }
     }
 }
@@ -246,10 +243,7 @@ fn simulate(scenario: &Scenario, experiment: &Experiment, mut count: impl FnMut(
     }
     match model.harm {
         Harm::None => count(Mistake::FalseFailure, verdict == BoundVerdict::Outside),
-        Harm::DriftingBaseline if model.is_busy => count(
-            Mistake::FalsePassWhenColdAndBusy,
-            verdict == BoundVerdict::Inside,
-        ),
+
         _ if is_few => count(
             Mistake::FalsePassOfFewTrials,
             verdict == BoundVerdict::Inside,

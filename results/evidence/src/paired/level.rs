@@ -20,6 +20,9 @@ use crate::ratio::{Ratio, Weakness};
 /// number left more bounds undecided, and prevented few wrong passes.
 const LUCKY_DEVIATIONS: f64 = 2.0;
 
+/// A neighbour that takes 40 % of the machine now and then stays below this, and the margins for noise already allow for it.
+const UNSTEADY_DEVIATION: f64 = 0.27;
+
 impl WindowLog {
     /// Like [`WindowLog::reading`], but with the value under the faults in place of each ratio.
     pub fn absolute_reading(&self, metric: &Metric, ops: Ops) -> Option<Reading> {
@@ -82,8 +85,20 @@ impl WindowLog {
         untouched.or(Some(compared))
     }
 
+    /// Whether the speed varies so much without the faults that one hold may lie in a good spell, and its reference in a bad one.
+    pub fn is_unsteady(&self) -> bool {
+        self.deviation()
+            .is_some_and(|deviation| deviation > UNSTEADY_DEVIATION)
+    }
+
     /// The factor by which a good spell of an unsteady machine may have flattered the holds so far.
     fn luck(&self) -> Option<f64> {
+        let holds = 1 + self.stretches(Part::LaterHolds).len();
+        Some((LUCKY_DEVIATIONS * self.deviation()? / holds as f64).exp())
+    }
+
+    /// The standard deviation of the logarithm of the speed, over the seconds between the faults.
+    fn deviation(&self) -> Option<f64> {
         let stretches = [Part::Free, Part::Rests]
             .into_iter()
             .flat_map(|part| self.stretches(part));
@@ -98,8 +113,7 @@ impl WindowLog {
             .filter_map(|second| Some(Pool::new([second], &speed)?.value.ln()))
             .filter(|log| log.is_finite());
         let (_, variance) = moments(&Vec::from_iter(logs))?;
-        let holds = 1 + self.stretches(Part::LaterHolds).len();
-        Some((LUCKY_DEVIATIONS * variance.sqrt() / holds as f64).exp())
+        Some(variance.sqrt())
     }
 
     fn level(&self, parts: &[Part], metric: &Metric, ops: Ops) -> Option<Ratio> {

@@ -120,6 +120,10 @@ struct Outcome {
 fn simulate(seed: u64, is_absolute: bool) -> Outcome {
     let harm = Harm::ALL[seed as usize % Harm::ALL.len()];
     let machine = Machine::ALL[seed as usize / Harm::ALL.len() % Machine::ALL.len()];
+    simulate_on(machine, harm, seed, is_absolute)
+}
+
+fn simulate_on(machine: Machine, harm: Harm, seed: u64, is_absolute: bool) -> Outcome {
     let (mut simulation, metric) = simulation(seed, harm, machine);
     let truth = simulation.truth_of(&metric, is_absolute);
     let [least, most] = [0, 1].map(|end| {
@@ -282,6 +286,31 @@ fn verdicts_match_the_truth() {
         assert!(
             rates.wrong_failures <= 3.0 && rates.coverage >= coverage && rates.decided >= 85.0,
             "{harm:?}: {rates}"
+        );
+    }
+}
+
+#[test]
+fn overload_lets_no_kind_of_harm_pass() {
+    let wrong = Harm::ALL.map(|harm| {
+        let outcomes = Vec::from_iter(
+            seeds(40).map(|seed| simulate_on(Machine::Overloaded, harm, seed, false)),
+        );
+        let rates = Rates::of(outcomes.iter());
+        println!("{:<17} {rates}", format!("{harm:?}"));
+        rates.wrong_passes
+    });
+    assert!(wrong.iter().all(|percent| *percent <= 1.0), "{wrong:?}");
+}
+
+/// With these seeds, the machine is fast during the first hold, and slow before and after it.
+#[test]
+fn one_lucky_hold_on_an_unsteady_machine_gives_no_pass() {
+    for seed in [500_610, 501_419, 501_443] {
+        let found = simulate_on(Machine::Overloaded, Harm::Lingering, seed, false);
+        assert!(
+            found.excess > 1.0 && found.verdict != BoundVerdict::Inside,
+            "{found:?}"
         );
     }
 }

@@ -17,6 +17,9 @@ use crate::stopping::is_precise_enough;
 /// A hold of this length is enough for the probe of any fault.
 const PROOF_HOLD: Duration = Duration::from_secs(5);
 
+/// A claim that fails is measured until that stands out among this many comparisons, which no figure of the papers exceeds.
+const COMPARISONS_OF_A_FIGURE: usize = 40;
+
 /// The further measurement that a question needs. If questions differ, the later variant takes priority.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Need {
@@ -207,7 +210,15 @@ impl Schedule<'_> {
                 .ratio
                 .zip(reading.immediate)
                 .is_some_and(|(ratio, short)| ratio.interval != short.interval);
-        match bound.judge(reading.ratio) {
+        let verdict = match bound.judge(reading.ratio) {
+            BoundVerdict::Outside if self.goal() == Some(Goal::Claims) => bound.judge(
+                reading
+                    .ratio
+                    .map(|ratio| ratio.among(COMPARISONS_OF_A_FIGURE)),
+            ),
+            verdict => verdict,
+        };
+        match verdict {
             BoundVerdict::Outside
                 if limits_harm && matches!(self.goal(), Some(Goal::Decided) | None) =>
             {
@@ -243,6 +254,7 @@ impl Schedule<'_> {
                 if limits_harm
                     && (is_doubted
                         || lacks_rest
+                        || log.is_unsteady()
                         || reading
                             .worst_case()
                             .is_some_and(|worst| !bound.keeps(worst))) =>
