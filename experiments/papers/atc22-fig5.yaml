@@ -4,32 +4,43 @@ name: atc22-fig5
 description: DepFast-Raft and etcd under load, and DepFast-Raft with a minority of slow followers.
 
 cluster: {local: {servers: 5, budget: {at_most: 1cpu}, budget_period: 5ms}}
+# paper: cluster: {local: {servers: 5, budget: {at_most: 1cpu}, budget_period: 5ms, disk: {own: 4GiB}}}
 targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
 workload: {clients: 340}
 phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}}
+# paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
+# paper: faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3, 5]}
 trials: 1
+# paper: trials: 3
 measure: {until: claims, longest: 4m, total: 28m}
+# paper: measure: {until: claims, longest: 6h, total: 48h}
 cases:
   - labels: {slow: none}
     set:
       faults: []
       phases: {warmup: 1s, baseline: 2s}
+      # paper: phases: {warmup: 10s, baseline: 120s}
       # There are never more connections than clients, so each client has its own.
       workload.connections: 340
-      sweep.workload.clients: [8, 64, 340]
+      # paper: workload.connections: 1024
+      sweep.workload.clients: [1, 4, 16, 64, 160, 340]
+      # paper: sweep.workload.clients: [1, 4, 16, 32, 64, 128, 256, 340, 512, 1024]
   - labels: {load: pipelined on 16 connections}
     set:
       faults: []
       phases: {warmup: 1s, baseline: 2s}
+      # paper: phases: {warmup: 10s, baseline: 120s}
       workload: {clients: 340, connections: 16}
+      # paper: workload: {clients: 1024, connections: 16}
   - labels: {slow: follower, fault: slow CPU}
     targets: [depfast-raft]
     set:
       faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s}
+      # paper: faults.slow.type: {cpu.quota: {share: 5%, of: core, period: 1s}}
+      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # quick only
   - labels: {slow: follower, fault: CPU contention}
     targets: [depfast-raft]
     set:
@@ -50,6 +61,7 @@ cases:
     targets: [depfast-raft]
     set:
       faults.slow.type: {memory.limit: {share: 50%}}
+      # paper: faults.slow.type: {memory.limit: {bytes: 50MB}}
 
 figures:
   - name: atc22-fig5
@@ -66,8 +78,8 @@ figures:
         - There each server had a virtual machine on Azure and one core, and the clients had 16 CPUs. Runs took 120 s, three times.
         - There a fault is compared with other runs, here with the same servers while they do not have it.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
-        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota.
-        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds.
+        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # quick only
+        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # quick only
         - On one machine all nodes share a physical disk, so a disk with contention is limited to 10 MB/s and 120 operations/s, to spare the others.
         - In panel (a) and in the claims about etcd, each client has its own connection, because pipelining helps DepFast-Raft much more than etcd. Under the faults, the clients share 16 connections.
     claims:
@@ -92,22 +104,22 @@ figures:
         where: {slow: follower, target: depfast-raft, replicas: 3}
         of: throughput
         at_least: 0.94x
-        accept: 0.85x
+        accept: 0.85x # quick only
       - says: With two slow followers of five, throughput falls by at most 10 %.
         section: §6.2
         where: {slow: follower, target: depfast-raft, replicas: 5}
         of: throughput
         at_least: 0.90x
-        accept: 0.85x
+        accept: 0.85x # quick only
       - says: With slow followers, the median latency rises by at most 15 %.
         section: §6.2
         where: {slow: follower, target: depfast-raft}
         of: p50
         at_most: 1.15x
-        accept: 1.25x
+        accept: 1.25x # quick only
       - says: With slow followers, p99 rises by at most 15 %.
         section: §6.2
         where: {slow: follower, target: depfast-raft}
         of: p99
         at_most: 1.15x
-        accept: 1.5x
+        accept: 1.5x # quick only

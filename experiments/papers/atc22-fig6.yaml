@@ -5,26 +5,34 @@ name: atc22-fig6
 description: Three replicas of DepFast-Copilot under load, with a slow follower and with a slow pilot.
 
 cluster: {local: {servers: 3, budget: {at_most: 1cpu}, budget_period: 5ms}}
+# paper: cluster: {local: {servers: 3, budget: {at_most: 1cpu}, budget_period: 5ms, disk: {own: 4GiB}}}
 targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./copilot/bin, durability: memory, fast_takeover: with-whole-cores}}]
 skip_impossible: true
 workload: {clients: 40, connections: 40}
 phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}}
+# paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
+# paper: faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
 trials: 1
+# paper: trials: 3
 measure: {until: claims, longest: 4m, total: 20m}
+# paper: measure: {until: claims, longest: 6h, total: 48h}
 cases:
   - labels: {slow: none}
     set:
-      targets.reference-copilot.fast_takeover: never
+      targets.reference-copilot.fast_takeover: never # quick only
       faults: []
       phases: {warmup: 1s, baseline: 2s}
-      sweep.workload.clients: [4, 16, 64]
+      # paper: phases: {warmup: 10s, baseline: 120s}
+      sweep.workload.clients: [1, 4, 8, 16, 32, 64]
+      # paper: sweep.workload.clients: [1, 4, 8, 16, 24, 32, 40, 48, 64]
   - labels: {slow: follower, fault: slow CPU}
     targets: [depfast-copilot]
     set:
       faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s}
+      # paper: faults.slow.type: {cpu.quota: {share: 5%, of: core, period: 1s}}
+      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # quick only
   - labels: {slow: follower, fault: CPU contention}
     targets: [depfast-copilot]
     set:
@@ -37,12 +45,14 @@ cases:
     targets: [depfast-copilot]
     set:
       faults.slow.type: {memory.limit: {share: 50%}}
+      # paper: faults.slow.type: {memory.limit: {bytes: 50MB}}
   - labels: {slow: leader, fault: slow CPU}
     targets: [depfast-copilot]
     set:
       faults.slow.type: {cpu.quota: {share: 50%, of: usage, period: 1s}}
+      # paper: faults.slow.type: {cpu.quota: {share: 50%, of: core, period: 1s}}
       faults.slow.on: {role: leader}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s}
+      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # quick only
   - labels: {slow: leader, fault: CPU contention}
     targets: [depfast-copilot]
     set:
@@ -57,9 +67,10 @@ cases:
     targets: [depfast-copilot]
     set:
       faults.slow.type: {memory.limit: {share: 50%}}
+      # paper: faults.slow.type: {memory.limit: {bytes: 250MB}}
       faults.slow.on: {role: leader}
-      # A pilot that swaps may lose its role for good, which windows cannot measure.
-      phases: {warmup: 1s, baseline: 3s, fault: 4s}
+      # A pilot that swaps may lose its role for good, which windows cannot measure. # quick only
+      phases: {warmup: 1s, baseline: 3s, fault: 4s} # quick only
 
 figures:
   - name: atc22-fig6
@@ -77,11 +88,11 @@ figures:
         - There a fault is compared with other runs, here with the same servers while they do not have it.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
         - A pilot here with slow followers waits for its turn while the other pilot's proposal can be on its way, and does not wait for one whose proposals are stale.
-        - While its followers lag, a pilot here waits up to 3 ms for a batch to reach its usual size.
+        - While its followers lag, a pilot here waits up to 3 ms for a batch to reach its usual size. # quick only
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
-        - At the quick scale the reference is measured before it switches its fast takeover on, unless a pilot is slow.
-        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota.
-        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds.
+        - At the quick scale the reference is measured before it switches its fast takeover on, unless a pilot is slow. # quick only
+        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # quick only
+        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # quick only
         - The paper says that a slow pilot adds up to 10 ms to p99, which is 4.7 times in its data.
     claims:
       - says: The peak throughput of the reference Copilot is only 9.3 % above that of DepFast-Copilot.
@@ -96,19 +107,19 @@ figures:
         where: {slow: follower, target: depfast-copilot}
         of: throughput
         at_least: 0.90x
-        accept: 0.85x
+        accept: 0.85x # quick only
       - says: With a slow follower, the median latency rises by at most 9 %.
         section: §6.3
         where: {slow: follower, target: depfast-copilot}
         of: p50
         at_most: 1.09x
-        accept: 1.25x
+        accept: 1.25x # quick only
       - says: With a slow follower, p99 rises by at most 30 %.
         section: §6.3
         where: {slow: follower, target: depfast-copilot}
         of: p99
         at_most: 1.30x
-        accept: 1.5x
+        accept: 1.5x # quick only
       - says: With a slow pilot, throughput falls by at most 25 %.
         section: §6.3
         where: {slow: leader, target: depfast-copilot}

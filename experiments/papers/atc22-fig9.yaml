@@ -5,43 +5,53 @@ name: atc22-fig9
 description: The reference Copilot under load, with a slow follower and with a slow pilot.
 
 cluster: {local: {servers: 3, budget: {at_most: 1cpu}}}
+# paper: cluster: {local: {servers: 3, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
 targets: [{reference-copilot: {path: ./copilot/bin, durability: memory, fast_takeover: with-whole-cores}}]
 skip_impossible: true
 workload: {clients: 40, connections: 40}
 phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}}
+# paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
+# paper: faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
 trials: 1
+# paper: trials: 3
 measure: {until: claims, longest: 4m, total: 13m}
+# paper: measure: {until: claims, longest: 6h, total: 48h}
 cases:
   - labels: {slow: none}
     set:
-      targets.reference-copilot.fast_takeover: never
+      targets.reference-copilot.fast_takeover: never # quick only
       faults: []
       phases: {warmup: 1s, baseline: 2s}
-      sweep.workload.clients: [4, 16, 64]
+      # paper: phases: {warmup: 10s, baseline: 120s}
+      sweep.workload.clients: [1, 4, 8, 16, 32, 64]
+      # paper: sweep.workload.clients: [1, 4, 8, 16, 24, 32, 40, 48, 64]
   - labels: {slow: follower, fault: slow CPU}
     set:
-      targets.reference-copilot.fast_takeover: never
+      targets.reference-copilot.fast_takeover: never # quick only
       faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
-      phases: {warmup: 5s, baseline: 3s, fault: 8s}
+      # paper: faults.slow.type: {cpu.quota: {share: 5%, of: core, period: 1s}}
+      phases: {warmup: 5s, baseline: 3s, fault: 8s} # quick only
   - labels: {slow: follower, fault: CPU contention}
     set:
-      targets.reference-copilot.fast_takeover: never
+      targets.reference-copilot.fast_takeover: never # quick only
       faults.slow.type: {cpu.contention: {weight: 15x}}
   - labels: {slow: follower, fault: slow network}
     set:
-      targets.reference-copilot.fast_takeover: never
+      targets.reference-copilot.fast_takeover: never # quick only
       faults.slow.type: {net.delay: {delay: 40ms}}
   - labels: {slow: follower, fault: memory limit}
     set:
-      targets.reference-copilot.fast_takeover: never
+      targets.reference-copilot.fast_takeover: never # quick only
       faults.slow.type: {memory.limit: {share: 50%}}
+      # paper: faults.slow.type: {memory.limit: {bytes: 50MB}}
   - labels: {slow: leader, fault: slow CPU}
     set:
       faults.slow.type: {cpu.quota: {share: 50%, of: usage, period: 1s}}
+      # paper: faults.slow.type: {cpu.quota: {share: 50%, of: core, period: 1s}}
       faults.slow.on: {role: leader}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s}
+      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # quick only
   - labels: {slow: leader, fault: CPU contention}
     set:
       faults.slow.type: {cpu.contention: {weight: 1x}}
@@ -53,6 +63,7 @@ cases:
   - labels: {slow: leader, fault: memory limit}
     set:
       faults.slow.type: {memory.limit: {share: 50%}}
+      # paper: faults.slow.type: {memory.limit: {bytes: 250MB}}
       faults.slow.on: {role: leader}
 
 figures:
@@ -70,9 +81,9 @@ figures:
         - There each server had a virtual machine on Azure and one core, and the clients had 16 CPUs. Runs took 120 s, three times.
         - There a fault is compared with other runs, here with the same servers while they do not have it.
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
-        - At the quick scale the reference is measured before it switches its fast takeover on, unless a pilot is slow.
-        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota.
-        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds.
+        - At the quick scale the reference is measured before it switches its fast takeover on, unless a pilot is slow. # quick only
+        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # quick only
+        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # quick only
     claims:
       - says: The reference Copilot crashes when a follower has a slow CPU.
         section: §B

@@ -4,25 +4,33 @@ name: hotos21-fig1
 description: MongoDB, TiDB and RethinkDB with one slow follower.
 
 cluster: {local: {servers: 3, budget: {at_most: 1cpu}, disk: {own: 2GiB}}}
+# paper: cluster: {local: {servers: 3, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
 targets: [{mongodb: {}}, {tidb: {}}, {rethinkdb: {endpoints: leader}}]
 skip_impossible: true
 workload: {clients: 32, connections: 32, keys: {uniform: {count: 10000}}, preload: 10000}
+# paper: workload: {clients: 256, connections: 256, keys: {uniform: {count: 500000}}, preload: 500000, find: {leader_cpu: 75%}}
 phases: {warmup: 2s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 60s}}
+# paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
+# paper: faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 replicas: 3
 trials: 1
+# paper: trials: 3
 measure: {until: claims, longest: 12m, total: 18m}
+# paper: measure: {until: claims, longest: 6h, total: 48h}
 cases:
   - labels: {fault: slow CPU}
     targets: [rethinkdb]
     set:
       faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
-      phases: {warmup: 5s, baseline: 3s, fault: 60s}
+      # paper: faults.slow.type: {cpu.quota: {share: 5%, of: core, period: 1s}}
+      phases: {warmup: 5s, baseline: 3s, fault: 60s} # quick only
   - labels: {fault: slow CPU}
     targets: [mongodb, tidb]
     set:
       faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 60s}
+      # paper: faults.slow.type: {cpu.quota: {share: 5%, of: core, period: 1s}}
+      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 60s} # quick only
   - labels: {fault: CPU contention}
     set:
       faults.slow.type: {cpu.contention: {weight: 16x}}
@@ -35,10 +43,11 @@ cases:
   - labels: {fault: slow network}
     set:
       faults.slow.type: {net.delay: {delay: 400ms}}
-      phases.paired: {on: 1s, off: 1s, washout: 400ms, hold: 60s}
+      phases.paired: {on: 1s, off: 1s, washout: 400ms, hold: 60s} # quick only
   - labels: {fault: memory limit}
     set:
       faults.slow.type: {memory.limit: {share: 50%}}
+      # paper: faults.slow.type: {memory.limit: {bytes: 50MB}}
 
 figures:
   - name: hotos21-fig1
@@ -74,9 +83,9 @@ figures:
         - The paper gives no limits for disk and memory; these are those of ATC'22.
         - The paper does not say how long its faults lasted. Two of its three causes need a backlog, so only a fault of at least 60 s can refute a claim here.
         - The databases there were those of 2021 or earlier.
-        - At the quick scale 32 clients update 10,000 preloaded records. There at least 256 clients updated 500,000.
-        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota.
-        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds.
+        - At the quick scale 32 clients update 10,000 preloaded records. There at least 256 clients updated 500,000. # quick only
+        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # quick only
+        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # quick only
     claims:
       - says: In each system, some fault on a follower costs at least 17 % of the throughput.
         section: §2.2

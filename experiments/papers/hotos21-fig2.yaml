@@ -8,6 +8,7 @@ replicas: 3
 targets: [{depfast-raft: {}}]
 skip_impossible: true
 phases: {warmup: 0s, baseline: 3s}
+# paper: phases: {warmup: 0s, baseline: 120s}
 trials: 3
 
 figures:

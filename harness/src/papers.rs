@@ -12,8 +12,7 @@ const ONE_CORE: &str = "budget: {at_most: 1cpu}";
 pub struct PaperFigure {
     /// The name of the figure's experiment.
     pub name: &'static str,
-    quick: &'static str,
-    paper: &'static str,
+    file: &'static str,
 }
 
 /// How long and how often is measured.
@@ -25,12 +24,35 @@ pub enum PaperScale {
     Paper,
 }
 
+impl PaperScale {
+    /// Returns the lines of a figure's file for this scale. As it stands, the file has the quick scale. At the paper's scale, a comment
+    /// that begins with `# paper:` replaces the line above it, and a line that ends with `# quick only` is left out.
+    fn lines(self, file: &str) -> Vec<String> {
+        let mut lines = Vec::new();
+        for line in file.lines() {
+            match (
+                line.split_once("# paper: "),
+                line.strip_suffix(" # quick only"),
+                self,
+            ) {
+                (Some((indent, instead)), _, PaperScale::Paper) => {
+                    lines.pop();
+                    lines.push(format!("{indent}{instead}"));
+                }
+                (None, Some(kept), PaperScale::Quick) => lines.push(kept.to_owned()),
+                (None, None, _) => lines.push(line.to_owned()),
+                _ => {}
+            }
+        }
+        lines
+    }
+}
+
 macro_rules! shipped {
     ($($name:literal),+) => {
         &[$(PaperFigure {
             name: $name,
-            quick: include_str!(concat!("../../experiments/papers/", $name, ".yaml")),
-            paper: include_str!(concat!("../../experiments/papers/paper-scale/", $name, ".yaml")),
+            file: include_str!(concat!("../../experiments/papers/", $name, ".yaml")),
         }),+]
     };
 }
@@ -72,7 +94,7 @@ impl PaperFigure {
 
     /// Returns whether the figure measures the target with this name.
     pub fn has_target(&self, name: &str) -> bool {
-        experiment::from_text(self.name, self.quick.to_owned()).is_ok_and(|experiment| {
+        experiment::from_text(self.name, self.file.to_owned()).is_ok_and(|experiment| {
             experiment
                 .spec
                 .targets
@@ -85,14 +107,13 @@ impl PaperFigure {
     /// that the comments stay.
     pub fn text(&self, scale: PaperScale, cluster: Option<&Value>) -> String {
         let cluster = cluster.map(|cluster| self.on_one_core(cluster.clone()));
-        let text = match scale {
-            PaperScale::Quick => self.quick,
-            PaperScale::Paper => self.paper,
-        };
-        let lines = text.lines().map(|line| match &cluster {
-            Some(cluster) if line.starts_with("cluster: ") => format!("cluster: {cluster}\n"),
-            _ => format!("{line}\n"),
-        });
+        let lines = scale
+            .lines(self.file)
+            .into_iter()
+            .map(|line| match &cluster {
+                Some(cluster) if line.starts_with("cluster: ") => format!("cluster: {cluster}\n"),
+                _ => format!("{line}\n"),
+            });
         lines.collect()
     }
 
@@ -101,7 +122,7 @@ impl PaperFigure {
     fn on_one_core(&self, mut cluster: Value) -> Value {
         let kinds = cluster
             .as_object_mut()
-            .filter(|_| self.quick.contains(ONE_CORE));
+            .filter(|_| self.file.contains(ONE_CORE));
         for (kind, fields) in kinds.into_iter().flatten() {
             if kind == "inventory" && fields.is_string() {
                 *fields = json!({"file": fields});

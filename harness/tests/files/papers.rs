@@ -107,7 +107,7 @@ fn writes_an_experiment_for_an_inventory_or_a_cluster() {
     }
     assert_has(
         &printed(dir.path(), "plan cluster.yaml --set replicas=3", 0),
-        &["14 trials of 14 cells"],
+        &["20 trials of 20 cells"],
     );
     write("small", "cluster: {local: {servers: 3}}");
     assert_has(
