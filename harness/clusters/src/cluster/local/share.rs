@@ -97,7 +97,7 @@ impl Shares {
         };
         // A file cannot know how small an automatic budget gets, so its period yields to the kernel's minimum quota.
         let budget_period = spec.budget_period.map(|period| match server_budget {
-            Budget::Limited(cpus) if !matches!(budget, BudgetSpec::Each(_)) => {
+            Budget::Limited(cpus) => {
                 // The agent receives the amount with three decimals.
                 let cpus: Cpus = cpus.to_string().parse().unwrap_or(cpus);
                 period.max(CpuBandwidth::shortest_period(cpus.get()))
@@ -192,6 +192,13 @@ mod tests {
             let shares = Shares::of_cpus(&spec, ClusterMode::Root, &HostCpus::uniform(cpus));
             assert_eq!(shares.server.budget_period.unwrap().to_string(), period);
         }
+        // A twin's automatic budget arrives here as a fixed one.
+        let twin = LocalSpec {
+            budget: BudgetSpec::Each(Cpus::new(0.125).unwrap()),
+            ..spec
+        };
+        let shares = Shares::of_cpus(&twin, ClusterMode::Root, &HostCpus::uniform(2));
+        assert_eq!(shares.server.budget_period.unwrap().to_string(), "8ms");
     }
 
     #[test]
