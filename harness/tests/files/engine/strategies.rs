@@ -1,7 +1,10 @@
 //! Which trials the strategies ask for.
 
-use results::Assertion;
-use results::stats::BoundVerdict;
+use model::{Machine, Simulation, Store};
+use rand::prelude::*;
+use results::stats::{BoundVerdict, TrialAnalysis};
+use results::{Assertion, Metric, Ops};
+use std::time::Duration;
 use trials::plan::Plan;
 
 use super::executor::{MIN_FELT_SEVERITY, SimulatedExecutor};
@@ -120,4 +123,38 @@ fn an_impossible_cell_gets_no_search_and_a_cell_without_a_load_no_trial() {
     assert!(outcomes.searches.keys().map(|id| &id.cell).eq([other]));
     assert!(executor.skipped.iter().eq([other]));
     assert!(outcomes.complete.iter().map(|id| &id.cell).eq([impossible]));
+}
+
+/// The time allows two whole trials after the windows, whose interval would be thousands of times as wide as the ratio.
+#[test]
+fn two_vague_whole_trials_never_replace_the_windows() {
+    let expected = serde_json::from_str(r#"{"of": "throughput", "at_least": "0.8x"}"#).unwrap();
+    let adjust = |index, trial: &mut TrialAnalysis, random: &mut StdRng| {
+        if index == 0 {
+            let store = Store {
+                lingering: u32::MAX,
+                slowdown: 2.0,
+                ..Store::sound(CAPACITY)
+            };
+            let log = Simulation::new(store, Machine::Quiet, StdRng::from_rng(random))
+                .paired_trial(Duration::from_secs(10), &expected)
+                .log;
+            trial
+                .readings
+                .extend(log.reading(&Metric::Throughput, Ops::All));
+            trial.windows = Some(trial.readings[0].choice);
+        }
+    };
+    for (goal, trials) in [("decided", 4), ("{precision: 10%}", 1)] {
+        let experiment = experiment(&format!(
+            "faults: [net.delay=40ms]
+phases: {{warmup: 1s, baseline: 3s, paired: {{on: 500ms, off: 500ms, hold: 8s}}}}
+expect: [throughput >= 0.8x]
+measure: {{until: {goal}, longest: 55s}}"
+        ));
+        let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::Steady, 0.2));
+        executor.adjust = &adjust;
+        executor.finish().unwrap();
+        assert_eq!(executor.log.len(), trials, "{goal}");
+    }
 }

@@ -7,6 +7,9 @@ use results::stats::{CellAnalysis, Looks, Outlasting};
 use results::{Goal, Metric, Ops, StoppingRule};
 use vocab::ids::Phase;
 
+/// Fewer whole trials would give a wider interval than the windows that they replace.
+const MIN_TRIALS_FOR_PRECISION: u32 = 5;
+
 /// Returns how many trials the cell must have, of which the first `paired` have windows, and how long the missing ones
 /// may take. `spent` is the time that all trials of the run have taken.
 pub(super) fn wanted(
@@ -35,10 +38,20 @@ pub(super) fn wanted(
     };
     let is_reached = found.decides(rule.until, &cell.expect);
     let fits = |count: u32| cell.with_whole_fault().phases.total().duration() * count <= left;
+    let has_estimate = found
+        .comparison(Phase::Fault)
+        .doubt(&Metric::Throughput, Ops::All)
+        != Some(Outlasting::Election);
+    let least = if has_estimate && matches!(rule.until, Goal::Precision(_)) {
+        MIN_TRIALS_FOR_PRECISION
+    } else {
+        2
+    };
     let goes_on = match whole {
-        // A single trial has no confidence interval.
-        0 => !is_reached && needs_fresh_servers(cell, found, rule.until) && fits(2),
+        0 => !is_reached && needs_fresh_servers(cell, found, rule.until) && fits(least),
+        // A single trial has no confidence interval, and that of two is of use only in a clear case.
         1 => true,
+        2 if !is_reached => true,
         _ => fits(1) && !(is_reached && Looks::of_trials(true).is_due(whole as usize)),
     };
     if goes_on {
