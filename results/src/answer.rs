@@ -80,10 +80,7 @@ impl Answer {
             claims.extend(figure.sentence().map(|words| format!("Figure {words}.")));
             claims.extend(figure.answers());
         }
-        overall.extend(analysis.searches.iter().map(search));
-        if analysis.cells.len() > overview::MAX_ROWS {
-            overall.extend(finding::tally(&analysis.cells));
-        }
+        overall.extend(self::overall(analysis));
         if analysis.cells.is_empty() {
             overall.push("No trial was started.".to_owned());
         }
@@ -126,6 +123,15 @@ fn outcome(verdict: BoundVerdict, has_conditions: bool) -> &'static str {
         BoundVerdict::Inside if !has_conditions => "measured",
         _ => verdict.outcome(),
     }
+}
+
+/// Returns the results of the searches, and a count of the cells if they are too many to list.
+fn overall(analysis: &Analysis) -> Vec<String> {
+    let mut found = Vec::from_iter(analysis.searches.iter().map(search));
+    if analysis.cells.len() > overview::MAX_ROWS {
+        found.extend(finding::tally(&analysis.cells));
+    }
+    found
 }
 
 fn search(search: &Search) -> String {

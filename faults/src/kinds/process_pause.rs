@@ -51,6 +51,10 @@ impl FaultKind for ProcessPause {
         }
     }
 
+    fn parameter_for(_: &str) -> Option<&'static str> {
+        Some("for")
+    }
+
     fn mechanism(&self) -> Mechanism {
         Mechanism::Own
     }

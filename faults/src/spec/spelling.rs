@@ -266,10 +266,7 @@ mod tests {
             ("cpu.quota=5%,6%", "not a parameter of cpu.quota"),
             ("net.delay=40ms,jiter=5ms", "did you mean `jitter`"),
             ("net.delay=40ms,delay=50ms", "twice"),
-            (
-                "process.pause=100ms",
-                "named parameters: process.pause=for=…",
-            ),
+            ("process.pause=100ms", "expected both `for` and `period`"),
             ("{cpu", "is not a fault, expected"),
             ("{\"cpu\"", "EOF while parsing"),
         ] {

@@ -22,7 +22,7 @@ pub enum Override {
         /// The name of the option.
         option: &'static str,
         /// The field, as in `sweep`.
-        path: &'static str,
+        path: String,
         /// The values, with commas between them.
         values: String,
     },

@@ -38,6 +38,17 @@ pub(super) fn check(spec: &Spec, problems: &mut Problems) {
     for (index, expectation) in spec.expect.iter().enumerate() {
         let at = FieldPath::root().key("expect").index(index);
         target(spec, expectation, &at, problems);
+        if let Some((least, length)) = expectation
+            .min_recovery()
+            .zip(spec.phases.length(Phase::Recovery))
+            && length < least
+        {
+            problems.add_with_help(
+                at.key("at_most"),
+                "the recovery phase is too short to judge this bound",
+                format!("write `recovery: {least}` in `phases`"),
+            );
+        }
         if let Some(ratio) = expectation.ratio() {
             phase(spec, &ratio, &at, problems);
             operation(spec, &ratio, &at, problems);

@@ -39,14 +39,15 @@ pub(super) fn candidates(root: &YamlNode, cells: &[Spec], length: Option<Span>) 
     let mut common = vec![("warmup", json!("3s")), ("baseline", json!(baseline))];
     let mut phases = faults()
         .map(|fault| fault.during)
-        .chain(expected().map(|entry| {
-            entry
-                .never
-                .map_or(entry.during, results::stats::Symptom::phase)
-        }));
+        .chain(expected().map(results::ExpectEntry::phase));
     if phases.any(|phase| phase == Phase::Recovery) {
-        common.push(("recovery", json!("15s")));
+        let needed = expected().filter_map(results::ExpectEntry::min_recovery);
+        common.push(("recovery", json!(needed.fold(Span::seconds(15), Span::max))));
     }
+    // Clients that wait for a stopped member find its successor only when they give up, which must not pass for the system's outage.
+    let times_failover = expected().any(|entry| entry.of == Some(results::Metric::Outage))
+        && faults().all(|fault| stops_member(&fault.kind))
+        && cells.iter().all(|cell| cell.workload.command.is_none());
     let suits_windows = !has_symptoms && !faults().any(|fault| stops_member(&fault.kind));
     let windows = suits_windows.then(|| {
         (
@@ -61,6 +62,9 @@ pub(super) fn candidates(root: &YamlNode, cells: &[Spec], length: Option<Span>) 
             for (phase, length) in common.iter().chain([&method]) {
                 phases.get_or_insert(phase, length);
             }
+        }
+        if times_failover && let Some(workload) = root.get_or_insert("workload", &json!({})) {
+            workload.get_or_insert("timeout", &json!("800ms"));
         }
         if has_symptoms {
             root.get_or_insert("trials", &json!(3));

@@ -77,7 +77,10 @@ impl Question {
             root.insert("targets", YamlNode::list(given.span, targets));
             unsweep(root, |path| path.starts_with("targets."));
         }
-        if let Some(types) = values("--fault", &self.faults, source)? {
+        let has_joined_faults = self.faults.iter().any(|text| joined(text).len() > 1);
+        if has_joined_faults {
+            self.join_faults(root, source)?;
+        } else if let Some(types) = values("--fault", &self.faults, source)? {
             let first = root.get("faults").and_then(|faults| faults.child(0));
             let mut fault = first
                 .cloned()
@@ -96,7 +99,7 @@ impl Question {
                         .is_none_or(|placed| name.as_ref().is_some_and(|name| name != placed))
             });
         }
-        if let Some(places) = values("--on", &self.places, source)? {
+        if !has_joined_faults && let Some(places) = values("--on", &self.places, source)? {
             let Some([fault]) = root.get_mut("faults").map(YamlNode::elements_mut) else {
                 return Err(Diagnostic::new(
                     places.span,
@@ -136,6 +139,46 @@ impl Question {
             }
         }
         Ok(())
+    }
+
+    /// Applies `--fault A+B`, whose parts are active together. `--on` has one place for all of them, or one for each.
+    fn join_faults(&self, root: &mut YamlNode, source: &mut Source) -> Result<(), Diagnostic> {
+        let places = self.places.join(",");
+        let shown = format!(
+            "--fault {}{}",
+            self.faults.join(" --fault "),
+            if places.is_empty() {
+                String::new()
+            } else {
+                format!(" --on {places}")
+            }
+        );
+        let span = SourceSpan::of(&shown).shifted(source.add_option(&shown));
+        let (types, each) = (joined(&self.faults[0]), joined(&places));
+        if self.faults.len() > 1 || places.contains(',') || ![1, types.len()].contains(&each.len())
+        {
+            return Err(Diagnostic::new(span, "joined faults need a single `--fault`, and either one place for all or one for each")
+    .help("write `--fault disk.latency=10ms+net.delay=40ms --on leader`, and ask about other combinations in another run"));
+        }
+        let faults = types
+            .iter()
+            .zip(each.iter().cycle())
+            .map(|(kind, place)| match *place {
+                "" => json!(kind),
+                _ => json!({"type": kind, "on": place}),
+            });
+        root.insert("faults", YamlNode::from_json(span, &faults.collect()));
+        unsweep(root, |path| path.starts_with("faults"));
+        Ok(())
+    }
+}
+
+/// Splits a text at `+`, unless it is written as in a file.
+fn joined(text: &str) -> Vec<&str> {
+    if text.contains('{') {
+        vec![text]
+    } else {
+        text.split('+').map(str::trim).collect()
     }
 }
 
@@ -195,6 +238,14 @@ fn description(file: &Path, nodes: Nodes) -> Result<YamlNode, String> {
     let mut root = root.ok_or_else(|| format!("{name} is empty"))?;
     let under = |key, node: YamlNode| YamlNode::map(node.span, vec![MapEntry::new(key, node)]);
     if root.get("targets").is_none() {
+        if ["cluster", "workload", "faults", "phases"]
+            .iter()
+            .any(|key| root.get(key).is_some())
+        {
+            return Err(format!(
+                "{name} is an experiment without `targets`, so it describes no system"
+            ));
+        }
         if root.entries().len() > 1 {
             root = under("command", root);
         }

@@ -9,6 +9,9 @@ use vocab::ids::Role;
 use crate::diagnostic::Diagnostic;
 use crate::document::{Meaning, YamlNode, YamlValue};
 
+/// The number of keys whose history the objective `linearizable` checks.
+const SAMPLE_KEYS: u32 = 16;
+
 /// Returns the path for which `path` stands.
 pub(super) fn long_path(path: &str) -> String {
     match path.strip_suffix("workload.rate") {
@@ -20,6 +23,7 @@ pub(super) fn long_path(path: &str) -> String {
 /// Expands all short forms of a document, and returns those that are invalid. Long forms are left as they are.
 pub(super) fn expand(root: &mut YamlNode) -> Vec<Diagnostic> {
     let mut expansion = Expansion::default();
+    check_history(root);
     expansion.sweep_lists(root);
     expansion.fields(root, &[]);
     expansion.problems
@@ -158,6 +162,39 @@ impl Expansion {
     }
 }
 
+/// Replaces the objective `linearizable` by a load whose history is recorded, and that has reads unless its mix is given.
+fn check_history(root: &mut YamlNode) {
+    let Some(expected) = root.get_mut("expect") else {
+        return;
+    };
+    let (asked, others): (Vec<_>, Vec<_>) = expected
+        .elements()
+        .iter()
+        .cloned()
+        .partition(|entry| words(entry).is_some_and(objective::is_about_history));
+    let Some(asked) = asked.first() else { return };
+    *expected = YamlNode::list(expected.span, others);
+    let Some(workload) = root.get_or_insert("workload", &json!({})) else {
+        return;
+    };
+    if workload
+        .get("sample_keys")
+        .and_then(YamlNode::text)
+        .is_none_or(|count| count == "0")
+    {
+        workload.insert(
+            "sample_keys",
+            YamlNode::from_json(asked.span, &json!(SAMPLE_KEYS)),
+        );
+    }
+    if ["ycsb", "scan", "modify", "insert"]
+        .iter()
+        .all(|key| workload.get(key).is_none())
+    {
+        workload.get_or_insert("write", &json!("50%"));
+    }
+}
+
 fn words(node: &YamlNode) -> Option<&str> {
     match node.as_scalar()?.meaning() {
         Meaning::Text(text) => Some(text.trim()),
@@ -220,15 +257,25 @@ fn complete_faults(faults: &mut YamlNode) {
     }
 }
 
-/// Reads a role, a number of followers such as `2 followers`, or the name of a node.
+/// Reads a role, a number of followers such as `2 followers`, the name of a node, or a link such as `s1->s2`.
 fn scope(text: &str) -> Value {
-    let role = serde_json::from_value::<Role>(json!(text));
+    let is_role = |word: &str| serde_json::from_value::<Role>(json!(word)).is_ok();
+    if let Some((from, to)) = text
+        .split_once("->")
+        .map(|(from, to)| (from.trim(), to.trim()))
+    {
+        return if is_role(from) {
+            json!({"role": from, "to": to})
+        } else {
+            json!({"link": {"from": from, "to": to}})
+        };
+    }
     match text
         .strip_suffix("followers")
         .map(|count| count.trim().parse::<u32>())
     {
         Some(Ok(count)) => json!({"role": "follower", "count": count}),
-        _ if role.is_ok() => json!({"role": text}),
+        _ if is_role(text) => json!({"role": text}),
         _ => json!({"node": text}),
     }
 }

@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::Args;
@@ -5,6 +6,7 @@ use experiment::{Cell, Experiment, LoadPurpose};
 use faults::FaultSpec;
 use faults::spec::Schedule;
 use trials::plan;
+use trials::run::setup_in_words;
 use vocab::ids::Phase;
 use vocab::units::Span;
 
@@ -59,7 +61,19 @@ fn describe(experiment: &Experiment) -> String {
         ]);
         start += trial.estimate();
     }
-    format!("{summary}\n{}", output::table(&rows))
+    let loads = BTreeSet::from_iter(experiment.cells.iter().filter_map(setup_in_words));
+    let objectives = experiment.spec.expect.iter().filter_map(|entry| {
+        entry
+            .ratio()
+            .map(|bound| bound.to_string())
+            .or(entry.absence().map(|never| never.to_string()))
+    });
+    let asked: String = loads
+        .iter()
+        .map(|load| format!("load: {load}\n"))
+        .chain(objectives.map(|words| format!("expect: {words}\n")))
+        .collect();
+    format!("{summary}{asked}\n{}", output::table(&rows))
 }
 
 /// Summarises an experiment in a few lines.

@@ -21,17 +21,19 @@ pub(super) struct QuestionArgs {
     #[arg(group = "experiment")]
     file: Option<PathBuf>,
     /// The system to measure: a name from `depbench list`, or a YAML file that describes your own. Separate several with commas.
+    /// The clients of etcd and ZooKeeper use all members, including a slow one, unless you add `--set targets.NAME.endpoints=leader`.
     #[arg(long, value_name = "NAME", group = "experiment")]
     target: Vec<String>,
     /// The fault, such as `net.delay=40ms`, `disk.latency=10ms`, `cpu.quota=10%,of=usage`, `net.loss=1%` or `process.pause`.
     /// `depbench list` shows all. Repeat the option, or list severities as in `net.delay=1ms,10ms`, to measure each in turn.
+    /// Join faults with `+` to inject them together.
     #[arg(long, value_name = "FAULT")]
     fault: Vec<String>,
-    /// Where the fault is: `follower` (the default), `leader`, '2 followers' or a node such as `s2`. Separate several with commas
-    /// to measure each in turn.
+    /// Where the fault is: `follower` (the default), `leader`, '2 followers', a node such as `s2`, or a link such as
+    /// 'follower->leader'. Separate several with commas to measure each in turn. For joined faults, `leader+follower` places each.
     #[arg(long, value_name = "ROLE")]
     on: Vec<String>,
-    /// How long the fault lasts each time. The default is 10 to 20 s.
+    /// How long the fault is held. The default is 10 to 20 s. Most faults are first switched on and off quickly, to cancel noise.
     #[arg(long = "for", value_name = "TIME")]
     length: Option<Span>,
     /// Send requests at a fixed rate, such as `200/s`, or at several in turn. By default, the clients write as fast as they can.
@@ -46,9 +48,13 @@ pub(super) struct QuestionArgs {
     /// The share of the requests that write, such as `50%`. The others read. The default is 100%.
     #[arg(long, value_name = "SHARE")]
     write: Option<String>,
+    /// Compare several values of any other field, such as `targets.etcd.election_timeout=500ms,2s`, `workload.value=100B,10KiB` or
+    /// `targets.etcd.path=old/etcd,new/etcd`. Can be repeated.
+    #[arg(long, value_name = "FIELD=VALUES", value_parser = sweep)]
+    sweep: Vec<Override>,
     /// An objective that decides the exit code: 'p99 <= 50ms', 'read p99.9 <= 2x', 'throughput >= 90%', 'throughput >= 150/s',
-    /// 'errors <= 1%', 'outage <= 3s' or 'never memory-growth'. Add 'during recovery' to judge the time after the fault.
-    /// Can be repeated.
+    /// 'errors <= 1%', 'outage <= 3s', 'recovery <= 10s', 'linearizable' (no lost writes or stale reads),
+    /// 'never needless-election' or 'never memory-growth'. Add 'during recovery' to judge the time after the fault. Can be repeated.
     #[arg(long, value_name = "BOUND")]
     expect: Vec<String>,
     /// Use the machines of this Ansible inventory or experiment file. The default is three servers on this machine.
@@ -57,6 +63,17 @@ pub(super) struct QuestionArgs {
     /// Measure until the answer is clear, but give each combination of system, fault and load at most about this long.
     #[arg(long, value_name = "TIME")]
     within: Option<String>,
+}
+
+fn sweep(text: &str) -> Result<Override, &'static str> {
+    let (path, values) = text
+        .split_once('=')
+        .ok_or("expected a field and its values, such as workload.value=100B,10KiB")?;
+    Ok(Override::Values {
+        option: "--sweep",
+        path: path.to_owned(),
+        values: values.to_owned(),
+    })
 }
 
 impl QuestionArgs {
@@ -109,14 +126,15 @@ impl QuestionArgs {
         .map(|(option, path, values)| {
             Some(Override::Values {
                 option,
-                path,
+                path: path.to_owned(),
                 values: values?,
             })
         });
         let mut options = changes.options(purpose);
-        options
-            .changes
-            .splice(..0, asked.into_iter().chain(lists).flatten());
+        options.changes.splice(
+            ..0,
+            asked.into_iter().chain(lists).flatten().chain(self.sweep),
+        );
         options.changes.extend(self.within.map(Override::Within));
         match &self.file {
             Some(file) => load_as(file, &options),

@@ -26,7 +26,7 @@ fn the_leader_is_traced_and_missing_systems_leave_gaps() {
         "not possible here: target etcd",
         "not possible here: target s-paxos",
         "not possible here: target libpaxos",
-        "smr-table1: same shape: undecided",
+        "none contradicted",
     ]);
     assert_figures(&lab, &["figure-smr-table1"]);
     let data = fs::read_to_string(lab.out().join("figures/figure-smr-table1.csv")).unwrap();
@@ -68,7 +68,10 @@ fn several_figures_are_resumed_and_end_with_one_page() {
     lab.depbench(&["reproduce", "--resume", "out"])
         .end()
         .expect(0)
-        .says(&["it is complete already", "In all: of 2 claims, 2 hold"]);
+        .says(&[
+            "it is complete already",
+            "In all: 2 of 2 comparisons confirmed",
+        ]);
     let page = fs::read_to_string(lab.out().join("claims.html")).unwrap();
     assert_eq!(
         page.matches("<strong>holds as published</strong>").count(),

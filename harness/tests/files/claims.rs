@@ -288,7 +288,7 @@ fn a_cell_with_a_crash_meets_no_bound_and_gets_no_bar() {
     let (_dir, run, report) = run(&text, |_| crashing.clone());
     assert_has(
         &report.text_within(None),
-        &["f: same shape: no (of 1 claim, 1 does not hold"],
+        &["f: same shape: no (0 of 2 comparisons confirmed, 2 contradicted"],
     );
     report.draw(&run).unwrap();
     let read = |name| fs::read_to_string(run.path().join("figures").join(name)).unwrap();
@@ -440,7 +440,7 @@ fn the_margin_is_counted_apart_and_claims_stand_beside_the_picture() {
     assert_has(
         &read("claims.html"),
         &[
-            "1 holds as published, 1 holds within the wider margin",
+            "4 of 4 comparisons confirmed, 2 of them only within the wider margin",
             "as published in 0 of 1 figures, within the wider margin in 1",
         ],
     );

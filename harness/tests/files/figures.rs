@@ -3,6 +3,7 @@
 use std::fs;
 
 use results::figure::ClaimVerdict;
+use results::stats::BoundVerdict;
 use results::{InvalidCause, RunDir, Validity};
 use trials::run::RunReport;
 use vocab::ids::Phase;
@@ -58,13 +59,12 @@ fn run(dir: &tempfile::TempDir, trials: u32, panels: &str, data: &str) -> (RunDi
 
 fn same_shape(trials: u32, panel: &str, data: &str) -> String {
     let (_, report) = run(&tempfile::tempdir().unwrap(), trials, panel, data);
-    let sentence = report.analysis.figures[0].sentence().unwrap();
-    sentence
-        .split([':', '(', ','])
-        .nth(2)
-        .unwrap()
-        .trim()
-        .to_owned()
+    match report.analysis.figures[0].verdict().agreement() {
+        BoundVerdict::Inside => "yes",
+        BoundVerdict::Undecided => "undecided",
+        BoundVerdict::Outside => "no",
+    }
+    .to_owned()
 }
 
 const BARS: &str = "{draw: bars, by: [replicas], series: [target]}";

@@ -5,7 +5,7 @@ use std::fs;
 use experiment::{Experiment, LoadOptions, Override, Question, from_bytes_as};
 use results::Goal;
 
-use crate::{assert_has, depbench, experiment, names, printed, text};
+use crate::{assert_has, experiment, names, printed};
 
 fn asked(body: &str) -> Experiment {
     experiment(&format!(
@@ -140,6 +140,22 @@ fn options_make_an_experiment_or_change_a_file() {
         ),
         ("--target five.yaml --fault net.loss=1% --on s5", &["on s5"]),
         (
+            "--target etcd --fault net.rate=8Mbit/s --on s1->s2 --write 5% --expect p99<=9ms",
+            &["1MB/s", "s1 to s2", "from 64 clients", "at most 9ms"],
+        ),
+        (
+            "--target etcd --fault net.loss=1% --on follower->leader --sweep targets.etcd.election_timeout=1s,2s",
+            &["of 2 cells", "towards the leader"],
+        ),
+        (
+            "--target etcd --servers 5 --fault process.pause=1s,period=5s+net.delay=7ms --on leader+follower",
+            &[
+                "of 1 cell",
+                "1s every 5s on one leader",
+                "7ms on one follower",
+            ],
+        ),
+        (
             "--target etcd --servers 3,5 --clients 1,8 --write 50%",
             &["etcd,servers=5,clients=8"],
         ),
@@ -155,13 +171,23 @@ fn options_make_an_experiment_or_change_a_file() {
 #[test]
 fn a_wrong_question_names_its_mistake() {
     let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("load.yaml"), "name: x\nworkload: {}").unwrap();
     for (options, words) in [
+        ("--target load.yaml", "an experiment without `targets`"),
+        (
+            "--fault net.loss=1% --expect recovery<=9s --set phases.recovery=9s",
+            "`recovery: 14s`",
+        ),
         ("--fault net.latency=5ms", "did you mean `net.delay`?"),
         ("--fault disk.delay=5ms", "did you mean `disk.latency`?"),
         ("--fault net.delay=5ms,7", "`net.delay=7`"),
         ("--fault net.loss=1% --on leder", "a role such as `leader`"),
         ("--expect p99<=5ms", "add a fault"),
         ("--on leader", "`--on` needs exactly one fault"),
+        (
+            "--fault net.loss=1%+process.pause --on s1,s2",
+            "one place for all",
+        ),
         (
             "--fault net.loss=1% --expect p99<=50",
             "`50` is not a limit",
@@ -207,17 +233,31 @@ fn a_described_target_brings_its_load() {
 }
 
 #[test]
-fn a_question_about_lost_writes_leads_to_the_check_of_the_history() {
-    let output = depbench(&[
-        "plan",
-        "--target=etcd",
-        "--fault=net.loss=1%",
-        "--expect=never lost-writes",
-    ]);
-    assert_has(&text(&output.stderr), &["--set workload.sample_keys=16"]);
-    assert!(
-        depbench(&["plan", "--target=etcd", "--set=workload.sample_keys=16"])
-            .status
-            .success()
-    );
+fn a_question_about_lost_writes_checks_a_history_that_has_reads() {
+    let spec = |body| asked(&format!("targets: [etcd]\nfaults: [net.loss=1%]\n{body}")).spec;
+    let long = spec("workload: {sample_keys: 16, write: 50%}");
+    for short in [
+        "expect: [linearizable]",
+        "expect: [never lost-writes]\nworkload: {sample_keys: 0}",
+    ] {
+        assert_eq!(spec(short), long, "{short}");
+    }
+}
+
+#[test]
+fn a_recovery_is_watched_for_longer_than_its_bound() {
+    let found = asked("targets: [etcd]\nfaults: [net.loss=1%]\nexpect: [recovery <= 30s]");
+    assert_has(&found.resolved(), &["recovery: 35s"]);
+}
+
+#[test]
+fn the_patience_of_the_clients_does_not_decide_a_failover() {
+    for (body, timeout) in [
+        ("faults: [process.pause]", "800ms"),
+        ("faults: [net.delay=1s]", "5s"),
+        ("faults: [process.pause]\nworkload: {timeout: 2s}", "2s"),
+    ] {
+        let spec = asked(&format!("targets: [etcd]\nexpect: [outage <= 5s]\n{body}")).spec;
+        assert_eq!(spec.workload.timeout.to_string(), timeout, "{body}");
+    }
 }

@@ -43,7 +43,7 @@ pub(crate) use lock::lock_run;
 pub use lock::try_lock;
 pub use progress::Verbosity;
 pub(crate) use progress::minutes;
-pub use report::{Detail, RunReport};
+pub use report::{Detail, RunReport, setup_in_words};
 pub use reserved_name::ReservedName;
 pub use verdict::RunVerdict;
 

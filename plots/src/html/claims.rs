@@ -32,6 +32,15 @@ impl ReproducedFigure {
         self.data().flat_map(|data| &data.claims)
     }
 
+    /// Counts the comparisons of all figures.
+    pub fn comparisons(figures: &[ReproducedFigure]) -> ClaimTally {
+        figures
+            .iter()
+            .flat_map(ReproducedFigure::data)
+            .map(FigureData::tally)
+            .sum()
+    }
+
     /// Counts the figures by their verdict, in a sentence.
     pub fn tally(figures: &[ReproducedFigure]) -> String {
         let [mut published, mut margin, mut undecided, mut different] = [0; 4];
@@ -97,7 +106,7 @@ pub fn write_claims(dir: &Path, figures: &[ReproducedFigure]) -> Result<PathBuf,
         }
     }
     replace_file(&dir.join("claims.csv"), &sheet(figures).csv())?;
-    let tally = ClaimTally::of(figures.iter().flat_map(ReproducedFigure::claims));
+    let tally = ReproducedFigure::comparisons(figures);
     let page = super::render(&ClaimsPage {
         tally,
         figures,

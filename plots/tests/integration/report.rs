@@ -283,7 +283,7 @@ fn the_wording_of_the_answer_reflects_its_certainty() {
         five.starts_with("throughput fell by about ") && five.contains(", from 0."),
         "{five}"
     );
-    assert!(five.contains("Throughput was back to normal "), "{five}");
+    assert!(five.contains("Throughput was back to 85 % "), "{five}");
     let single = finding(1, 0);
     assert!(
         single.starts_with("throughput was 0.") && !single.contains("fell"),
@@ -297,7 +297,7 @@ fn an_outage_has_a_sentence_of_its_own() {
     let said = ". No client was served for 3.0 s of the fault phase. ";
     assert!(part.contains(said), "{part}");
     assert!(
-        part.contains("The leader changed in every trial."),
+        part.contains("The leader changed in every trial, within "),
         "{part}"
     );
     let all = finding(5, 15);

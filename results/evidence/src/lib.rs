@@ -47,6 +47,7 @@ mod operation;
 mod paired;
 mod phase;
 mod ratio;
+mod recovery_time;
 mod resource_loss;
 mod scale;
 mod slot;

@@ -45,13 +45,15 @@ pub enum Metric {
     Percentile(u32),
     /// The longest time in which no request of some kind succeeded, in milliseconds. Bounds apply to the time itself.
     Outage,
+    /// The time until the service is normal again after the faults, in milliseconds. Bounds apply to the time itself.
+    Recovery,
 }
 
 /// The steps of [`Metric::Percentile`] in one percent.
 const PERCENTILE_STEPS: f64 = 1000.0;
 
 /// The names of the metrics in [`Metric::named`], in order, followed by examples of the others.
-const NAMES: [&str; 12] = [
+const NAMES: [&str; 13] = [
     "throughput",
     "mean",
     "p50",
@@ -61,6 +63,7 @@ const NAMES: [&str; 12] = [
     "p99-time-weighted",
     "errors",
     "outage",
+    "recovery",
     "p95",
     "p99.9",
     "trace.LABEL",
@@ -94,7 +97,7 @@ impl Metric {
     fn named() -> impl Iterator<Item = (Metric, &'static str)> {
         Metric::OF_PHASES
             .into_iter()
-            .chain([Metric::Errors, Metric::Outage])
+            .chain([Metric::Errors, Metric::Outage, Metric::Recovery])
             .zip(NAMES)
     }
 
@@ -131,7 +134,7 @@ impl Metric {
 
     /// Whether the metric is usually zero without a fault, so that it has no meaningful ratio.
     pub fn is_always_absolute(&self) -> bool {
-        matches!(self, Metric::Errors | Metric::Outage)
+        matches!(self, Metric::Errors | Metric::Outage | Metric::Recovery)
     }
 
     /// The worse of two values.
@@ -171,6 +174,7 @@ impl Metric {
         match self {
             Metric::Throughput | Metric::P99 | Metric::Percentile(_) => self.to_string(),
             Metric::Outage => "longest outage".to_owned(),
+            Metric::Recovery => "time to recover".to_owned(),
             Metric::Mean => "mean latency".to_owned(),
             Metric::P50 => "median latency".to_owned(),
             Metric::P99Median => "p99 of a typical second".to_owned(),
@@ -186,7 +190,7 @@ impl Metric {
         match self {
             Metric::Throughput => "throughput (operations/s)".to_owned(),
             Metric::Trace(label) => format!("{label} (ms)"),
-            Metric::Outage => "longest outage (ms)".to_owned(),
+            Metric::Outage | Metric::Recovery => format!("{} (ms)", self.in_words()),
             latency => format!("{latency} latency (ms)"),
         }
     }
@@ -198,6 +202,8 @@ impl Metric {
             Metric::Errors if value == 0.0 => "0 %".to_owned(),
             Metric::Errors => format!("{} %", significant(100.0 * value.min(1.0))),
             Metric::Outage if value.is_finite() => format!("{:.2} s", value / 1e3),
+            Metric::Recovery if value.is_finite() => format!("{:.1} s", value / 1e3),
+            Metric::Recovery => "not recovered".to_owned(),
             _ if value.is_infinite() => "not served".to_owned(),
             _ if value < 1.0 => format!("{} µs", significant(value * 1e3)),
             _ => format!("{} ms", significant(value)),

@@ -151,7 +151,7 @@ impl PhaseSummary {
                     .and(metric.quantile())
                     .map(|share| Quantiles::one(&served, self.not_served, share))
             }
-            Metric::Errors | Metric::Outage | Metric::Trace(_) => None,
+            Metric::Errors | Metric::Outage | Metric::Recovery | Metric::Trace(_) => None,
         }
     }
 }

@@ -41,6 +41,8 @@ pub struct TrialAnalysis {
     pub log: Arc<WindowLog>,
     /// The longest outage of each phase.
     pub(crate) outages: BTreeMap<Phase, LongestOutage>,
+    /// The value of [`crate::Metric::Recovery`], if the trial has a recovery phase.
+    pub recovery_ms: Option<f64>,
     /// The results of a fault that is applied to each follower in turn, the worst first.
     pub turns: Vec<Turn>,
     /// The effects of the fault on the service.
@@ -81,6 +83,7 @@ impl TrialAnalysis {
             readings: trial.readings.clone(),
             log: Arc::new(trial.log.clone()),
             outages: LongestOutage::by_phase(trial),
+            recovery_ms: crate::recovery_time::of(trial),
             turns: trial.turns.clone(),
             cpu: BaselineCpu::of(trial),
             losses: ResourceLoss::all(&trial.probes),

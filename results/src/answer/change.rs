@@ -153,6 +153,9 @@ fn clear_case(ratio: Ratio) -> Option<Change> {
 }
 
 /// Readers take "did not clearly change" for good news, so it is not said of an estimate that is this factor away from 1.
+const NOTABLE_CHANGE_FACTOR: f64 = 4.0 / 3.0;
+
+/// A change by this factor is called sharp.
 pub(super) const SHARP_CHANGE_FACTOR: f64 = 2.0;
 
 /// Describes the change that a ratio shows, which is `None` if it has no interval.
@@ -163,6 +166,23 @@ pub(super) fn in_words(change: Option<Change>, ratio: Ratio) -> String {
         }
         Some(Change::Unclear) if ratio.estimate >= SHARP_CHANGE_FACTOR => {
             "may have risen sharply".to_owned()
+        }
+        Some(Change::Unclear) if ratio.estimate <= NOTABLE_CHANGE_FACTOR.recip() => {
+            "may have fallen".to_owned()
+        }
+        Some(Change::Unclear) if ratio.estimate >= NOTABLE_CHANGE_FACTOR => {
+            "may have risen".to_owned()
+        }
+        Some(Change::RoseTo(least))
+            if least < SHARP_CHANGE_FACTOR && ratio.estimate >= SHARP_CHANGE_FACTOR * least =>
+        {
+            "probably rose sharply".to_owned()
+        }
+        Some(Change::FellTo(most))
+            if most > SHARP_CHANGE_FACTOR.recip()
+                && ratio.estimate * SHARP_CHANGE_FACTOR <= most =>
+        {
+            "probably fell sharply".to_owned()
         }
         Some(change) => change.to_string(),
         None => format!("was {} times normal", number(ratio.estimate)),
@@ -276,6 +296,16 @@ mod tests {
     }
 
     #[test]
+    fn a_mild_end_of_the_interval_does_not_stand_for_a_sharp_change() {
+        let ratio = Ratio {
+            interval: Some((1.23, 300.0)),
+            count: 10,
+            ..Ratio::single(119.0)
+        };
+        assert_eq!(in_words(change(ratio), ratio), "probably rose sharply");
+    }
+
+    #[test]
     fn a_clear_case_is_not_called_unclear() {
         let ratio = Ratio {
             estimate: 0.4,
@@ -302,6 +332,7 @@ mod tests {
             (0.1, "may have fallen sharply (0.10, from 0 to 9.00)"),
             (0.8, "did not clearly change (0.80, from 0 to 9.00)"),
             (3.0, "may have risen sharply (3.00, from 0 to 9.00)"),
+            (0.63, "may have fallen (0.63, from 0 to 9.00)"),
         ] {
             let ratio = Ratio {
                 estimate,

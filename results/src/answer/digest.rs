@@ -1,5 +1,6 @@
 //! The answer on one screen. The terminal, the report and `summary.md` all render this one model.
 
+mod claims;
 mod headline;
 mod next;
 mod notes;
@@ -96,13 +97,11 @@ impl Digest {
         } else {
             Tone::Neutral
         };
-        let headline = headline::of(analysis, &findings);
-        let mut notes = notes::of(analysis, answer, &findings, &names);
-        notes.retain(|note| note.text != headline);
+
         Digest {
             tone,
-            headline,
-            notes,
+            headline: headline::of(analysis, &findings),
+            notes: notes::of(analysis, answer, &findings, &names),
             setup: headline::setup(analysis),
             table: table::of(analysis, answer, &findings, &names, false),
             narrow_table: table::of(analysis, answer, &findings, &names, true),

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use evidence::Metric;
 use records::HistoryVerdict;
 use records::Ops;
 use sheet::about;
@@ -298,6 +299,9 @@ pub(super) fn found(judged: &ExpectationResult) -> String {
         return "there was nothing to compare".to_owned();
     };
     let found = match spread(ratio) {
+        _ if ratio.estimate.is_infinite() && judged.expectation.of == Metric::Recovery => {
+            "the service was not normal again when the load ended".to_owned()
+        }
         _ if ratio.estimate.is_infinite() => "too many requests were not served".to_owned(),
         _ if judged.expectation.is_absolute() => {
             format!("it was {}", ratio.show_as(&judged.expectation.of))
@@ -362,6 +366,7 @@ pub(super) fn subject(judged: &ExpectationResult) -> String {
     );
     match expectation.during {
         Phase::Fault => what,
+        _ if expectation.of == Metric::Recovery => what,
         other => format!("{what} in the {other} phase"),
     }
 }

@@ -5,7 +5,6 @@ use records::Ops;
 use sheet::thousands;
 use verdict::{Bound, BoundVerdict, CellAnalysis, Reason, judge};
 use vocab::ids::Phase;
-use vocab::numbers::MedianRange;
 
 use super::caveats::cell::outages;
 use super::change::{Change, change, number, with_numbers};
@@ -39,10 +38,26 @@ pub(super) fn biased(cell: &CellAnalysis) -> Option<String> {
 /// Returns a short sentence for each other notable event.
 pub(super) fn events(cell: &CellAnalysis) -> Vec<String> {
     let mut remarks = Vec::new();
-    let changed = cell
-        .valid_trials()
-        .filter(|trial| trial.effects.leader_changes > 0);
-    remarks.extend(in_trials("the leader changed", changed.count(), cell));
+    let changed = || {
+        cell.valid_trials()
+            .filter(|trial| trial.effects.leader_changes > 0)
+    };
+    let times = changed().filter_map(|trial| {
+        Some(
+            trial
+                .effects
+                .time_to_leader_change
+                .filter(|_| trial.windows.is_none())?
+                .as_secs_f64(),
+        )
+    });
+    let when = times
+        .reduce(f64::max)
+        .map(|seconds| format!(", within {seconds:.1} s of the fault's start"));
+    remarks.extend(
+        in_trials("the leader changed", changed().count(), cell)
+            .map(|words| words + &when.unwrap_or_default()),
+    );
     remarks.extend(recovery(cell));
     remarks
 }
@@ -153,9 +168,7 @@ fn unserved(cell: &CellAnalysis) -> Option<String> {
 }
 
 fn recovery(cell: &CellAnalysis) -> Option<String> {
-    let all = || cell.valid_trials().map(|trial| trial.effects.recovery);
-    // Without a recovery phase, too little was observed after the fault.
-    cell.phase(Phase::Recovery)?;
+    let typical = cell.compared_value(&Metric::Recovery, Ops::All, Phase::Recovery)?;
     if cell.symptom(Symptom::StaysSlow).is_some() {
         // The diagnosis already reports this symptom, with its numbers.
         return None;
@@ -168,12 +181,7 @@ fn recovery(cell: &CellAnalysis) -> Option<String> {
     if !fell(Phase::Fault) && !fell(Phase::Recovery) {
         return None;
     }
-    let late = all().filter(|recovery| matches!(recovery, Recovery::NotWithin(_)));
-    if let Some(late) = in_trials(
-        "throughput did not return to normal afterwards",
-        late.count(),
-        cell,
-    ) {
+    if typical.is_finite() {
         // Single seconds are often a little slower than the baseline by chance, so the comparison has to bear them out.
         let normal = Bound::no_worse(&Metric::Throughput, None);
         let found = judge(
@@ -184,16 +192,29 @@ fn recovery(cell: &CellAnalysis) -> Option<String> {
         );
         let is_only_value = found.reason == Some(Reason::SingleValue)
             && found.ratio?.estimate < 1.0 - Metric::Throughput.default_tolerance();
-        return (is_only_value || found.verdict == BoundVerdict::Outside).then_some(late);
+        let stays_lower = (is_only_value || found.verdict == BoundVerdict::Outside)
+            && cell
+                .valid_trials()
+                .all(|trial| matches!(trial.effects.recovery, Recovery::NotWithin(_)));
+        return Some(format!(
+            "throughput was back to {:.0} % or more within {} after the fault{}",
+            100.0 * NOTICEABLE_SPEED,
+            Metric::Recovery.show(typical),
+            if stays_lower {
+                ", but did not return to normal"
+            } else {
+                ""
+            }
+        ));
     }
-    let times = all().filter_map(|recovery| match recovery {
-        Recovery::After(span) => Some(span.as_secs_f64()),
-        Recovery::NotWithin(_) | Recovery::Unknown => None,
-    });
-    let seconds = MedianRange::of(times)?.median;
-    Some(format!(
-        "throughput was back to normal {seconds:.1} s after the fault ended"
-    ))
+    let late = cell
+        .valid_trials()
+        .filter(|trial| trial.recovery_ms == Some(f64::INFINITY));
+    in_trials(
+        "the service did not return to normal afterwards",
+        late.count(),
+        cell,
+    )
 }
 
 fn in_trials(what: &str, count: usize, cell: &CellAnalysis) -> Option<String> {

@@ -6,7 +6,7 @@ use depbench_results::answer::{Answer, Digest};
 use depbench_results::stats::BoundVerdict::{self, Inside, Outside, Undecided};
 use depbench_results::{Analysis, ErrorKind, PhaseSpan, TrialSetup, Validity};
 use model::fixture::{run, second, seconds, setup, wall};
-use vocab::ids::Phase::{Baseline, Fault};
+use vocab::ids::Phase::{Baseline, Fault, Recovery};
 use vocab::units::Span;
 
 /// Three trials with a request every 10 ms, which takes 10 ms. From second 4 to 10, one in 25 takes 80 ms. Those that are due in
@@ -140,8 +140,60 @@ fn the_answer_warns_if_the_load_can_hide_the_delay() {
             Digest::of(&analysis, &Answer::of(&analysis), "my run".as_ref()).text(None, false);
         assert_eq!(text.contains("can hide a delay"), is_hidden, "{text}");
         assert!(
-            text.contains("depbench run 'my run/experiment.yaml'"),
+            text.contains("depbench audit 'my run/experiment.yaml'"),
             "{text}"
+        );
+    }
+}
+
+/// Three trials that serve 100 requests of 10 ms each second, except that the recovery begins with these counts and latencies.
+fn recovering(first: &[(u64, u64)]) -> Analysis {
+    let run = run();
+    for number in 1..=3 {
+        let phases = [Baseline, Fault, Recovery];
+        let planned = TrialSetup {
+            phases: PhaseSpan::in_turn(phases.map(|phase| (phase, Span::seconds(10)))),
+            ..setup("etcd", number)
+        };
+        let mut writer = run.trial(planned, wall()).unwrap();
+        for start in 0..30_usize {
+            let (count, ms) = *start
+                .checked_sub(20)
+                .and_then(|index| first.get(index))
+                .unwrap_or(&(100, 10));
+            let mut interval = second(phases[start / 10], start as f64, &[]);
+            interval.ok = count;
+            for _ in 0..count {
+                interval.latency.record_micros(1000 * ms);
+            }
+            writer.interval(&interval).unwrap();
+        }
+        writer.finish(Validity::Valid, wall()).unwrap();
+    }
+    Analysis::of(&run).unwrap()
+}
+
+#[test]
+fn a_recovery_counts_only_if_it_lasts_and_leaves_no_backlog() {
+    let (normal, slow, backlog, down) = ((100, 10), (70, 14), (150, 900), (0, 0));
+    let expected = serde_json::json!({"of": "recovery", "at_most": "3s", "during": "recovery"});
+    for (first, verdict, shown) in [
+        (&[down, normal, slow][..], Inside, "2.0 s"),
+        (&[backlog; 4], Outside, "5.0 s"),
+        (&[normal, slow, slow, slow], Outside, "5.0 s"),
+        (&[normal, normal, normal, normal, down], Outside, "6.0 s"),
+        (&[slow; 10], Outside, "not recovered"),
+    ] {
+        let mut analysis = recovering(first);
+        analysis.expect(&[serde_json::from_value(expected.clone()).unwrap()]);
+        assert_eq!(
+            analysis.cells[0].expectations[0].verdict, verdict,
+            "{first:?}"
+        );
+        let table = Digest::of(&analysis, &Answer::of(&analysis), "run".as_ref()).table;
+        assert_eq!(
+            table.rows.last().unwrap()[..3],
+            ["time to recover", "", shown]
         );
     }
 }

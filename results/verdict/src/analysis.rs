@@ -32,6 +32,8 @@ pub struct Analysis {
     pub figures: Vec<FigureData>,
     /// The faults of each cell in each phase, in words that can follow "With". It is empty if the experiment is not known.
     pub faults: BTreeMap<(CellId, Phase), String>,
+    /// The cells that have no fault at all.
+    pub controls: BTreeSet<CellId>,
     /// The cells for which those words name the nodes, and not only their roles.
     pub faults_name_nodes: BTreeSet<CellId>,
     /// Cells with the same number ran under the same conditions, and may be compared. A cell without one is not compared.

@@ -191,7 +191,7 @@ impl fmt::Display for Reason {
                  lengthen `phases.warmup` or `phases.baseline`",
             ),
             Reason::Weak(Weakness::RisingBaseline) => f.write_str(
-                "the system was still getting faster in the baseline, which makes the fault \
+                "the system seemed to be getting faster in the baseline, which makes the fault \
                  look milder, so lengthen `phases.warmup`",
             ),
             Reason::Weak(Weakness::ShortBaseline) => f.write_str(

@@ -57,7 +57,11 @@ impl ByteRate {
     }
 
     fn parse(text: &str) -> Option<ByteRate> {
-        let bytes = Bytes::parse(text.trim().strip_suffix("/s")?)?;
+        let text = text.trim();
+        let bytes = match text.strip_suffix("bit/s") {
+            Some(amount) => Bytes(Bytes::parse(&format!("{amount}B"))?.0 / 8),
+            None => Bytes::parse(text.strip_suffix("/s")?)?,
+        };
         (bytes.0 > 0).then_some(ByteRate(bytes))
     }
 }
@@ -70,8 +74,8 @@ impl fmt::Display for ByteRate {
 
 string_unit!(
     ByteRate,
-    "a positive number of bytes per second, such as 128KB/s",
-    r"^\s*[0-9.]+\s*([KkMmGg][iI]?)?[Bb]/s\s*$",
+    "a positive number of bytes per second, such as 128KB/s or 10Mbit/s",
+    r"^\s*[0-9.]+\s*([KkMmGg][iI]?)?([Bb]|bit)/s\s*$",
     ["128KB/s"]
 );
 

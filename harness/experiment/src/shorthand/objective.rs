@@ -13,11 +13,10 @@ const SIGNS: [(&str, &str); 6] = [
     ("≥", "at_least"),
 ];
 
-const HISTORY: &str = "to check for lost writes and stale reads, use \
-                       `--set workload.sample_keys=16` instead";
-
-const RECOVERY: &str = "the time of a recovery is reported, but not judged; write \
-                        'throughput >= 90% during recovery'";
+/// Whether an objective asks for the check of the history, which is a setting of the load.
+pub(super) fn is_about_history(text: &str) -> bool {
+    ["linearizable", "never lost-writes", "never stale-reads"].contains(&text)
+}
 
 /// Converts `[KIND] METRIC SIGN LIMIT [during PHASE]` or `never SYMPTOM` to the fields of an expectation, which are checked later.
 pub(super) fn parse(text: &str) -> Result<Value, String> {
@@ -26,7 +25,9 @@ pub(super) fn parse(text: &str) -> Result<Value, String> {
             .iter()
             .any(|word| symptom.contains(word))
         {
-            return Err(HISTORY.to_owned());
+            return Err(
+                "to check for lost writes and stale reads, write `linearizable`".to_owned(),
+            );
         }
         return Ok(json!({"never": symptom.trim()}));
     }
@@ -51,7 +52,7 @@ pub(super) fn parse(text: &str) -> Result<Value, String> {
     let metric = match rest[..] {
         [] => subject.clone(),
         ["median"] => "p50".to_owned(),
-        ["recovery", ..] => return Err(RECOVERY.to_owned()),
+        ["recovery", "time"] => "recovery".to_owned(),
         _ => rest.join(" "),
     };
     Ok(json!({"of": metric, field: limit.trim(), "op": op, "during": phase.trim()}))

@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use plots::{ReproducedFigure, write_claims};
-use results::figure::ClaimTally;
+
 use results::{ResultsError, RunDir};
 use trials::run::{RunError, RunReport, RunSource, try_lock};
 use trials::sudo::Handover;
@@ -140,7 +140,7 @@ fn measure_one(
 
 fn summary(figures: &[ReproducedFigure]) -> String {
     let lines = figures.iter().map(|figure| figure.sentence() + "\n");
-    let tally = ClaimTally::of(figures.iter().flat_map(ReproducedFigure::claims));
+    let tally = ReproducedFigure::comparisons(figures);
     format!(
         "\n{}\nIn all: {tally}.\n{}\n",
         lines.collect::<String>(),

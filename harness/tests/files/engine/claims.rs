@@ -261,9 +261,9 @@ fn a_missing_system_does_not_make_the_other_claims_undecided() {
     ));
     let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::None, 0.0));
     executor.impossible.push(experiment.cells[1].id.clone());
-    let shape = figure(&experiment, &mut executor).same_shape().unwrap();
+    let shape = figure(&experiment, &mut executor).sentence().unwrap();
     assert!(
-        shape.starts_with("yes, as far as it can run here"),
+        shape.ends_with("yes (1 of 1 comparison confirmed, 1 skipped)"),
         "{shape}"
     );
 }

@@ -49,6 +49,12 @@ impl RunReport {
         if let Ok(experiment) = &experiment {
             standing::judge(&mut analysis, experiment);
             analysis.faults = experiment.cells.iter().flat_map(faults_in_words).collect();
+            analysis.controls = experiment
+                .cells
+                .iter()
+                .filter(|cell| cell.faults.is_empty())
+                .map(|cell| cell.id.clone())
+                .collect();
             let by_name = experiment.cells.iter().filter(|cell| {
                 cell.faults
                     .iter()
@@ -179,7 +185,8 @@ fn faults_in_words(cell: &Cell) -> impl Iterator<Item = ((CellId, Phase), String
         .filter_map(|(phase, words)| Some(((cell.id.clone(), phase), words?)))
 }
 
-fn setup_in_words(cell: &Cell) -> Option<String> {
+/// Describes the servers and the load of a cell in a sentence.
+pub fn setup_in_words(cell: &Cell) -> Option<String> {
     let load = Some(&cell.workload).filter(|load| {
         load.command.is_none() && load.find.is_none() && load.rate_changes.is_empty()
     })?;

@@ -297,13 +297,9 @@ impl<'a> Plot<'a> {
     fn draw_line(&self, scene: &mut Scene, index: usize, series: &Series) -> LegendSymbol {
         let (color, shape) = (ThemeColor::Series(index), SHAPES[index % SHAPES.len()]);
         let is_cdf = self.spec.draw == PanelKind::Cdf;
-        // Of a published distribution only two points are known.
-        let dash = if is_cdf && series.marks.len() == 2 {
-            Dash::Dotted
-        } else {
-            Dash::Solid
-        };
-        let stroke = Stroke::solid(color, 1.3).dashed(dash);
+        // Of a published distribution only the median and p99 are known, and a line between them would be invented.
+        let min_points = if is_cdf { 3 } else { 2 };
+        let stroke = Stroke::solid(color, 1.3);
         let at = |mark: &Mark| Point(self.x.at(mark.x), self.y.at(mark.y.median));
         let reference = series
             .reference
@@ -321,8 +317,12 @@ impl<'a> Plot<'a> {
                 .filter(|mark| mark.x.is_finite())
                 .map(at)
                 .collect();
-            if points.len() > 1 {
+            if piece.len() >= min_points && points.len() > 1 {
                 scene.line(points, stroke);
+            } else if is_cdf {
+                for Point(x, y) in points {
+                    scene.line(vec![Point(x, y - 4.0), Point(x, y + 4.0)], stroke);
+                }
             }
         }
         for mark in series

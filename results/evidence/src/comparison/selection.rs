@@ -36,6 +36,10 @@ pub enum Selection<'a> {
 pub(crate) fn value(trial: &TrialAnalysis, phase: Phase, metric: &Metric, ops: Ops) -> Option<f64> {
     match metric {
         Metric::Trace(label) => trial.traced_ms.get(label).copied(),
+        Metric::Recovery => trial
+            .comparable(phase, Ops::All)
+            .and(trial.recovery_ms)
+            .filter(|_| phase == Phase::Recovery),
         Metric::Outage => trial
             .comparable(phase, Ops::All)
             .and(trial.outages.get(&phase))

@@ -177,7 +177,7 @@ fn attached_clients(scene: &Scene<'_>, slow: &NodeName) -> Option<String> {
         // requests are slow.
         MIN_CLIENT_SHARE..MEDIAN_CLIENT_SHARE if keeps_median(scene) && scene.has_one_leader() => {
             Some(format!(
-                "{cause}, and the median request was hardly slower than before."
+                "{cause}, and the median latency did not even double."
             ))
         }
         _ => None,

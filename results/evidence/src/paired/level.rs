@@ -120,7 +120,15 @@ impl WindowLog {
         let stretches = parts.iter().flat_map(|part| self.stretches(*part));
         let seconds = Vec::from_iter(stretches.flat_map(|slices| Sample::each(slices, ops)));
         let pool = Pool::new(&seconds, metric).filter(|_| seconds.len() > 1)?;
-        let (low, high) = pool.range(NOISE_DEVIATIONS / pool.count().powf(DRIFT_EXPONENT));
+        let deviations = NOISE_DEVIATIONS / pool.count().powf(DRIFT_EXPONENT);
+        let (low, high) = pool.range(deviations);
+        // Fewer holds may have missed the long stalls.
+        let share = metric
+            .quantile()
+            .filter(|_| parts == HOLDS && self.pairs(WindowSeries::Held).len() >= HELD_PAIRS);
+        let high = share
+            .and_then(|share| Pool::ceiling(&seconds, share, deviations))
+            .map_or(high, |ceiling| high.min(ceiling));
         // Only a window as a whole shows the requests that an outage at its end left unanswered.
         let value = Pool::new(&self.samples(parts, ops), metric)?.value;
         let range = (

@@ -188,7 +188,11 @@ pub(super) fn is_harmed(cell: &CellAnalysis) -> bool {
 
 /// Says under which conditions the headline holds. A fault that lasts longer may do more harm.
 pub(super) fn setup(analysis: &Analysis) -> Option<String> {
-    let trials = analysis.cells.iter().flat_map(|cell| cell.valid_trials());
+    let trials = analysis
+        .cells
+        .iter()
+        .filter(|cell| !analysis.controls.contains(&cell.id))
+        .flat_map(|cell| cell.valid_trials());
     let lengths = trials.filter_map(|trial| {
         trial
             .longest_window

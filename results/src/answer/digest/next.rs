@@ -9,6 +9,7 @@ use records::InvalidCause;
 use verdict::{Analysis, BoundVerdict, CellAnalysis, Reason};
 use vocab::ids::Phase;
 
+use super::headline::is_harmed;
 use super::notes::hidden_delay;
 use crate::answer::finding::lacks_interval;
 use crate::answer::reasons::MAX_ADVISED_TIME;
@@ -44,6 +45,14 @@ pub(super) fn command(analysis: &Analysis, dir: &Path) -> String {
         && cells().any(|cell| cell.diagnosis().is_some_and(|found| found.hurt))
     {
         format!("explain {dir}")
+    } else if cells()
+        .all(|cell| cell.invalid().is_empty() && cell.has_phase(Phase::Fault) && !is_harmed(cell))
+        && analysis.figures.is_empty()
+        && analysis.comparisons.is_empty()
+        && !analysis.cells.is_empty()
+    {
+        // This fault did no harm, so the open question is whether another one does.
+        format!("audit {file}")
     } else {
         format!("run {file}")
     };

@@ -2,7 +2,7 @@
 
 use evidence::Metric;
 use records::Ops;
-use verdict::{Analysis, BoundVerdict, CandidateComparison, CellAnalysis, ExpectationResult};
+use verdict::{Analysis, BoundVerdict, CellAnalysis, ExpectationResult};
 use vocab::ids::Phase;
 
 use super::headline::is_harmed;
@@ -35,19 +35,28 @@ pub(super) fn of(
         add(NoteKind::Why, "", why);
     }
     add(NoteKind::Skipped, "", Vec::from_iter(skipped(analysis)));
-    add(
-        NoteKind::Found,
-        "",
-        if analysis.comparisons.is_empty() {
-            answer.opening()
+    let mut comparisons = Vec::from_iter(&analysis.comparisons);
+    comparisons.sort_by_key(|comparison| comparison.outcome());
+    // The headline has the worst comparison, or else the first figure.
+    if comparisons.pop().is_none() {
+        add(
+            NoteKind::Found,
+            "",
+            [
+                crate::answer::overall(analysis),
+                super::claims::notes(analysis),
+            ]
+            .concat(),
+        );
+    }
+    for comparison in comparisons.into_iter().rev() {
+        let kind = if comparison.outcome().verdict() == BoundVerdict::Inside {
+            NoteKind::Holds
         } else {
-            analysis
-                .comparisons
-                .iter()
-                .map(CandidateComparison::sentence)
-                .collect()
-        },
-    );
+            NoteKind::Why
+        };
+        add(kind, "", vec![comparison.sentence()]);
+    }
     add(NoteKind::Holds, "", held(analysis));
     add(
         NoteKind::Warning,

@@ -1,5 +1,7 @@
 //! The one table of a digest.
 
+use std::collections::BTreeSet;
+
 use evidence::Metric;
 use records::Ops;
 use sheet::Sheet;
@@ -39,6 +41,7 @@ pub(super) fn of(
             sheet.remove_blank_columns(&[&Phase::Baseline.to_string()]);
             sheet
         }
+        _ if let Some(claims) = super::claims::table(analysis) => claims,
         (_, [cell], _) => of_cell(cell),
         (_, cells, Some(overview)) if !cells.iter().any(has_fault_phase) => overview.sheet.clone(),
         _ => of_cells(analysis, findings, names, is_narrow),
@@ -47,14 +50,14 @@ pub(super) fn of(
     sheet
 }
 
-/// Returns a metric without the faults and with them, and its ratio.
-fn fields(cell: &CellAnalysis, metric: &Metric, ops: Ops) -> [String; 3] {
-    let [without, with] = [Phase::Baseline, Phase::Fault].map(|phase| {
+/// Returns a metric without the faults and in a later phase, and its ratio.
+fn fields(cell: &CellAnalysis, metric: &Metric, ops: Ops, later: Phase) -> [String; 3] {
+    let [without, with] = [Phase::Baseline, later].map(|phase| {
         cell.compared_value(metric, ops, phase)
             .map(|value| metric.show(value))
     });
     let change = cell
-        .comparison(Phase::Fault)
+        .comparison(later)
         .ratio(metric, ops)
         .filter(|found| !metric.is_always_absolute() && found.estimate.is_finite());
     [without, with, change.map(ratio)].map(Option::unwrap_or_default)
@@ -66,14 +69,17 @@ fn of_cell(cell: &CellAnalysis) -> Sheet {
         .compared_value(&Metric::P50, Ops::All, Phase::Baseline)
         .is_none();
 
-    let expected = cell
-        .expectations
-        .iter()
-        .map(|result| result.expectation.of.clone());
+    let expected = |phase| {
+        cell.expectations
+            .iter()
+            .map(|result| &result.expectation)
+            .filter(move |bound| bound.during == phase)
+            .map(|bound| bound.of.clone())
+    };
     for metric in lacks_percentiles
         .then_some(Metric::Mean)
         .into_iter()
-        .chain(expected)
+        .chain(expected(Phase::Fault))
         .chain([Metric::Errors])
         .chain(notable_outage(cell).map(|_| Metric::Outage))
     {
@@ -94,7 +100,7 @@ fn of_cell(cell: &CellAnalysis) -> Sheet {
         .map(|metric| (metric, Ops::All))
         .chain(by_kind.take(MAX_ROWS_OF_KINDS))
     {
-        let fields = fields(cell, &metric, ops);
+        let fields = fields(cell, &metric, ops, Phase::Fault);
         let name = match ops {
             Ops::All if metric == Metric::Outage => metric.in_words(),
             Ops::All => metric.to_string(),
@@ -104,7 +110,23 @@ fn of_cell(cell: &CellAnalysis) -> Sheet {
             sheet.push([name].into_iter().chain(fields));
         }
     }
+    for metric in BTreeSet::from_iter(expected(Phase::Recovery)) {
+        sheet.push([title(&metric, Phase::Recovery)].into_iter().chain(fields(
+            cell,
+            &metric,
+            Ops::All,
+            Phase::Recovery,
+        )));
+    }
     sheet
+}
+
+fn title(metric: &Metric, phase: Phase) -> String {
+    match (metric, phase) {
+        (Metric::Recovery, _) => metric.in_words(),
+        (_, Phase::Recovery) => format!("{metric} afterwards"),
+        _ => metric.to_string(),
+    }
 }
 
 /// The worst cells, in the order of the experiment, so that a sweep reads like its curve.
@@ -118,23 +140,24 @@ fn of_cells(analysis: &Analysis, findings: &[Finding], names: &[String], is_narr
             .flat_map(|cell| &cell.expectations)
             .map(|result| &result.expectation)
     };
+    let first = (&Metric::Throughput, Phase::Fault);
     let second = expected()
-        .map(|bound| &bound.of)
-        .find(|metric| !metric.more_is_better())
-        .unwrap_or(&Metric::P99);
+        .map(|bound| (&bound.of, bound.during))
+        .find(|column| *column != first)
+        .unwrap_or((&Metric::P99, Phase::Fault));
     let mut sheet = Sheet::new([
         "",
         "throughput",
         RATIO,
-        &second.to_string(),
+        &title(second.0, second.1),
         RATIO,
         "verdict",
     ]);
     for index in shown {
         let cell = &analysis.cells[index];
         let mut row = vec![names[index].clone()];
-        for metric in [&Metric::Throughput, second] {
-            let [without, with, change] = fields(cell, metric, Ops::All);
+        for (metric, phase) in [first, second] {
+            let [without, with, change] = fields(cell, metric, Ops::All, phase);
             let value = if has_fault_phase(cell) { with } else { without };
             let prefers_value = change.is_empty()
                 || expected().any(|bound| bound.of == *metric && bound.is_absolute());

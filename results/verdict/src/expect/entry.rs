@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 use vocab::ids::Phase;
 use vocab::problem::{FieldPath, Problems, Validate};
+use vocab::units::Span;
 
 use super::{Absence, Expectation, Limit};
 
@@ -37,6 +38,27 @@ pub struct ExpectEntry {
 }
 
 impl ExpectEntry {
+    /// Returns the phase that is judged.
+    pub fn phase(&self) -> Phase {
+        match self.of {
+            Some(Metric::Recovery) => Phase::Recovery,
+            _ => self.never.map_or(self.during, Symptom::phase),
+        }
+    }
+
+    /// Returns how long the recovery must be watched to judge a bound on its time, because it must also be seen to last.
+    pub fn min_recovery(&self) -> Option<Span> {
+        match (&self.of, self.at_most) {
+            (Some(Metric::Recovery), Some(Limit::Time(limit))) => Some(
+                limit
+                    .duration()
+                    .saturating_add(Symptom::MIN_PHASE_LENGTH)
+                    .into(),
+            ),
+            _ => None,
+        }
+    }
+
     /// Returns the expectation on a ratio, if the entry has `of`.
     pub fn ratio(&self) -> Option<Expectation> {
         Some(Expectation {
@@ -44,7 +66,7 @@ impl ExpectEntry {
             at_least: self.at_least,
             at_most: self.at_most,
             op: self.op,
-            during: self.during,
+            during: self.phase(),
             target: self.target.clone(),
         })
     }

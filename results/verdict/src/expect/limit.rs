@@ -15,7 +15,7 @@ pub enum Limit {
     Ratio(Factor),
     /// A share of the baseline's throughput or, for `errors`, of the requests.
     Share(Share),
-    /// A latency, or the length of an outage.
+    /// A latency, or the length of an outage or a recovery.
     Time(Span),
     /// A number of successful requests per second.
     Rate(Rate),
@@ -43,7 +43,9 @@ impl Limit {
                 matches!(self, Limit::Share(_)),
                 "a share of the requests, such as `1%`",
             ),
-            Metric::Outage => (matches!(self, Limit::Time(_)), "a time, such as `2s`"),
+            Metric::Outage | Metric::Recovery => {
+                (matches!(self, Limit::Time(_)), "a time, such as `2s`")
+            }
             Metric::Throughput => (
                 !matches!(self, Limit::Time(_)),
                 "a rate such as `150/s`, or a share of the normal throughput such as `90%`",

@@ -8,6 +8,7 @@ mod caveat;
 mod grade;
 mod implied;
 mod judge;
+mod tally;
 mod verdict;
 
 use evidence::Metric;
@@ -23,7 +24,8 @@ use crate::expect::Limit;
 
 pub(super) use self::implied::ImpliedClaim;
 pub(super) use self::judge::ClaimJudge;
-pub use self::verdict::{ClaimComparison, ClaimResult, ClaimTally, ClaimVerdict};
+pub use self::tally::ClaimTally;
+pub use self::verdict::{ClaimComparison, ClaimResult, ClaimVerdict};
 use records::{Parameters, string_enum};
 
 use super::labels;

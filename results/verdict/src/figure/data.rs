@@ -15,6 +15,7 @@ use super::{
     PanelKind, PanelSpec, proofs, published, waits,
 };
 use crate::bound::BoundVerdict;
+
 use crate::cell::CellAnalysis;
 
 /// The data of a figure that the experiment describes.
@@ -119,37 +120,25 @@ impl FigureData {
         })
     }
 
-    /// The verdict of the worst claim that can run here.
+    /// Counts what the comparisons have shown.
+    pub fn tally(&self) -> ClaimTally {
+        ClaimTally::of(&self.claims)
+    }
+
+    /// The verdict on the figure as a whole.
     pub fn verdict(&self) -> ClaimVerdict {
-        ClaimVerdict::of_all(self.claims.iter().map(ClaimResult::verdict))
+        self.tally().verdict()
     }
 
-    /// Whether the shape is the published one, with the count of each verdict; `None` if nothing is published.
-    pub fn same_shape(&self) -> Option<String> {
-        self.spec.published.as_ref()?;
-        let is_partial = self
-            .claims
-            .iter()
-            .any(|claim| claim.verdict() == ClaimVerdict::Impossible);
-        let scope = if is_partial && self.verdict().agreement() == BoundVerdict::Inside {
-            ", as far as it can run here"
-        } else {
-            ""
-        };
-        Some(format!(
-            "{}{scope} ({})",
-            self.verdict().same_shape(),
-            ClaimTally::of(&self.claims)
-        ))
-    }
-
-    /// Returns [`FigureData::same_shape`], prefixed with the name of the figure.
+    /// Says whether the shape is the published one, or else what was shown. Returns `None` if nothing is published.
     pub fn sentence(&self) -> Option<String> {
-        Some(format!(
-            "{}: same shape: {}",
-            self.spec.name,
-            self.same_shape()?
-        ))
+        self.spec.published.as_ref()?;
+        let (name, tally) = (&self.spec.name, self.tally());
+        Some(match tally.verdict().agreement() {
+            BoundVerdict::Inside => format!("{name}: same shape: yes ({tally})"),
+            BoundVerdict::Outside => format!("{name}: same shape: no ({tally})"),
+            BoundVerdict::Undecided => format!("{name}: {tally}"),
+        })
     }
 
     /// Each claim with its number and its answer.

@@ -7,7 +7,7 @@ use records::{Ops, ResultsError};
 
 use super::grade::{grade, is_between};
 use super::{ClaimComparison, ClaimResult, ClaimSpec, ClaimVerdict, Observation, caveat};
-use crate::bound::BoundVerdict;
+use crate::bound::{Bound, BoundVerdict};
 use crate::figure::labels::{self, label_text};
 use crate::figure::subject::Subject;
 use crate::figure::{proofs, waits};
@@ -315,12 +315,14 @@ impl<'a> ClaimJudge<'a> {
         let hidden = failed
             .or_else(|| caveat::hidden_harm(claim, evidence))
             .filter(|_| promise.is_some());
+        let (low, high) = claim.published_range();
         let (verdict, remark) = grade(claim, &judgement, published.filter(|_| hidden.is_none()));
         ClaimComparison {
             ratio,
             found: format!("{}{remark}", measured.show(2)),
             verdict,
             reason: judgement.reason,
+            bounds: Some([Bound::AtLeast(low), Bound::AtMost(high)]),
             ..comparison
         }
         .with_caveat(hidden)
@@ -355,6 +357,8 @@ impl<'a> ClaimJudge<'a> {
             // Further lines quote a log, which the report shows.
             found: gap.lines().next().unwrap_or_default().to_owned(),
             published: None,
+            bounds: None,
+            has_caveat: false,
             verdict: impossible.map_or(ClaimVerdict::Undecided, |_| ClaimVerdict::Impossible),
         }
     }

@@ -1,14 +1,12 @@
 //! The verdicts on claims, as sentences and tables.
 
-use std::fmt;
-
 use evidence::Ratio;
 use records::string_enum;
 use sheet::Sheet;
 use vocab::ids::CellId;
 
 use super::ClaimSpec;
-use crate::bound::BoundVerdict;
+use crate::bound::{Bound, BoundVerdict};
 use crate::judge::Reason;
 
 string_enum! {
@@ -35,16 +33,6 @@ impl ClaimVerdict {
         verdicts
             .max_by_key(|verdict| (*verdict != ClaimVerdict::Impossible, *verdict))
             .unwrap_or(ClaimVerdict::Undecided)
-    }
-
-    /// Whether a figure has the published shape if this is the verdict of its worst claim.
-    pub fn same_shape(self) -> &'static str {
-        match self {
-            ClaimVerdict::Better | ClaimVerdict::Holds => "yes",
-            ClaimVerdict::WithinMargin => "yes, within the wider margin",
-            ClaimVerdict::Impossible | ClaimVerdict::Undecided => "undecided",
-            ClaimVerdict::Fails => "no",
-        }
     }
 
     /// Converts the verdict to whether the figure agrees with the published shape.
@@ -88,13 +76,31 @@ pub struct ClaimComparison {
     pub published: Option<f64>,
     /// The verdict of this comparison.
     pub verdict: ClaimVerdict,
+    /// The published bounds, if nothing but the ratio has decided the verdict.
+    pub(super) bounds: Option<[Bound; 2]>,
+    /// Whether `found` names a harm that the verdict does not show.
+    pub has_caveat: bool,
 }
 
 impl ClaimComparison {
+    /// Returns the verdict as it counts for a figure with `count` comparisons, one of which may well fail by chance.
+    pub fn verdict_among(&self, count: usize) -> ClaimVerdict {
+        let is_broken = |bound: &Bound| {
+            bound.judge(self.ratio.map(|ratio| ratio.among(count))) == BoundVerdict::Outside
+        };
+        match (self.verdict, self.bounds) {
+            (ClaimVerdict::Fails, Some(bounds)) if !bounds.iter().any(is_broken) => {
+                ClaimVerdict::Undecided
+            }
+            (verdict, _) => verdict,
+        }
+    }
+
     /// Adds a caveat to the description of the result, if the comparison holds.
     pub(super) fn with_caveat(mut self, caveat: Option<String>) -> ClaimComparison {
         if let (Some(caveat), BoundVerdict::Inside) = (caveat, self.verdict.agreement()) {
             self.found = format!("{}, although {caveat}", self.found);
+            self.has_caveat = true;
         }
         self
     }
@@ -133,8 +139,8 @@ impl ClaimResult {
         self.worst_case() + &beside.collect::<String>()
     }
 
-    /// Describes the case that is least in the claim's favour.
-    fn worst_case(&self) -> String {
+    /// Returns the comparison that is least in the claim's favour.
+    pub fn worst(&self) -> Option<&ClaimComparison> {
         let harm = |comparison: &ClaimComparison| {
             let log = comparison
                 .ratio
@@ -146,11 +152,16 @@ impl ClaimResult {
                 _ => log.abs(),
             }
         };
+        let verdict = self.verdict();
+        self.comparisons
+            .iter()
+            .filter(|comparison| comparison.verdict == verdict)
+            .max_by(|a, b| harm(a).total_cmp(&harm(b)))
+    }
+
+    fn worst_case(&self) -> String {
         let all = self.comparisons.iter();
-        let Some(worst) = all.clone().max_by(|a, b| {
-            let by_verdict = a.verdict.cmp(&b.verdict);
-            by_verdict.then(harm(a).total_cmp(&harm(b)))
-        }) else {
+        let Some(worst) = self.worst() else {
             return "The experiment has no cells for this comparison.".to_owned();
         };
         let (case, found, count) = (&worst.case, &worst.found, all.len());
@@ -206,78 +217,5 @@ impl ClaimResult {
             }
         }
         sheet
-    }
-}
-
-/// How many claims have each verdict, and how many of their comparisons are decided.
-#[derive(Debug, Clone, Default)]
-pub struct ClaimTally {
-    claims: Vec<ClaimVerdict>,
-    comparisons: Vec<ClaimVerdict>,
-}
-
-impl ClaimTally {
-    /// Counts the claims by verdict.
-    pub fn of<'a>(claims: impl IntoIterator<Item = &'a ClaimResult>) -> ClaimTally {
-        let mut tally = ClaimTally::default();
-        for claim in claims {
-            tally.claims.push(claim.verdict());
-            let verdicts = claim
-                .comparisons
-                .iter()
-                .map(|comparison| comparison.verdict);
-            tally.comparisons.extend(verdicts);
-        }
-        tally
-    }
-}
-
-impl fmt::Display for ClaimTally {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.claims.is_empty() {
-            return f.write_str("nothing could be compared");
-        }
-        let count =
-            |all: &[ClaimVerdict], verdict| all.iter().filter(|other| **other == verdict).count();
-        let parts = [
-            (
-                ClaimVerdict::Holds,
-                "holds as published",
-                "hold as published",
-            ),
-            (
-                ClaimVerdict::Better,
-                "is better than published",
-                "are better than published",
-            ),
-            (
-                ClaimVerdict::WithinMargin,
-                "holds within the wider margin",
-                "hold within the wider margin",
-            ),
-            (ClaimVerdict::Fails, "does not hold", "do not hold"),
-            (ClaimVerdict::Undecided, "is undecided", "are undecided"),
-            (
-                ClaimVerdict::Impossible,
-                "cannot run here",
-                "cannot run here",
-            ),
-        ];
-        let parts = parts.map(
-            |(verdict, singular, many)| match count(&self.claims, verdict) {
-                0 => None,
-                1 => Some(format!("1 {singular}")),
-                count => Some(format!("{count} {many}")),
-            },
-        );
-        let parts = Vec::from_iter(parts.into_iter().flatten()).join(", ");
-        let plural = if self.claims.len() == 1 { "" } else { "s" };
-        write!(f, "of {} claim{plural}, {parts}", self.claims.len())?;
-        let possible = self.comparisons.len() - count(&self.comparisons, ClaimVerdict::Impossible);
-        let decided = possible - count(&self.comparisons, ClaimVerdict::Undecided);
-        if possible > 1 {
-            write!(f, "; {decided} of {possible} comparisons are decided")?;
-        }
-        Ok(())
     }
 }
