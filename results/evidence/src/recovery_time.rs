@@ -4,7 +4,7 @@ use vocab::ids::Phase;
 use vocab::numbers::MedianRange;
 
 use crate::operation::OperationSeries;
-use crate::scale::{NOTICEABLE_SPEED, SLOW_LATENCY};
+use crate::scale::SLOW_LATENCY;
 use crate::slot::{TimeSlot, whole_slots};
 use crate::steadiness::are_healthy;
 use crate::trial_data::TrialData;
@@ -13,8 +13,8 @@ use crate::trial_data::TrialData;
 const RELAPSE_SECONDS: usize = 3;
 
 /// Returns the milliseconds from the start of the recovery phase to the end of the first normal second that no outage or relapse
-/// follows. The time is infinite if there is no such second.
-pub(crate) fn of(trial: &TrialData) -> Option<f64> {
+/// follows. A normal second has this `share` of the usual throughput. The time is infinite if there is no such second.
+pub(crate) fn of(trial: &TrialData, share: f64) -> Option<f64> {
     let [baseline, after] =
         [Phase::Baseline, Phase::Recovery].map(|phase| whole_slots(&trial.slots, phase));
     let counts = Vec::from_iter(
@@ -38,7 +38,7 @@ pub(crate) fn of(trial: &TrialData) -> Option<f64> {
     let (last_outage, start) = (ends.max(), after.first()?.start);
 
     let is_normal = |slot: &TimeSlot| {
-        slot.rps() >= NOTICEABLE_SPEED * usual
+        slot.rps() >= share * usual
             && latency(slot)
                 .zip(slowest)
                 .is_none_or(|(own, slowest)| own <= slowest)

@@ -6,6 +6,9 @@ pub const NOTICEABLE_SPEED: f64 = 0.85;
 /// In the recorded traces of busy machines, throughput does not stay below this share for more than a few seconds.
 pub const SEVERE_THROUGHPUT: f64 = 0.25;
 
+/// A system is slow below this share of its normal throughput. Catching up a member commonly costs less.
+pub(crate) const SLOW_THROUGHPUT: f64 = 0.6;
+
 /// A system is slow above this multiple of its normal latency. A shared machine can double the latency by itself.
 pub(crate) const SLOW_LATENCY: f64 = 3.0;
 

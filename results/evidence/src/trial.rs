@@ -15,6 +15,7 @@ use crate::paired::WindowLog;
 use crate::paired::{Reading, WindowChoice, WindowPair};
 use crate::phase::{compared, summarise};
 use crate::resource_loss::ResourceLoss;
+use crate::scale::{NOTICEABLE_SPEED, SLOW_THROUGHPUT};
 use crate::starvation::Starvation;
 use crate::steadiness::Steadiness;
 use crate::summary::PhaseSummary;
@@ -43,6 +44,8 @@ pub struct TrialAnalysis {
     pub(crate) outages: BTreeMap<Phase, LongestOutage>,
     /// The value of [`crate::Metric::Recovery`], if the trial has a recovery phase.
     pub recovery_ms: Option<f64>,
+    /// The same time, but only until the service was no longer clearly slow.
+    pub(crate) slow_for_ms: Option<f64>,
     /// The results of a fault that is applied to each follower in turn, the worst first.
     pub turns: Vec<Turn>,
     /// The effects of the fault on the service.
@@ -83,7 +86,8 @@ impl TrialAnalysis {
             readings: trial.readings.clone(),
             log: Arc::new(trial.log.clone()),
             outages: LongestOutage::by_phase(trial),
-            recovery_ms: crate::recovery_time::of(trial),
+            recovery_ms: crate::recovery_time::of(trial, NOTICEABLE_SPEED),
+            slow_for_ms: crate::recovery_time::of(trial, SLOW_THROUGHPUT),
             turns: trial.turns.clone(),
             cpu: BaselineCpu::of(trial),
             losses: ResourceLoss::all(&trial.probes),

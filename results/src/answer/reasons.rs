@@ -300,7 +300,12 @@ pub(super) fn found(judged: &ExpectationResult) -> String {
     };
     let found = match spread(ratio) {
         _ if ratio.estimate.is_infinite() && judged.expectation.of == Metric::Recovery => {
-            "the service was not normal again when the load ended".to_owned()
+            let advice = if judged.verdict == BoundVerdict::Undecided {
+                ", but a system at full load can also slow down by itself, so try a fixed rate"
+            } else {
+                ""
+            };
+            format!("the service was not normal again when the load ended{advice}")
         }
         _ if ratio.estimate.is_infinite() => "too many requests were not served".to_owned(),
         _ if judged.expectation.is_absolute() => {

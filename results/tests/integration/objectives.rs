@@ -175,7 +175,7 @@ fn recovering(first: &[(u64, u64)]) -> Analysis {
 
 #[test]
 fn a_recovery_counts_only_if_it_lasts_and_leaves_no_backlog() {
-    let (normal, slow, backlog, down) = ((100, 10), (70, 14), (150, 900), (0, 0));
+    let (normal, slow, backlog, down) = ((100, 10), (50, 20), (150, 900), (0, 0));
     let expected = serde_json::json!({"of": "recovery", "at_most": "3s", "during": "recovery"});
     for (first, verdict, shown) in [
         (&[down, normal, slow][..], Inside, "2.0 s"),
@@ -183,6 +183,7 @@ fn a_recovery_counts_only_if_it_lasts_and_leaves_no_backlog() {
         (&[normal, slow, slow, slow], Outside, "5.0 s"),
         (&[normal, normal, normal, normal, down], Outside, "6.0 s"),
         (&[slow; 10], Outside, "not recovered"),
+        (&[(75, 13); 10], Undecided, "not recovered"),
     ] {
         let mut analysis = recovering(first);
         analysis.expect(&[serde_json::from_value(expected.clone()).unwrap()]);

@@ -24,6 +24,16 @@ impl Comparison<'_> {
         let of_trials = self
             .over_trials(&Vec::from_iter(values), metric)
             .map(|found| found.based_on([self.subject.requests(metric, ops), u64::MAX], metric));
+        if *metric == Metric::Recovery {
+            // A system can lose a quarter of its speed just because its data grows, so only a clearly slow service breaks the bound.
+            let mut found = of_trials?;
+            found.include(
+                cell.valid_trials()
+                    .filter_map(|trial| trial.slow_for_ms)
+                    .fold(f64::INFINITY, f64::min),
+            );
+            return Some(found);
+        }
         if cell.tolerance.is_none() || phase > Phase::Fault {
             return of_trials;
         }

@@ -13,14 +13,11 @@ use super::scene::Scene;
 use super::words::{bytes, percent};
 use super::{Sighting, Symptom, availability};
 use crate::operation::{OperationSeries, seconds, served};
-use crate::scale::SLOW_LATENCY;
+use crate::scale::{SLOW_LATENCY, SLOW_THROUGHPUT};
 
 /// A system gets this share of a phase to react, and is judged by the rest. A smaller share would report a failover or a
 /// catch-up that is still in progress, and a larger one would leave too few seconds to judge.
 pub(super) const GRACE: f64 = 0.55;
-
-/// A system is slow below this share of its normal throughput. Catching up a member commonly costs less.
-const SLOW_THROUGHPUT: f64 = 0.6;
 
 /// A lower write rate cannot show whether a member keeps up.
 const MIN_WRITES_PER_SECOND: f64 = 10.0;
