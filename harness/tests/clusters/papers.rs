@@ -23,9 +23,9 @@ fn the_leader_is_traced_and_missing_systems_leave_gaps() {
         arguments.extend(["--set", set]);
     }
     lab.depbench(&arguments).end().expect(2).says(&[
-        "not possible here: target etcd",
-        "not possible here: target s-paxos",
-        "not possible here: target libpaxos",
+        "are left out: target etcd",
+        "are left out: target s-paxos",
+        "are left out: target libpaxos",
         "none contradicted",
     ]);
     assert_figures(&lab, &["figure-smr-table1"]);

@@ -205,6 +205,10 @@ impl ProgressDisplay {
             None => (format!(" of {}", self.trials), left),
             Some(_) => (String::new(), format!("at most {left}")),
         };
+        // A warning has already named the cells that are skipped.
+        if !has_twin && measured.first().is_none_or(|first| first.id != planned.id) {
+            return;
+        }
         self.say(&if has_twin {
             format!(
                 "trials {} and {}{of}: {}/{}, both sides at once; the lines show the candidate ({left} left)",
@@ -246,7 +250,9 @@ impl ProgressDisplay {
         self.show_left(Duration::ZERO);
         for (planned, attempt) in trials {
             self.forecast.learn(planned, took);
-            if let Some(reason) = attempt.validity.reason() {
+            if let Some(reason) = attempt.validity.reason()
+                && attempt.validity.cause() != Some(results::InvalidCause::Impossible)
+            {
                 let outcome = match attempt.files.record().crash {
                     Some(_) => "crashed",
                     None => "is invalid",

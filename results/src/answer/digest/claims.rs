@@ -42,7 +42,7 @@ pub(super) fn notes(analysis: &Analysis) -> Vec<String> {
     let grounds = numbered(analysis).filter_map(|(number, result)| {
         let open = result
             .worst()
-            .filter(|worst| worst.verdict >= ClaimVerdict::Undecided);
+            .filter(|worst| worst.verdict >= ClaimVerdict::Undecided || worst.reason.is_some());
         let shown = open.or_else(|| result.comparisons.iter().find(|found| found.has_caveat))?;
         Some(format!("claim {number} ({}): {}", shown.case, shown.found))
     });

@@ -3,6 +3,7 @@
 use evidence::{Metric, NOTICEABLE_SPEED, Ratio, Symptom};
 use verdict::{Analysis, CellAnalysis};
 use vocab::ids::Phase;
+use vocab::numbers::MedianRange;
 
 use crate::answer::change::{self, Change, SHARP_CHANGE_FACTOR, in_words};
 use crate::answer::finding::{Finding, has_fault_phase, has_violation};
@@ -198,9 +199,13 @@ pub(super) fn setup(analysis: &Analysis) -> Option<String> {
             .longest_window
             .or_else(|| Some(trial.phase(Phase::Fault, records::Ops::All)?.covered))
     });
-    let lasted = lengths
-        .min()
-        .map(|length| format!("The fault lasted {:.0} s.", length.as_secs_f64()));
+    let lasted = MedianRange::of(lengths.map(|length| length.as_secs_f64().round())).map(|all| {
+        if all.min < all.max {
+            format!("The faults lasted {} to {} s.", all.min, all.max)
+        } else {
+            format!("The fault lasted {} s.", all.min)
+        }
+    });
     let parts = Vec::from_iter(analysis.setup.iter().cloned().chain(lasted));
     (!parts.is_empty()).then(|| parts.join(" "))
 }
