@@ -4,7 +4,7 @@ use std::fmt;
 
 use evidence::Ratio;
 
-/// An interval that includes 1 and lies within this distance of it is described as "stayed within N %".
+/// An interval that comes within 1 % of 1, and lies within this distance of it is described as "stayed within N %".
 const MAX_WITHIN_DISTANCE: f64 = 0.1;
 
 /// Relative changes up to this size are not called a fall or a rise, even if they are statistically significant.
@@ -62,7 +62,8 @@ impl Change {
     pub fn of(ratio: f64, (low, high): (f64, f64)) -> Change {
         let reach = (1.0 - low).max(high - 1.0) - ROUNDING;
         let may_be_none = low <= 1.0 && 1.0 <= high;
-        if reach <= NEGLIGIBLE_CHANGE || (may_be_none && reach <= MAX_WITHIN_DISTANCE) {
+        let may_be_slight = low < 1.01 && 0.99 < high;
+        if reach <= NEGLIGIBLE_CHANGE || (may_be_slight && reach <= MAX_WITHIN_DISTANCE) {
             return Change::Within((reach * 100.0).ceil().max(1.0) as u32);
         }
         if may_be_none {
@@ -221,6 +222,7 @@ mod tests {
         for (ratio, low, high, words) in [
             (0.99, 0.96, 1.03, "stayed within 4 %"),
             (1.0, 0.9, 1.1, "stayed within 10 %"),
+            (0.98, 0.96, 0.998, "stayed within 4 %"),
             (1.0, 1.0, 1.0, "stayed within 1 %"),
             (0.99, 0.985, 0.995, "stayed within 2 %"),
             (1.0, 0.89, 1.1, "did not clearly change"),

@@ -190,10 +190,11 @@ fn held(analysis: &Analysis) -> Vec<String> {
                 let worst = results.iter().max_by(|a, b| harm(a).total_cmp(&harm(b)))?;
                 let scope = if results.len() > 1 { " at worst" } else { "" };
                 Some(format!(
-                    "{} is {}: {}{scope}",
+                    "{} is {}: {}{scope}{}",
                     reasons::subject(worst),
                     reasons::bounds(expected),
-                    reasons::found(worst)
+                    reasons::found(worst),
+                    worst.remark()
                 ))
             }),
     );
