@@ -93,6 +93,11 @@ impl Steadiness {
         }
     }
 
+    /// Returns a metric of a typical second of the baseline.
+    pub(crate) fn usual(&self, metric: &Metric) -> Option<f64> {
+        self.typical.get(&Phase::Baseline)?.value(metric)
+    }
+
     /// The factor by which the whole baseline was worse than its typical second. A latency normally is, so that counts only as far
     /// as the `subject` has no such excess.
     pub(crate) fn dip(

@@ -77,6 +77,7 @@ impl TrialAnalysis {
     pub fn of(trial: &TrialData, environment: &Environment) -> TrialAnalysis {
         let phases = summarise(trial);
         let compared = compared(trial, &phases);
+        let steadiness = Steadiness::of(&trial.slots);
         let interference = Interference::of(trial, environment);
         TrialAnalysis {
             record: trial.record.clone(),
@@ -86,8 +87,8 @@ impl TrialAnalysis {
             readings: trial.readings.clone(),
             log: Arc::new(trial.log.clone()),
             outages: LongestOutage::by_phase(trial),
-            recovery_ms: crate::recovery_time::of(trial, NOTICEABLE_SPEED),
-            slow_for_ms: crate::recovery_time::of(trial, SLOW_THROUGHPUT),
+            recovery_ms: crate::recovery_time::of(trial, &steadiness, NOTICEABLE_SPEED),
+            slow_for_ms: crate::recovery_time::of(trial, &steadiness, SLOW_THROUGHPUT),
             turns: trial.turns.clone(),
             cpu: BaselineCpu::of(trial),
             losses: ResourceLoss::all(&trial.probes),
@@ -95,7 +96,7 @@ impl TrialAnalysis {
             interference,
             starvation: Starvation::of(trial, environment),
             longest_window: trial.log.longest_fault(),
-            steadiness: Steadiness::of(&trial.slots),
+            steadiness,
             compared,
             locality: Locality::of(trial),
             warmed_up_after: crate::warmup::length(&trial.slots),

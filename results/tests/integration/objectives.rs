@@ -180,6 +180,7 @@ fn a_recovery_counts_only_if_it_lasts_and_leaves_no_backlog() {
     for (first, verdict, shown) in [
         (&[down, normal, slow][..], Inside, "2.0 s"),
         (&[backlog; 4], Outside, "5.0 s"),
+        (&[normal, slow, slow].repeat(3), Outside, "10.0 s"),
         (&[normal, slow, slow, slow], Outside, "5.0 s"),
         (&[normal, normal, normal, normal, down], Outside, "6.0 s"),
         (&[slow; 10], Outside, "not recovered"),

@@ -23,22 +23,18 @@ pub(super) fn compared_cells(analysis: &Analysis, experiment: &Experiment) -> Ve
     let by_trials = BTreeSet::from_iter(by_trials.map(|cell| &cell.id));
     let figures = experiment.spec.figures.iter();
     let mut sets = Vec::<ComparedCells>::new();
-    let comparisons =
-        Vec::from_iter(figures.flat_map(|figure| figure.comparisons(&analysis.cells)));
-    let count = comparisons.len();
-    for comparison in comparisons {
-        let verdict = comparison.verdict_among(count);
+    for comparison in figures.flat_map(|figure| figure.comparisons(&analysis.cells)) {
         let cells = comparison
             .cells
             .into_iter()
             .filter(|id| by_trials.contains(id));
         let own = BTreeSet::from_iter(cells);
-        if own.is_empty() || verdict == ClaimVerdict::Impossible {
+        if own.is_empty() || comparison.verdict == ClaimVerdict::Impossible {
             continue;
         }
         let mut joined = ComparedCells {
             cells: own.clone(),
-            is_decided: verdict != ClaimVerdict::Undecided,
+            is_decided: comparison.verdict != ClaimVerdict::Undecided,
         };
         for other in sets.extract_if(.., |other| !other.cells.is_disjoint(&own)) {
             joined.cells.extend(other.cells);
