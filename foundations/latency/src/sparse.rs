@@ -42,6 +42,17 @@ impl SparseLatency {
         *self = SparseLatency::from_counts(self.counts().chain(other.counts()).collect());
     }
 
+    /// Returns the distribution in which every request takes `factor` times as long. Its latencies are not rounded again.
+    #[must_use]
+    pub fn scaled(&self, factor: f64) -> SparseLatency {
+        let scale =
+            |&(micros, up_to): &(u32, u32)| ((f64::from(micros) * factor).round() as u32, up_to);
+        SparseLatency {
+            cumulative: self.cumulative.iter().map(scale).collect(),
+            total_micros: self.total_micros * factor,
+        }
+    }
+
     /// Adds these requests to a full distribution.
     pub fn add_to(&self, latency: &mut Latency) {
         for (micros, count) in self.counts() {

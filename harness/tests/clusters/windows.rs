@@ -46,6 +46,12 @@ expect:
     let trial = &lab.results().trials().unwrap()[0];
     let windows = trial.windows().unwrap().unwrap();
     assert_eq!(windows.len(), 6);
+    let slices = trial.window_requests().unwrap();
+    let speeds = Vec::from_iter(slices.iter().map(|slice| slice.cpu_speed));
+    assert!(
+        2 * speeds.iter().flatten().count() > speeds.len(),
+        "{speeds:?}"
+    );
     for (pair, two) in (1..).zip(windows.chunks(2)) {
         assert!(
             two.iter().all(|window| window.pair == Some(pair)) && two[0].faulty != two[1].faulty,

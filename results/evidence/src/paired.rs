@@ -3,6 +3,7 @@
 //! - `log` has the windows of a trial and their requests, and `rebuild` makes it for trials that did not store it;
 //! - `sample` and `pool` compute a metric from pooled requests, and `ratios` compares the two sides of the pairs;
 //! - `parts` selects the requests of the baseline, the short windows, the holds and the rests;
+//! - `speed` takes the changing speed of the machine out of those parts;
 //! - `agreement` compares the short windows with the baseline, the holds and the rests;
 //! - `reading` joins all of that into the ratio by which bounds are judged, and `level` gives the absolute value.
 
@@ -17,6 +18,7 @@ mod ratios;
 mod reading;
 mod rebuild;
 mod sample;
+mod speed;
 mod trials;
 
 use std::collections::BTreeMap;

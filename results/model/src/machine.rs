@@ -71,6 +71,44 @@ impl Machine {
     }
 }
 
+/// An imperfect measurement of a machine's speed.
+#[derive(Debug, Clone)]
+pub struct Probe {
+    /// Changes that the probe sees in each half second, but that do not affect the store.
+    pub unrelated: Vec<f64>,
+    /// The factors by which the fault itself changes a reading, and by which the harmed store does.
+    pub bias: [f64; 2],
+}
+
+impl Probe {
+    /// The standard deviation of the reading for one tick, as measured on a shared virtual machine.
+    const NOISE: f64 = 0.06;
+
+    /// Draws a probe. A fault moves it by up to a tenth, as a busy hyperthread would, and a harm by up to half as much.
+    pub fn draw(random: &mut StdRng) -> Probe {
+        Probe {
+            unrelated: drifting(random.random_range(0.0..0.05), random),
+            bias: [0.1, 0.05].map(|most: f64| random.random_range(-most..most).exp()),
+        }
+    }
+
+    /// `state` says whether the fault is active, and whether the store is harmed.
+    pub(crate) fn read(
+        &self,
+        speed: f64,
+        step: usize,
+        state: [bool; 2],
+        random: &mut StdRng,
+    ) -> f64 {
+        let biases = self.bias.iter().zip(state);
+        let bias: f64 = biases
+            .filter_map(|(bias, applies)| applies.then_some(bias))
+            .product();
+        let noise = (Probe::NOISE * random.sample::<f64, _>(StandardNormal)).exp();
+        speed * self.unrelated[step % self.unrelated.len()] * bias * noise
+    }
+}
+
 /// Half of the variance is new in every step, and half fades within a few seconds.
 fn drifting(deviation: f64, random: &mut StdRng) -> Vec<f64> {
     let mut normal = || random.sample::<f64, _>(StandardNormal);

@@ -11,7 +11,7 @@ use vocab::ids::Phase;
 use vocab::numbers::MedianRange;
 use vocab::units::Span;
 
-use crate::machine::Machine;
+use crate::machine::{Machine, Probe};
 use crate::recording::{Recording, plain_value};
 use crate::store::{Running, Start, Store};
 
@@ -21,6 +21,8 @@ pub struct Simulation {
     pub store: Store,
     /// The speed of the machine in each half second. The sequence repeats.
     pub speeds: Vec<f64>,
+    /// What measures that speed, if anything does.
+    pub probe: Option<Probe>,
     /// The source of all chance.
     pub random: StdRng,
     /// The time since the first trial began.
@@ -43,6 +45,7 @@ impl Simulation {
         Simulation {
             store,
             speeds: machine.speeds(&mut random),
+            probe: None,
             random,
             now: Duration::ZERO,
         }
@@ -55,7 +58,16 @@ impl Simulation {
             (first..first + length.max(1)).map(|step| self.speeds[step % self.speeds.len()]);
         let speed = factor * steps.sum::<f64>() / length.max(1) as f64;
         self.now += self.store.tick;
-        running.tick(&self.store, faulty, speed, &mut self.random)
+        let mut ended = running.tick(&self.store, faulty, speed, &mut self.random);
+        let state = [faulty, running.is_harmed()];
+        let cpu_speed = self
+            .probe
+            .as_ref()
+            .map(|probe| probe.read(speed, first, state, &mut self.random));
+        for slice in &mut ended {
+            slice.cpu_speed = cpu_speed;
+        }
+        ended
     }
 
     /// Runs a whole trial. For each phase, `conditions` says whether the store is under its fault, and gives a factor for its speed.

@@ -43,12 +43,16 @@ pub struct Store {
     pub lingering: u32,
     /// The number of ticks after which the fault does no more harm.
     pub adapts_after: Option<u32>,
+    /// If this is set, the store is harmed only for that many ticks after its very first fault, whether or not that fault lasts.
+    pub only_once: Option<u32>,
     /// The ticks since the start of the fault in which no request is served.
     pub outage: Range<u32>,
     /// The length of its stalls, and the mean time under the fault between them.
     pub stalls: Option<(u32, u32)>,
     /// Whether stalls occur at regular intervals, so that a short simulation shows their true cost.
     pub is_regular: bool,
+    /// Whether the harmed store waits for something else than the CPU, so that the speed of the machine does not matter to it.
+    pub waits_when_harmed: bool,
     /// How long it takes to inject the fault.
     pub injection: u32,
 }
@@ -85,6 +89,7 @@ impl Store {
 pub(crate) struct Running {
     pub(crate) age: Duration,
     faulty_for: u32,
+    since_first_fault: u32,
     harm_left: u32,
     since_stall: Option<u32>,
     stall_left: u32,
@@ -93,6 +98,10 @@ pub(crate) struct Running {
 }
 
 impl Running {
+    pub(crate) fn is_harmed(&self) -> bool {
+        self.harm_left > 0
+    }
+
     /// The requests of each kind that end in the next tick.
     pub(crate) fn tick(
         &mut self,
@@ -111,7 +120,14 @@ impl Running {
         } else {
             self.harm_left.saturating_sub(1)
         };
+        self.since_first_fault += u32::from(faulty || self.since_first_fault > 0);
+        if let Some(ticks) = store.only_once {
+            self.harm_left = u32::from((1..=ticks).contains(&self.since_first_fault));
+        }
         self.was_harmed.push(self.harm_left > 0);
+        if store.waits_when_harmed && self.is_harmed() {
+            speed = 1.0;
+        }
         let mut is_blocked =
             (faulty && self.stalls(store, random)) || store.outage.contains(&self.faulty_for);
         match &store.start {
@@ -198,6 +214,7 @@ impl Running {
                 latencies,
                 mean: None,
                 timed_out: 0.0,
+                cpu_speed: None,
             }
         };
         store.mix.iter().map(requests).collect()

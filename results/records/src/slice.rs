@@ -26,6 +26,8 @@ pub struct RequestSlice {
     pub mean: Option<f64>,
     /// The total time spent in requests that timed out, in milliseconds.
     pub timed_out: f64,
+    /// How much fixed work the servers' machine did in a second of CPU time, if that was measured.
+    pub cpu_speed: Option<f64>,
 }
 
 impl RequestSlice {
@@ -41,6 +43,7 @@ impl RequestSlice {
             latencies: latency.into(),
             mean: interval.figures.mean,
             timed_out: 0.0,
+            cpu_speed: None,
         }
     }
 
@@ -56,6 +59,12 @@ impl RequestSlice {
 
     /// Merges the following slice into this one.
     pub fn extend(&mut self, next: &RequestSlice) {
+        let share =
+            next.length.as_secs_f64() / (self.length.as_secs_f64() + next.length.as_secs_f64());
+        self.cpu_speed = match (self.cpu_speed, next.cpu_speed) {
+            (Some(own), Some(next)) => Some(own + share * (next - own)),
+            (own, next) => own.or(next),
+        };
         self.length = (self.length.duration() + next.length.duration()).into();
         self.ok += next.ok;
         self.timed_out += next.timed_out;

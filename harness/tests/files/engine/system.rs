@@ -164,6 +164,7 @@ impl Model {
         };
         let speed = self.draw_jitter(random);
         let mut simulation = Simulation {
+            probe: None,
             store,
             speeds,
             random: StdRng::from_rng(random),

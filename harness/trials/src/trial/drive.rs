@@ -30,7 +30,7 @@ use super::objection::Objection;
 use super::own_metrics::MetricPolls;
 use super::recorder::{TrialRecorder, event};
 use super::roles::Roles;
-use super::windows::Cue;
+use super::windows::{self, Cue};
 use super::workers::LoadWorkers;
 use phase_plan::PhasePlan;
 use running_faults::{FaultSchedule, RunningFaults};
@@ -81,6 +81,7 @@ pub(super) async fn drive(
             clients: trial.cell.workload.clients,
             service: &mut symptoms.service,
             meter: &schedule.meter,
+            speed_probe: windows::speed_probe(trial.cell, zero),
             joiners: Default::default(),
             exits: &mut symptoms.exits,
             objections: Vec::new(),

@@ -1,13 +1,15 @@
 //! A paired fault phase: switches the faults on and off, window by window, until enough is measured.
 //!
 //! [`results::windows`] chooses the windows and measures them. `rows` joins the short intervals that the load reports for the
-//! files and the terminal.
+//! files and the terminal, and `speed_probe` measures the speed of the machine during each of them.
 
 mod rows;
+mod speed_probe;
 
 use std::cell::RefCell;
 use std::time::Duration;
 
+use clusters::spec::ClusterSpec;
 use experiment::{Cell, Paired};
 use futures_util::future::try_join_all;
 pub(super) use results::windows::WindowMeter;
@@ -22,6 +24,7 @@ use super::error::TrialError;
 use super::fault::{PROBE_AFTER, SwitchedFault};
 use crate::plan::ShuffleRng;
 pub(super) use rows::RowJoiner;
+pub(super) use speed_probe::SpeedProbe;
 
 /// A phase with no more than this left runs to its planned end, because the load could hardly end it sooner.
 const MIN_TIME_SAVED: Duration = Duration::from_secs(2);
@@ -45,6 +48,12 @@ pub(super) fn meter(cell: &Cell) -> WindowMeter {
         .duration()
         .min(patience.unwrap_or(Duration::MAX));
     WindowMeter::new(cell.measure.is_some(), cell.workload.is_open(), timeout)
+}
+
+/// Starts a probe if the cell has windows and its servers run on this machine. Without one, the holds are judged as they were measured.
+pub(super) fn speed_probe(cell: &Cell, zero: Instant) -> Option<SpeedProbe> {
+    let is_useful = cell.phases.paired.is_some() && matches!(cell.cluster, ClusterSpec::Local(_));
+    is_useful.then(|| SpeedProbe::start(zero).ok())?
 }
 
 /// A message from the [`Conductor`] to the trial's main loop.

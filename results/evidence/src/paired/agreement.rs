@@ -1,17 +1,18 @@
 //! The rule that all the evidence of a trial must agree.
 //!
 //! Short windows are precise, but they describe a lasting fault only if its effect begins and ends with it. Then a metric has
-//! just two levels, with the faults and without, and four comparisons must show no difference beyond the machine's noise:
+//! just two levels, with the faults and without, and five comparisons must show no difference beyond the machine's noise:
 //!
 //! | if this is worse | than this | then |
 //! |---|---|---|
 //! | the holds | the short windows with the faults | the harm builds up |
 //! | the first hold | the later ones | the harm happens only once |
+//! | the first short windows | the baseline and the holds | the harm was over before the first hold |
 //! | the short windows without the faults | the baseline and the rests | the harm lingers |
 //! | the rests | the baseline | the system does not recover |
 //!
 //! The effect of a lasting fault is the worst level with the faults over the best level without them, where levels that agree
-//! are pooled.
+//! are pooled. The parts are far apart in time, so they are first [corrected for the speed of the machine](super::speed).
 
 use records::{Ops, WindowSeries};
 use vocab::numbers::MedianRange;
@@ -21,7 +22,7 @@ use super::parts::Part::{self, Baseline, Faulty, FirstHold, Free, LateFree, Late
 use super::parts::{HOLDS, Sides};
 use super::pool::{Margin, Pool};
 use super::sample::Sample;
-use super::{HELD_PAIRS, WindowLog};
+use super::{HELD_PAIRS, WindowLog, speed};
 use crate::metric::Metric;
 use crate::ratio::{Looks, Ratio};
 use crate::scale::NEGLIGIBLE_FACTOR;
@@ -66,6 +67,12 @@ struct Level {
 }
 
 impl Level {
+    /// Allows for a further error that is independent of the noise.
+    fn widened(self, error: Margin) -> Level {
+        let margin = (self.margin.0.hypot(error.0), self.margin.1.hypot(error.1));
+        Level { margin, ..self }
+    }
+
     /// Returns the ratio to `reference` and its range. The ratio of two outages is 1.
     fn over(self, reference: Level) -> (f64, (f64, f64)) {
         let ratio = if self.value == reference.value {
@@ -178,9 +185,11 @@ impl LastingEffect {
         (!metric.is_tail()).then(|| Outlasting::Fades(Gap::new(metric, ratio.recip(), 1.0)))
     }
 
-    pub(super) fn of(log: &WindowLog, metric: &Metric, ops: Ops) -> Option<LastingEffect> {
+    pub(super) fn of(measured: &WindowLog, metric: &Metric, ops: Ops) -> Option<LastingEffect> {
+        let (shifts, even) = (measured.shifts(metric), measured.at_even_speed(metric, ops));
+        let log = even.as_ref().map_or(measured, |even| &even.log);
         let is_used =
-            |part: &Part| !(log.shifts(metric) && [Free, LateFree, Faulty].contains(part));
+            |part: &Part| !(shifts && [Free, LateFree, Faulty, Part::Early].contains(part));
         let seconds = [&[Baseline][..], &[Free], &[Faulty], HOLDS, &[Rests]].map(|parts| {
             let stretches = parts
                 .iter()
@@ -197,12 +206,19 @@ impl LastingEffect {
         let level = |parts: &'static [Part]| {
             let samples = parts.iter().all(is_used).then(|| log.samples(parts, ops))?;
             let pool = Pool::new(&samples, metric)?;
-            Some(Level {
+            let level = Level {
                 parts,
                 value: pool.value,
                 margin: noise(&groups, pool.seconds),
-            })
+            };
+            let uncorrected = even
+                .as_ref()
+                .and_then(|_| measured.pooled(parts, metric, ops));
+            Some(level.widened(speed::doubt(pool.value / uncorrected.unwrap_or(pool.value))))
         };
+        let imbalance = even
+            .as_ref()
+            .map_or(0.0, |even| NOISE_DEVIATIONS * even.imbalance);
         let gap =
             |level: Option<Level>, reference: Option<Level>| level?.worse_than(reference?, metric);
         let is_worse = |value: f64, reference: f64| metric.worse(value, reference) != reference;
@@ -214,6 +230,11 @@ impl LastingEffect {
         let builds_up = gap(all_holds, briefly);
         let only_once = gap(first_hold, level(&[LaterHolds]));
         let lingers = gap(free, rested);
+        // A hold may just have met none of the rare events that make up the tail.
+        let early = level(&[Part::Early]).filter(|early| {
+            !metric.is_tail() && gap(Some(*early), untouched).is_some_and(|gap| gap.exceeds_noise())
+        });
+        let was_over = gap(early, all_holds).filter(Gap::exceeds_noise);
         // A disturbance of the machine can spoil one rest, but hardly all of them and the short windows as well.
         let each_rest = log.samples(&[Rests], ops);
         let all_rests_are_worse = each_rest.iter().all(|rest| {
@@ -224,7 +245,11 @@ impl LastingEffect {
         let is_repeated = each_rest.len() > 1 || gap(free, untouched).is_some();
         let stays = gap(rests, untouched).filter(|_| is_repeated && all_rests_are_worse);
 
-        let with_faults = only_once.and(first_hold).or(all_holds).or(briefly)?;
+        let with_faults = only_once
+            .and(first_hold)
+            .or(all_holds)
+            .or(briefly)?
+            .widened((imbalance, imbalance));
         // A system that was still warming up has its best level at the end.
         let latest = rests.or_else(|| level(&[LateFree]));
         let was_cold = gap(untouched, latest);
@@ -245,13 +270,13 @@ impl LastingEffect {
             metric.harm(metric.worse(low, high) / estimate).max(1.0)
         };
 
-        let [early, late] = [
+        let [first_third, last_third] = [
             level(&[Part::BaselineThird { last: false }]),
             level(&[Part::BaselineThird { last: true }]),
         ];
-        let rise = gap(early, late)
+        let rise = gap(first_third, last_third)
             .filter(Gap::exceeds_noise)
-            .and(early.zip(late));
+            .and(first_third.zip(last_third));
         let rise = rise.map_or(1.0, |(early, late)| metric.harm(early.value / late.value));
         // Dips that the holds have too come from the machine, and flatter nothing.
         let dip = dip(&seconds[0], metric)
@@ -269,6 +294,11 @@ impl LastingEffect {
             .map_or(1.0, |held| {
                 held.margin(NOISE_DEVIATIONS / held.count().sqrt()).1.exp()
             });
+        // Only fresh servers can tell such a harm from a slow spell of the machine, so it withholds a pass but breaks no bound.
+        let of_start = was_over.and(early).map_or(1.0, |early| {
+            let (_, (low, high)) = early.over(without);
+            metric.harm(metric.worse(low, high) / estimate)
+        });
 
         let [stays, only_once, builds_up, lingers] =
             [stays, only_once, builds_up, lingers].map(|gap| gap.filter(Gap::exceeds_noise));
@@ -280,13 +310,19 @@ impl LastingEffect {
         });
         let replicated = repeated.and_then(|(holds, reference)| {
             let looks = Looks::of_series(WindowSeries::Held, log.sequential);
-            let ratio = replicated(&log.samples(HOLDS, ops), [holds, reference], metric, looks)?;
+            let ratio = replicated(
+                &log.samples(HOLDS, ops),
+                [holds, reference.widened((imbalance, imbalance))],
+                metric,
+                looks,
+            )?;
             Some((ratio, [HOLDS, reference.parts]))
         });
         let [stays, only_once] = [stays, only_once].map(|gap| Some(gap?.as_part_of(estimate)));
         let disagreements = [
             stays.map(Outlasting::NoRecovery),
             only_once.map(Outlasting::FirstHoldOnly),
+            was_over.map(Outlasting::Fades),
             builds_up.map(Outlasting::BuildsUp),
             lingers.map(Outlasting::Lingers),
         ];
@@ -294,7 +330,7 @@ impl LastingEffect {
             estimate,
             range,
             sides: [with_faults.parts, without.parts],
-            hidden_by_holds: hidden(rested).max(of_stalls).max(of_baseline),
+            hidden_by_holds: hidden(rested).max(of_stalls).max(of_baseline).max(of_start),
             hidden_by_baseline: hidden(untouched.map(|level| Level {
                 value: level.value / metric.harm(flattery),
                 ..level

@@ -35,7 +35,9 @@ impl WindowLog {
         let (held, doubt) = (level(HOLDS), reading.choice.outlasted);
         let holds_suffice = self.pairs(WindowSeries::Held).len() >= HELD_PAIRS;
         let mut found = level(reading.sides[0]).or(held)?;
-        found.estimate = self.value(&reading, 0).unwrap_or(found.estimate);
+        found.estimate = self
+            .pooled(reading.sides[0], metric, ops)
+            .unwrap_or(found.estimate);
         if holds_suffice {
             found.interval = held?.interval;
             reading.choice.series = WindowSeries::Held;
@@ -130,7 +132,7 @@ impl WindowLog {
             .and_then(|share| Pool::ceiling(&seconds, share, deviations))
             .map_or(high, |ceiling| high.min(ceiling));
         // Only a window as a whole shows the requests that an outage at its end left unanswered.
-        let value = Pool::new(&self.samples(parts, ops), metric)?.value;
+        let value = self.pooled(parts, metric, ops)?;
         let range = (
             low.min(value) * (1.0 - ROUNDING),
             high.max(value) * (1.0 + ROUNDING),

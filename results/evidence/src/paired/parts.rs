@@ -1,5 +1,6 @@
 //! The parts of a trial with windows. A reading names those that it compares, so that tables and figures can show the same.
 
+use std::borrow::Cow;
 use std::ops::Range;
 
 use records::{Latency, Ops, RequestSlice, WindowSeries};
@@ -11,6 +12,9 @@ use super::reading::Reading;
 use super::sample::{Sample, by_start};
 use crate::metric::Metric;
 use crate::steadiness::are_healthy;
+
+/// This many pairs count as the start of a fault. Later ones would dilute a harm that fresh servers suffer only once.
+const EARLY_PAIRS: usize = 10;
 
 /// A part of a trial with windows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,6 +29,8 @@ pub(super) enum Part {
     Paired {
         faulty: bool,
     },
+    /// The first short windows of both kinds, from the first fault on.
+    Early,
     /// The short windows with the faults.
     Faulty,
     /// The short windows without the faults, after the first with them.
@@ -90,6 +96,13 @@ impl WindowLog {
                     .map(|pair| self.between(pair.spans[usize::from(!faulty)]))
                     .collect()
             }
+            Part::Early => [true, false]
+                .into_iter()
+                .flat_map(|faulty| {
+                    self.after_first_fault(WindowSeries::Given, faulty)
+                        .take(EARLY_PAIRS)
+                })
+                .collect(),
             Part::Faulty => short(true).collect(),
             Part::Free => short(false).collect(),
             Part::LateFree => short(false).skip(2 * short(false).count() / 3).collect(),
@@ -106,13 +119,22 @@ impl WindowLog {
 
     /// Returns the value on one side of a reading's ratio.
     pub(crate) fn value(&self, reading: &Reading, side: usize) -> Option<f64> {
-        Some(
-            Pool::new(
-                &self.samples(reading.sides[side], reading.ops),
-                &reading.metric,
-            )?
-            .value,
-        )
+        self.compared_by(reading)
+            .pooled(reading.sides[side], &reading.metric, reading.ops)
+    }
+
+    /// Returns a metric of all requests in these parts.
+    pub(super) fn pooled(&self, parts: &[Part], metric: &Metric, ops: Ops) -> Option<f64> {
+        Some(Pool::new(&self.samples(parts, ops), metric)?.value)
+    }
+
+    /// Returns the requests as a reading compares them. Pairs need no correction for the speed of the machine.
+    fn compared_by(&self, reading: &Reading) -> Cow<'_, WindowLog> {
+        let corrected =
+            (reading.sides != PAIRS).then(|| self.at_even_speed(&reading.metric, reading.ops));
+        corrected
+            .flatten()
+            .map_or(Cow::Borrowed(self), |even| Cow::Owned(even.log))
     }
 
     /// Returns the requests behind the percentiles. Where only one of them has a lasting effect, that one selects them.
@@ -123,7 +145,8 @@ impl WindowLog {
             .into_iter()
             .flatten()
             .max_by_key(|reading| reading.sides != PAIRS)?;
-        let samples = self.samples(reading.sides[side], ops);
+        let compared = self.compared_by(reading);
+        let samples = compared.samples(reading.sides[side], ops);
         let mut served = Latency::new();
         for part in samples.iter().flat_map(|sample| &sample.latencies) {
             part.add_to(&mut served);

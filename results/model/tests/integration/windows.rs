@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
-use depbench_model::{Harm, Machine, Recording, Simulation, Store, fixture, replayed_seed, seeds};
+use depbench_model::{
+    Harm, Machine, Probe, Recording, Simulation, Store, fixture, replayed_seed, seeds,
+};
 use evidence::{CellEvidence, Looks, Metric, Ratio, TrialAnalysis};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -117,15 +119,46 @@ struct Outcome {
     seconds: u32,
 }
 
-fn simulate(seed: u64, is_absolute: bool) -> Outcome {
+fn conditions(seed: u64) -> (Harm, Machine) {
     let harm = Harm::ALL[seed as usize % Harm::ALL.len()];
-    let machine = Machine::ALL[seed as usize / Harm::ALL.len() % Machine::ALL.len()];
+    (
+        harm,
+        Machine::ALL[seed as usize / Harm::ALL.len() % Machine::ALL.len()],
+    )
+}
+
+fn simulate(seed: u64, is_absolute: bool) -> Outcome {
+    let (harm, machine) = conditions(seed);
     simulate_on(machine, harm, seed, is_absolute)
 }
 
 fn simulate_on(machine: Machine, harm: Harm, seed: u64, is_absolute: bool) -> Outcome {
+    let (simulation, metric) = simulation(seed, harm, machine);
+    outcome_of(simulation, &metric, (machine, harm, seed), is_absolute)
+}
+
+/// Simulates a machine whose speed is probed. In half of the stores, that speed stops mattering once they are harmed.
+fn simulate_probed(seed: u64) -> Outcome {
+    let (harm, machine) = conditions(seed);
     let (mut simulation, metric) = simulation(seed, harm, machine);
-    let truth = simulation.truth_of(&metric, is_absolute);
+    // The truth of such a store is that of a machine with the speed 1.
+    let mean = simulation.speeds.iter().sum::<f64>() / simulation.speeds.len() as f64;
+    simulation
+        .speeds
+        .iter_mut()
+        .for_each(|speed| *speed /= mean);
+    simulation.store.waits_when_harmed = simulation.random.random();
+    simulation.probe = Some(Probe::draw(&mut simulation.random));
+    outcome_of(simulation, &metric, (machine, harm, seed), false)
+}
+
+fn outcome_of(
+    mut simulation: Simulation,
+    metric: &Metric,
+    (machine, harm, seed): (Machine, Harm, u64),
+    is_absolute: bool,
+) -> Outcome {
+    let truth = simulation.truth_of(metric, is_absolute);
     let [least, most] = [0, 1].map(|end| {
         let harms = truth.iter().map(|(_, ratios)| {
             if metric.more_is_better() {
@@ -137,7 +170,7 @@ fn simulate_on(machine: Machine, harm: Harm, seed: u64, is_absolute: bool) -> Ou
         harms.fold(0.0, f64::max)
     });
     // The bound lies a tenth to a factor of two from the truth, and always allows some harm.
-    let room = if is_absolute || metric == Metric::Errors {
+    let room = if is_absolute || *metric == Metric::Errors {
         2.0
     } else {
         (least / 1.05).min(2.0)
@@ -149,12 +182,12 @@ fn simulate_on(machine: Machine, harm: Harm, seed: u64, is_absolute: bool) -> Ou
         1.0 / (1.1 * (2.0 / 1.1_f64).powf(simulation.random.random()))
     };
     let allowed = if is_broken { least } else { most } / excess;
-    let mut expected = allowing(&metric, allowed);
+    let mut expected = allowing(metric, allowed);
     match metric {
         Metric::Throughput if is_absolute => {
             expected.at_least = Some(Limit::Rate(Rate::whole(1.0 / allowed)));
         }
-        _ if is_absolute && metric != Metric::Errors => {
+        _ if is_absolute && *metric != Metric::Errors => {
             expected.at_most = Some(Limit::Time(Duration::from_secs_f64(allowed / 1e3).into()));
         }
         _ => {}
@@ -288,6 +321,85 @@ fn verdicts_match_the_truth() {
             "{harm:?}: {rates}"
         );
     }
+}
+
+#[test]
+fn a_probe_of_the_speed_decides_more_and_hides_no_harm() {
+    if let Some(seed) = replayed_seed() {
+        return println!("{:?}", simulate_probed(seed));
+    }
+    let outcomes = Vec::from_iter(seeds(1120).map(simulate_probed));
+    for harm in Harm::ALL {
+        let rates = Rates::of(outcomes.iter().filter(|outcome| outcome.harm == harm));
+        println!("{:<17} {rates}", format!("{harm:?}"));
+    }
+    // Without a probe, the two noisy machines decide about 84 and 66 %.
+    for (machine, decided) in Machine::ALL.into_iter().zip([90.0, 90.0, 87.0, 72.0]) {
+        let rates = Rates::of(outcomes.iter().filter(|outcome| outcome.machine == machine));
+        println!("{:<17} {rates}", format!("{machine:?}"));
+        assert!(
+            rates.wrong_failures <= 2.0 && rates.coverage >= 94.0 && rates.decided >= decided,
+            "{machine:?}: {rates}"
+        );
+    }
+    let all = Rates::of(outcomes.iter());
+    assert!(all.wrong_passes <= 1.0, "{all}");
+}
+
+/// Counts in how many of twenty runs the store passes a bound that it misses by a tenth. `change` sets up the machine.
+fn passes_with_a_probe(store: &Store, change: impl Fn(&mut Simulation)) -> usize {
+    let passes = |seed: &u64| {
+        let mut simulation =
+            Simulation::new(store.clone(), Machine::Shared, StdRng::seed_from_u64(*seed));
+        let truth = simulation.truth(&Metric::Throughput)[0].1[0];
+        simulation.probe = Some(Probe {
+            unrelated: vec![1.0],
+            bias: [1.0; 2],
+        });
+        change(&mut simulation);
+        let expected = allowing(&Metric::Throughput, 1.0 / truth / 1.1);
+        measure(&mut simulation, &expected).verdict == BoundVerdict::Inside
+    };
+    (0..20).filter(passes).count()
+}
+
+#[test]
+fn a_fault_that_slows_the_probe_does_not_excuse_late_harm() {
+    let store = Store {
+        onset: 15,
+        slowdown: 1.3,
+        ..Store::sound(2000.0)
+    };
+    let slow_probe = |simulation: &mut Simulation| simulation.probe.as_mut().unwrap().bias[0] = 0.8;
+    assert_eq!(passes_with_a_probe(&store, slow_probe), 0);
+}
+
+#[test]
+fn a_slow_spell_does_not_excuse_harm_that_ignores_the_speed() {
+    let store = Store {
+        onset: 15,
+        slowdown: 1.3,
+        waits_when_harmed: true,
+        ..Store::sound(2000.0)
+    };
+    // The first hold lasts from about 20 to 40 s.
+    let slow_spell = |simulation: &mut Simulation| simulation.speeds[40..82].fill(0.8);
+    assert_eq!(passes_with_a_probe(&store, slow_spell), 0);
+}
+
+/// The windows of both kinds suffer alike, and the store is immune by the time of the first hold.
+#[test]
+fn harm_that_fresh_servers_suffer_only_once_is_found() {
+    let store = Store {
+        only_once: Some(120),
+        slowdown: 1.8,
+        ..Store::sound(2000.0)
+    };
+    assert_eq!(passes_with_a_probe(&store, |_| ()), 0);
+    assert_eq!(
+        passes_with_a_probe(&store, |simulation| simulation.probe = None),
+        0
+    );
 }
 
 #[test]

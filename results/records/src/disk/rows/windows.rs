@@ -53,6 +53,7 @@ pub(in crate::disk) fn slice_columns() -> Columns<RequestSlice> {
         .with("mean_ms", |slice| or_empty(slice.mean))
         .with("timed_out_ms", |slice| slice.timed_out.to_string())
         .with("latencies_us", |slice| slice.latencies.to_string())
+        .with("cpu_speed", |slice| or_empty(slice.cpu_speed))
 }
 
 pub(in crate::disk) fn read_slice(fields: &RowFields<'_>) -> Result<RequestSlice, String> {
@@ -70,7 +71,21 @@ pub(in crate::disk) fn read_slice(fields: &RowFields<'_>) -> Result<RequestSlice
             .map_err(|_| "column `latencies_us` is not a list such as `250x3 1200x1`")?,
         mean: latency(fields, "mean_ms")?,
         timed_out: latency(fields, "timed_out_ms")?.unwrap_or(0.0),
+        cpu_speed: cpu_speed(fields)?,
     })
+}
+
+/// Earlier releases have no such column.
+fn cpu_speed(fields: &RowFields<'_>) -> Result<Option<f64>, String> {
+    if !fields.has("cpu_speed") {
+        return Ok(None);
+    }
+    match fields.optional::<f64>("cpu_speed")? {
+        Some(speed) if !speed.is_normal() || speed < 0.0 => {
+            Err(format!("`{speed}` in column `cpu_speed` is not a speed"))
+        }
+        speed => Ok(speed),
+    }
 }
 
 fn length(fields: &RowFields<'_>, column: &str) -> Result<Span, String> {
