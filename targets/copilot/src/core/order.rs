@@ -11,8 +11,11 @@ use super::types::{Index, PerPilot, PilotRole, View};
 use crate::batch::Batch;
 
 impl Acceptor {
-    /// The next entry to execute, if there is one now. `is_executed` says whether all commands of a batch are.
-    pub fn next_ready(&self, is_executed: impl Fn(&Batch) -> bool) -> Option<(PilotRole, Index)> {
+    /// The next entry to execute, if there is one now. `is_executed` says whether all commands of an entry's batch are.
+    pub fn next_ready(
+        &self,
+        is_executed: impl Fn(PilotRole, Index, &Batch) -> bool,
+    ) -> Option<(PilotRole, Index)> {
         PilotRole::BOTH
             .into_iter()
             .map(|role| (role, self.logs[role].executed.next()))
@@ -23,7 +26,7 @@ impl Acceptor {
         &self,
         role: PilotRole,
         index: Index,
-        is_executed: impl Fn(&Batch) -> bool,
+        is_executed: impl Fn(PilotRole, Index, &Batch) -> bool,
     ) -> bool {
         let Some(commit) = self.decision(role, index) else {
             return false;
@@ -46,7 +49,7 @@ impl Acceptor {
         &self,
         role: PilotRole,
         commit: &Commit,
-        is_executed: impl Fn(&Batch) -> bool,
+        is_executed: impl Fn(PilotRole, Index, &Batch) -> bool,
     ) -> bool {
         let Some((view, seen)) = self.majority_seen[role.other()] else {
             return false;
@@ -57,7 +60,7 @@ impl Acceptor {
         let executed = self.logs[role.other()].executed;
         executed.until(commit.choice.dep).all(|index| {
             match self.only_batch(role.other(), index, view) {
-                Some(batch) => is_executed(batch),
+                Some(batch) => is_executed(role.other(), index, batch),
                 None => false,
             }
         })

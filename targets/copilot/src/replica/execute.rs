@@ -4,6 +4,7 @@ use std::rc::Rc;
 
 use super::Copilot;
 use super::header::LastChange;
+use super::null_entries::NullEntries;
 use super::proxy::Results;
 use super::state::CopilotState;
 
@@ -12,19 +13,17 @@ const MAX_ENTRIES_PER_STEP: usize = 64;
 
 impl Copilot {
     pub(crate) async fn execute_forever(self: Rc<Self>) {
-        let mut results = Results::default();
+        let (mut results, null_entries) = (Results::default(), NullEntries::default());
         loop {
             self.progressed
                 .wait("executable entries", |()| {
                     let state = self.state.borrow();
-                    let machine = &state.machine;
-                    let next = state
-                        .core
-                        .next_ready(|batch| machine.is_batch_executed(batch));
-                    next.is_some()
+                    null_entries
+                        .next_ready(&state.core, &state.machine)
+                        .is_some()
                 })
                 .await;
-            self.execute_some(&mut self.state.borrow_mut(), &mut results);
+            self.execute_some(&mut self.state.borrow_mut(), &null_entries, &mut results);
             let executed_below = self.state.borrow().proxy.low;
             self.decisions_safe().await;
             self.state.borrow_mut().proxy.acked = executed_below;
@@ -34,7 +33,12 @@ impl Copilot {
         }
     }
 
-    fn execute_some(&self, state: &mut CopilotState, results: &mut Results) {
+    fn execute_some(
+        &self,
+        state: &mut CopilotState,
+        null_entries: &NullEntries,
+        results: &mut Results,
+    ) {
         let CopilotState {
             core,
             machine,
@@ -45,7 +49,7 @@ impl Copilot {
         } = state;
         let mut has_loss = false;
         for _ in 0..MAX_ENTRIES_PER_STEP {
-            let next = core.next_ready(|batch| machine.is_batch_executed(batch));
+            let next = null_entries.next_ready(core, machine);
             let Some((role, index)) = next else { break };
             let value = core
                 .decision(role, index)

@@ -12,6 +12,7 @@ mod heartbeat;
 mod late;
 mod learn;
 mod memory;
+mod null_entries;
 mod older_peers;
 mod peers;
 mod pilot;

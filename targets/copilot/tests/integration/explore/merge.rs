@@ -184,7 +184,7 @@ impl Life {
         loop {
             let is_executed =
                 |batch: &Batch| batch.commands().all(|command| done.contains(&command.seq));
-            let Some((role, index)) = core.next_ready(is_executed) else {
+            let Some((role, index)) = core.next_ready(|_, _, batch| is_executed(batch)) else {
                 return;
             };
             let choice = core

@@ -95,7 +95,7 @@ impl Group {
     /// Executes and truncates the entries that are ready, with or without null-dependency elimination.
     pub(crate) fn truncate(&mut self, member: usize, eliminates: bool) {
         let replica = &mut self.replicas[member];
-        while let Some((role, index)) = replica.next_ready(|_| eliminates) {
+        while let Some((role, index)) = replica.next_ready(|_, _, _| eliminates) {
             replica.executed(role, index);
             replica.truncate(role, index);
         }
