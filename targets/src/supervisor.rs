@@ -85,6 +85,12 @@ pub enum SupervisorError {
         /// The program's own explanation, taken from its standard error.
         complaint: String,
     },
+    /// The master of the reference Copilot gave up on a replica that was still starting.
+    #[error(
+        "the master waits only 2 s for the replicas to start, and one was not listening by then: give the servers more CPU time, \
+         or check that the master can reach the ports from 8070 up"
+    )]
+    LateReplica,
     /// The replicas did not register in the order of their members.
     #[error(
         "this is replica {found}, expected {expected}: the machine is too busy to start replicas in order"

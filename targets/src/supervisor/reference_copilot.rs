@@ -66,7 +66,7 @@ impl CopilotMember {
         };
         let master = async {
             match master {
-                Some(master) => master.watch(|_| Ok(())).await,
+                Some(master) => master.watch(check_master).await,
                 None => std::future::pending().await,
             }
         };
@@ -130,6 +130,15 @@ impl CopilotMember {
     }
 }
 
+/// Recognises the line with which the master gives up, because that line does not say why.
+fn check_master(line: &str) -> Result<(), SupervisorError> {
+    if line.contains("Error connecting to replica") {
+        Err(SupervisorError::LateReplica)
+    } else {
+        Ok(())
+    }
+}
+
 #[cfg(test)]
 fn example(protocol: Protocol, index: usize) -> CopilotMember {
     CopilotMember {
@@ -146,6 +155,13 @@ fn example(protocol: Protocol, index: usize) -> CopilotMember {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_master_that_gives_up_is_explained() {
+        assert!(check_master("2026/01/01 00:00:00 ...waiting for 3 replicas\n").is_ok());
+        let late = check_master("2026/01/01 00:00:04 Error connecting to replica 0\n");
+        assert!(matches!(late, Err(SupervisorError::LateReplica)));
+    }
 
     #[test]
     fn replicas_and_their_master_know_each_other() {
