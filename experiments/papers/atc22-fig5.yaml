@@ -8,14 +8,15 @@ cluster: {local: {servers: 5, budget: {at_most: 1cpu}, budget_period: 5ms}}
 targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
 workload: {clients: 340}
-phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}}
+# The tail latency of DepFast-Raft takes several seconds to settle, and a poor baseline would withhold a pass. # quick only
+phases: {warmup: 8s, baseline: 4s, paired: {on: 500ms, off: 500ms, hold: 8s}}
 # paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 # paper: faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3, 5]}
 trials: 1
 # paper: trials: 3
-measure: {until: claims, longest: 4m, total: 28m}
+measure: {until: claims, longest: 4m, total: 14m}
 # paper: measure: {until: claims, longest: 6h, total: 48h}
 cases:
   - labels: {slow: none}
