@@ -79,10 +79,9 @@ impl Schedule<'_> {
                 Some(Step::HeldPair(held))
             }
             Need::Nothing | Need::Trials | Need::Stop => None,
+            // A pass needs the rest, for which further short pairs might leave no time.
+            _ if last.faulty && held.off.0 <= left => Some(Step::Rest(held.off)),
             Need::ShortPairs => self.short_pairs(log, log.short_series(), left),
-            Need::Confirmation | Need::Holds if last.faulty => {
-                (held.off.0 <= left).then_some(Step::Rest(held.off))
-            }
             Need::Confirmation | Need::Holds => {
                 (held.pair() <= left).then_some(Step::HeldPair(held))
             }
