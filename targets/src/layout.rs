@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use vocab::ids::NodeName;
 
-use crate::Question;
+use crate::{Question, RoleQuestion};
 
 /// Where the members of a target run.
 #[derive(Debug, Clone)]
@@ -53,8 +53,8 @@ pub struct MemberCommand {
     pub stop: Vec<String>,
     /// Asks whether the member is ready, if [`crate::Target::status`] alone cannot tell.
     pub ready: Option<Question>,
-    /// Asks whether the member leads, if [`crate::Target::status`] cannot tell.
-    pub leader: Option<Question>,
+    /// Asks for the member's role, if [`crate::Target::status`] cannot tell.
+    pub role: Option<RoleQuestion>,
     /// Asks the leader for its term.
     pub term: Option<Question>,
     /// Asks whether the member is in one group with the others, if [`crate::membership()`] and the roles cannot tell.

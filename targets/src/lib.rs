@@ -16,6 +16,7 @@ mod page;
 mod protocols;
 mod question;
 mod reads;
+mod role_question;
 mod status;
 mod supervisor;
 mod systems;
@@ -29,6 +30,7 @@ pub use notes::{unequal_sizes, unproven_groups};
 pub use page::{Page, PageRequest};
 pub use question::Question;
 pub use reads::{ReadGuarantee, unequal_reads};
+pub use role_question::{RoleAnswers, RoleQuestion};
 pub use status::{FULL_DISK_REMEDY, Status, StatusError, Waits, waits};
 pub use supervisor::{MemberTask, SupervisorError};
 pub use systems::*;
@@ -138,8 +140,18 @@ pub trait Target: Validate {
     }
 
     /// The roles that its members can report.
-    fn roles(&self) -> &'static [Role] {
-        &[Role::Leader, Role::Follower]
+    fn roles(&self) -> Vec<Role> {
+        vec![Role::Leader, Role::Follower]
+    }
+
+    /// Whether one of its roles is that of a leader.
+    fn has_leader(&self) -> bool {
+        self.roles().into_iter().any(Role::leads)
+    }
+
+    /// Whether a fault may ask for several leaders.
+    fn may_have_shards(&self) -> bool {
+        false
     }
 
     /// How many members run on `servers` server nodes: an unreplicated system uses one.

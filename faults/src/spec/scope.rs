@@ -32,7 +32,7 @@ pub struct FaultScope {
     /// How many nodes with this role get the fault.
     #[serde(default)]
     pub count: Count,
-    /// How many followers are passed over first, in the order of their nodes.
+    /// How many members with this role are passed over first, in the order of their nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub skip: Option<u8>,
     /// What happens when the role moves to another node.
@@ -274,12 +274,10 @@ impl Validate for FaultScope {
                 "name any other link by its nodes, as in `{link: {from: s1, to: s2}}`",
             );
         }
-        if self.skip.is_some()
-            && (self.role, self.count) != (Some(Role::Follower), Count::default())
-        {
+        if self.skip.is_some() && (self.role.is_none() || self.count != Count::default()) {
             problems.add(
                 at.key("skip"),
-                "`skip` can only be used with `role: follower`, and without `count`",
+                "`skip` can only be used with `role`, and without `count`",
             );
         }
         let named = self.node.is_some() || self.link.is_some();

@@ -1,10 +1,14 @@
 //! Identifier types for nodes, faults, targets, runs and trials.
 
+mod role;
+
 use std::fmt;
 use std::str::FromStr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+pub use role::{Role, RoleName};
 
 /// Checks that `text` is safe in paths and as the name of a cgroup or a link. It must consist of 1 to `longest`
 /// characters from `a-z A-Z 0-9 . _ -`, and start with a letter or a digit. `kind` appears in the error, as in "is not
@@ -100,38 +104,6 @@ name! {
 name! {
     /// One execution of an experiment: `<experiment>-<UTC time>`; also the tag of everything it makes on a node.
     RunName up to 40
-}
-
-/// The current role of a member, as the target itself reports it.
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
-)]
-#[serde(rename_all = "lowercase")]
-pub enum Role {
-    /// Orders the writes of a leader-based system.
-    Leader,
-    /// Replicates what the leader orders.
-    Follower,
-    /// First of the two ordering replicas of Copilot.
-    Pilot,
-    /// Second of the two ordering replicas of Copilot.
-    Copilot,
-    /// Drives load.
-    Client,
-}
-
-impl Role {
-    /// Whether a fault on `wanted` hits a member with this role. A pilot counts as a leader, so that one experiment can
-    /// include both kinds of system.
-    pub fn counts_as(self, wanted: Role) -> bool {
-        self == wanted || (self, wanted) == (Role::Pilot, Role::Leader)
-    }
-}
-
-impl fmt::Display for Role {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.serialize(f)
-    }
 }
 
 /// A phase of a trial. The phases run in this order.

@@ -259,7 +259,8 @@ fn place(
         };
         let least = roles.iter().filter(is_single).count();
         let most = match role {
-            Role::Follower => members.names.len().saturating_sub(least),
+            Role::Follower | Role::Other(_) => members.names.len().saturating_sub(least),
+            Role::Leader if members.target.may_have_shards() => members.names.len(),
             Role::Leader | Role::Pilot | Role::Copilot | Role::Client => 1,
         };
         let wanted = on.skipped() + on.count.of(members.names.len());
@@ -270,11 +271,18 @@ fn place(
                 "" => problems.add_with_help(
                     at.key("role"),
                     format!("depbench cannot find out which member of {target} is a {role}"),
-                    "name a node, as in `on: {node: s1}`, or add a `leader` check to the target",
+                    "name a node, as in `on: {node: s1}`, or add a `role` question to the target",
                 ),
                 known => {
                     let problem = format!("{target} has no {role}, only {known}");
-                    problems.add(at.key("role"), problem);
+                    match nearest(role.as_str(), roles.iter().map(Role::as_str)) {
+                        Some(near) => problems.add_with_help(
+                            at.key("role"),
+                            problem,
+                            format!("did you mean `{near}`?"),
+                        ),
+                        None => problems.add(at.key("role"), problem),
+                    }
                 }
             }
         } else if wanted > most {
@@ -300,6 +308,8 @@ fn server(
     let (names, target, list) = (&members.names, members.target.name(), &members.list);
     if !names.iter().any(|name| name == node.as_str()) {
         let near = nearest(node.as_str(), names.iter().map(String::as_str));
+        let roles = members.target.roles();
+        let role = nearest(node.as_str(), roles.iter().map(Role::as_str));
         let (message, help) = match (is_client(spec, node), near) {
             (true, _) => (
                 format!(
@@ -309,13 +319,14 @@ fn server(
             ),
             (false, near) => (
                 format!("there is no server `{node}`: {target} runs on {list}"),
-                near.map_or_else(
-                    || {
-                        "name one of these nodes, or a role such as `leader` or `follower`"
-                            .to_owned()
-                    },
-                    |near| format!("did you mean `{near}`?"),
-                ),
+                match (near, role, roles.last()) {
+                    (Some(near), ..) => format!("did you mean `{near}`?"),
+                    (None, Some(role), _) => format!("did you mean the role `{role}`?"),
+                    (None, None, Some(role)) => {
+                        format!("name one of these nodes, or a role such as `{role}`")
+                    }
+                    (None, None, None) => "name one of these nodes".to_owned(),
+                },
             ),
         };
         problems.add_with_help(at.clone(), message, help);

@@ -22,15 +22,37 @@ pub(super) fn long_path(path: &str) -> String {
 
 /// Expands all short forms of a document, and returns those that are invalid. Long forms are left as they are.
 pub(super) fn expand(root: &mut YamlNode) -> Vec<Diagnostic> {
-    let mut expansion = Expansion::default();
+    let mut expansion = Expansion {
+        roles: known_roles(root),
+        problems: Vec::new(),
+    };
     check_history(root);
     expansion.sweep_lists(root);
     expansion.fields(root, &[]);
     expansion.problems
 }
 
-#[derive(Default)]
+/// The built-in roles, and those that the document's descriptions name.
+fn known_roles(root: &YamlNode) -> Vec<Role> {
+    let mut names = Vec::new();
+    let targets = root.get("targets").into_iter().flat_map(YamlNode::elements);
+    for target in targets.filter_map(|target| target.get("command")) {
+        if let Some(roles) = target.get("roles") {
+            names.extend(roles.elements());
+            names.extend(roles.entries().iter().map(|entry| &entry.node));
+        } else {
+            names.extend(target.get("role").and_then(|role| role.get("text")));
+        }
+    }
+    let named = names
+        .into_iter()
+        .filter_map(|name| name.text()?.parse().ok());
+    named.chain(Role::BUILT_IN).collect()
+}
+
 struct Expansion {
+    /// The words that mean a role as the place of a fault. Any other word means a node.
+    roles: Vec<Role>,
     problems: Vec<Diagnostic>,
 }
 
@@ -50,7 +72,10 @@ impl Expansion {
                 [only] => Ok(only.clone()),
                 _ => Err("expected a single severity here".to_owned()),
             }),
-            ["faults", _, "on"] => self.replace(node, |text| Ok(scope(text))),
+            ["faults", _, "on"] => {
+                let roles = self.roles.clone();
+                self.replace(node, |text| Ok(scope(text, &roles)));
+            }
             ["workload"] => self.rate(node),
             ["sweep" | "compare"] => self.fields(node, path),
             ["compare", "reference" | "candidate"] | ["cases", "set"] => self.fields(node, &[]),
@@ -257,9 +282,9 @@ fn complete_faults(faults: &mut YamlNode) {
     }
 }
 
-/// Reads a role, a number of followers such as `2 followers`, the name of a node, or a link such as `s1->s2`.
-fn scope(text: &str) -> Value {
-    let is_role = |word: &str| serde_json::from_value::<Role>(json!(word)).is_ok();
+/// Reads a role, a number of members such as `2 followers`, the name of a node, or a link such as `s1->s2`.
+fn scope(text: &str, roles: &[Role]) -> Value {
+    let is_role = |word: &str| roles.iter().any(|role| role.as_str() == word);
     if let Some((from, to)) = text
         .split_once("->")
         .map(|(from, to)| (from.trim(), to.trim()))
@@ -270,11 +295,12 @@ fn scope(text: &str) -> Value {
             json!({"link": {"from": from, "to": to}})
         };
     }
-    match text
-        .strip_suffix("followers")
-        .map(|count| count.trim().parse::<u32>())
-    {
-        Some(Ok(count)) => json!({"role": "follower", "count": count}),
+    let counted = roles.iter().find_map(|role| {
+        let count = text.strip_suffix('s')?.strip_suffix(role.as_str())?;
+        Some((role, count.trim().parse::<u32>().ok()?))
+    });
+    match counted {
+        Some((role, count)) => json!({"role": role, "count": count}),
         _ if is_role(text) => json!({"role": text}),
         _ => json!({"node": text}),
     }

@@ -39,7 +39,7 @@ pub(super) struct ExplainArgs {
     /// The delay to add, from 5ms to 500ms. The default grows with the request latency, from 40ms to 500ms.
     #[arg(long, value_name = "TIME", value_parser = between(Span::millis(5), Span::millis(500)))]
     delay: Option<Span>,
-    /// The time limit for each system, up to 1h. The default is 110s, plus 90s for each member beyond three.
+    /// The time limit for each system once it serves, up to 1h. The default is 110s, plus 90s for each member beyond three.
     #[arg(long, value_name = "TIME", value_parser = between(Span::seconds(1), Span::seconds(3600)))]
     within: Option<Span>,
     /// The directory for the results. The default is a new directory under `runs`.

@@ -29,7 +29,7 @@ pub(super) struct QuestionArgs {
     /// Join faults with `+` to inject them together.
     #[arg(long, value_name = "FAULT")]
     fault: Vec<String>,
-    /// Where the fault is: `follower` (the default), `leader`, '2 followers', a node such as `s2`, or a link such as
+    /// Where the fault is: `follower` (the default), `leader` or another role, '2 followers', a node such as `s2`, or a link such as
     /// 'follower->leader'. Separate several with commas to measure each in turn. For joined faults, `leader+follower` places each.
     #[arg(long, value_name = "ROLE")]
     on: Vec<String>,

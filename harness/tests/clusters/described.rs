@@ -184,6 +184,30 @@ faults: [{{name: mute, type: {{process.pause: {{}}}}, on: {{role: leader}}}}]
 }
 
 #[test]
+fn check_finds_several_leaders_or_none() {
+    if !needs_program("shapes", "redis-server") {
+        return;
+    }
+    let lab = Lab::new("shapes");
+    let body = r#"cluster: {local: {servers: 2, clients: 1, disk: shared}}
+targets:
+  - command:
+      name: own
+      driver: redis
+      port: 6379
+      durability: memory
+      start: [redis-server, --bind, "{address}", --protected-mode, "no", --save, ""]
+      role: {command: [redis-cli, -h, "{address}", role], matches: '^\w+'}
+      group: {text: any}
+phases: {warmup: 0s, baseline: 1s}
+"#;
+    for role in ["leader", "peer"] {
+        let roles = format!("targets.own.roles={{master: {role}}}");
+        check(&lab, body, &[&roles]).says(&[&format!("s1: {role}"), &format!("s2: {role}")]);
+    }
+}
+
+#[test]
 fn another_user_runs_a_script_in_a_private_home() {
     use std::os::unix::fs::{PermissionsExt, chown};
     let Some(lab) = Lab::as_root("home") else {

@@ -51,6 +51,31 @@ cases: [{labels: {at: top}, set: {faults.slow.on: leader}}]",
 }
 
 #[test]
+fn a_fault_selects_the_roles_that_a_description_names() {
+    let file = |on: &str| {
+        format!(
+            "name: q
+cluster: {{local: {{servers: 5}}}}
+targets:
+  - command: {{name: tiers, driver: redis, port: 1, durability: memory, start: [x],
+              role: {{command: [x]}}, roles: {{front: gateway, back: storage}}}}
+faults: [{{type: net.delay=1ms, on: {on}}}]"
+        )
+    };
+    for (on, expected) in [
+        ("storage", "one storage"),
+        ("2 gateways", "2 gateways"),
+        ("{role: storage, skip: 1}", "storage number 2"),
+        ("s2", "s2"),
+    ] {
+        assert_eq!(
+            experiment(&file(on)).cells[0].faults[0].on.to_string(),
+            expected
+        );
+    }
+}
+
+#[test]
 fn whole_trials_are_chosen_where_windows_cannot_answer() {
     for (body, has_windows) in [
         ("faults: [net.delay=40ms]", true),
@@ -181,7 +206,10 @@ fn a_wrong_question_names_its_mistake() {
         ("--fault net.latency=5ms", "did you mean `net.delay`?"),
         ("--fault disk.delay=5ms", "did you mean `disk.latency`?"),
         ("--fault net.delay=5ms,7", "`net.delay=7`"),
-        ("--fault net.loss=1% --on leder", "a role such as `leader`"),
+        (
+            "--fault net.loss=1% --on leder",
+            "did you mean the role `leader`",
+        ),
         ("--expect p99<=5ms", "add a fault"),
         ("--on leader", "`--on` needs exactly one fault"),
         (

@@ -16,6 +16,7 @@ mod harm;
 mod held_back;
 mod late_service;
 mod memory;
+mod partial_outage;
 mod period;
 mod scene;
 
@@ -23,9 +24,10 @@ mod size;
 mod symptoms;
 mod words;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use sheet::Sheet;
+use vocab::ids::Role;
 
 use crate::interference::Interference;
 use crate::metric::Metric;
@@ -75,7 +77,7 @@ string_enum! {
         StaysBehind = "stays-behind",
         /// The system is still slow at the end of the recovery phase.
         StaysSlow = "stays-slow",
-        /// Some kind of operation hardly ever succeeds at the end of the fault, so the system has not failed over.
+        /// Some kind of operation hardly ever succeeds at the end of the fault, or keeps failing for one shard, so the system has not failed over.
         StaysDown = "stays-down",
         /// A leader without a fault loses its leadership, during the fault or after it.
         NeedlessElection = "needless-election",
@@ -116,8 +118,10 @@ pub struct Diagnosis {
     pub evidence: Option<Sheet>,
     /// The kinds of log line that healthy members first printed during the fault.
     pub log_lines: Vec<String>,
-    /// The members that had a fault, each with whether it was the leader before.
+    /// The members that had a fault, each with whether it led before.
     pub slow: Vec<(vocab::ids::NodeName, bool)>,
+    /// The distinct roles that the members had when the load began. Results of earlier versions have none.
+    pub roles: Vec<Role>,
     /// Whether no slow member had any traffic in the baseline, so that the fault may have had nothing to act on.
     pub slow_members_unused: bool,
 }
@@ -134,6 +138,7 @@ impl Diagnosis {
                 event.kind.is_election() && (0.0..seconds).contains(&event.at.seconds())
             })
         };
+        let roles = Vec::from_iter(BTreeSet::from_iter(trial.record.roles.values().copied()));
         let Some(scene) = Scene::of(trial, phases, interference) else {
             let has_fault = trial
                 .events
@@ -141,6 +146,7 @@ impl Diagnosis {
                 .any(|event| event.kind == EventKind::FaultCommanded);
             return Diagnosis {
                 has_early_election: !has_fault && has_election_before(f64::INFINITY),
+                roles,
                 ..Diagnosis::default()
             };
         };
@@ -166,6 +172,7 @@ impl Diagnosis {
                 member.sent().max(member.received()).max(0.0)
             }),
             symptoms,
+            roles,
             evidence: scene.is_observed().then(|| activity::table(&scene)),
             log_lines: activity::log_lines(&scene),
             slow_members_unused: !scene.slow.is_empty()
@@ -174,7 +181,7 @@ impl Diagnosis {
                 scene
                     .slow
                     .iter()
-                    .map(|node| ((*node).clone(), scene.leader == Some(node))),
+                    .map(|node| ((*node).clone(), scene.leaders.contains(node))),
             ),
         }
     }

@@ -1,5 +1,6 @@
 //! Loads the records of a trial, and selects those that count.
 
+mod leaders;
 mod turns;
 
 pub use turns::Turn;
@@ -8,11 +9,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use records::{
-    CanaryReading, EventKind, IntervalRow, InvalidCause, Latency, MemberObservation, NodeSample,
-    Ops, OwnMetric, PhaseSpan, ProbeReading, ResultsError, TrialDir, TrialEvent, TrialRecord,
+    CanaryReading, IntervalRow, InvalidCause, Latency, MemberObservation, NodeSample, Ops,
+    OwnMetric, PhaseSpan, ProbeReading, ResultsError, TrialDir, TrialEvent, TrialRecord,
     TrialState, Validity, WaitGraph,
 };
-use vocab::ids::{NodeName, Phase};
+use vocab::ids::Phase;
 use vocab::time::TrialTime;
 
 use crate::fault_activity::{CountedIntervals, FaultActivity};
@@ -207,26 +208,6 @@ impl TrialData {
         self.planned(phase).is_some_and(|span| {
             2 * self.lost.within(&(span.start..span.end())) > span.length.duration()
         })
-    }
-
-    /// Each leader in turn, with the second since which it is known to lead.
-    pub fn leaders(&self) -> Vec<(f64, &NodeName)> {
-        let changes = self.events.iter().filter(|event| {
-            matches!(
-                event.kind,
-                EventKind::LoadStarted | EventKind::LeaderChanged
-            )
-        });
-        changes
-            .filter_map(|event| Some((event.at.seconds(), event.node.as_ref()?)))
-            .collect()
-    }
-
-    pub(crate) fn leader_at(&self, seconds: f64) -> Option<&NodeName> {
-        self.leaders()
-            .into_iter()
-            .rfind(|(since, _)| *since <= seconds)
-            .map(|(_, leader)| leader)
     }
 
     /// The latencies that belong to [`crate::TrialAnalysis::compared`], for all kinds of operation together.

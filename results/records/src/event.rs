@@ -28,6 +28,8 @@ string_enum! {
         LeaderChanged = "leader-changed",
         /// There was an election, which the previous leader won.
         LeaderReelected = "leader-reelected",
+        /// One of several leaders no longer leads.
+        LeaderSteppedDown = "leader-stepped-down",
         /// The detectors of a member found that it, or what it depends on, is slow.
         Alert = "alert",
         /// A process of the target ended by itself.

@@ -3,7 +3,7 @@ use std::fmt;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use vocab::ids::{FaultName, NodeName, Phase, TrialId};
+use vocab::ids::{FaultName, NodeName, Phase, Role, TrialId};
 use vocab::time::{Monotonic, TrialTime, Wall};
 use vocab::units::Span;
 
@@ -150,6 +150,9 @@ pub struct TrialRecord {
     /// Whether the load had a fixed rate. Earlier versions did not store it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub fixed_rate: bool,
+    /// The role of each member that had one when the load began. Earlier versions did not store them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub roles: BTreeMap<NodeName, Role>,
     /// When the leader last reported its term, if it ever did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub term_seen: Option<TrialTime>,

@@ -1,6 +1,7 @@
 //! Causes and symptoms of trials with known numbers, and the lookalikes that must not be taken for them.
 
 mod evidence;
+mod shapes;
 
 use depbench_results as results;
 use results::record::{Activity, MemberObservation, ThreadSamples, Traffic};
@@ -41,6 +42,11 @@ struct Moment {
     holds: &'static [(f64, f64)],
     /// How many of the members exist.
     members: usize,
+    /// The writes that time out.
+    failed: u64,
+    /// The roles at the start, and further events with their members. Only the first second's values are used.
+    roles: &'static [&'static str],
+    events: &'static [(f64, EventKind, usize)],
 }
 
 fn steady(writes: u64) -> Moment {
@@ -62,6 +68,9 @@ fn steady(writes: u64) -> Moment {
         election_at: 12.0,
         holds: &[(10.0, 20.0)],
         members: 3,
+        failed: 0,
+        roles: &[],
+        events: &[],
     }
 }
 
@@ -151,6 +160,12 @@ fn cell(slow: usize, new_leader: Option<usize>, at: impl Fn(u64) -> Moment) -> C
         events.push((from, EventKind::FaultEffective, 1));
         events.push((until, EventKind::FaultCleared, 1));
     }
+    events.extend(at(0).events);
+    trial.roles(
+        (1..)
+            .map(node)
+            .zip(at(0).roles.iter().map(|role| role.parse().unwrap())),
+    );
     for (at, kind, on) in events
         .into_iter()
         .chain(new_leader.map(|on| (at(0).election_at, EventKind::LeaderChanged, on)))
@@ -178,13 +193,13 @@ fn cell(slow: usize, new_leader: Option<usize>, at: impl Fn(u64) -> Moment) -> C
         if let Some(stall_ms) = now.stall_ms {
             latencies[..20].fill(1000 * stall_ms);
         }
-        trial
-            .interval(&second(
-                PHASES[start as usize / 10],
-                start as f64,
-                &latencies,
-            ))
-            .unwrap();
+        let mut writes = second(PHASES[start as usize / 10], start as f64, &latencies);
+        if now.failed > 0 {
+            writes
+                .errors
+                .insert(results::ErrorKind::Timeout, now.failed);
+        }
+        trial.interval(&writes).unwrap();
         if let Some((count, micros)) = now.reads {
             let mut reads = second(
                 PHASES[start as usize / 10],

@@ -23,8 +23,8 @@ pub use members::{MemberFilter, MemberList};
 use self::members::MemberTemplate;
 use crate::protocols::ProtocolQueries;
 use crate::{
-    Durability, Endpoints, Layout, LoadProblem, MemberCommand, Question, ReadGuarantee, Status,
-    StatusError, StatusFuture, Target, WriteGuarantee, status,
+    Durability, Endpoints, Layout, LoadProblem, MemberCommand, Question, ReadGuarantee,
+    RoleAnswers, RoleQuestion, Status, StatusError, StatusFuture, Target, WriteGuarantee, status,
 };
 
 /// Any system, described by the commands that start it. In all strings, `{name}`, `{address}`, `{port}`, `{index}` (from 1) and
@@ -102,6 +102,14 @@ pub struct CommandTarget {
     /// Checks every second whether a member is the leader. By default depbench finds out through the protocol of `driver`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<Question>,
+    /// Asks every second for a member's role, in place of `leader`. Select it with `json`, or with the first group of `matches`.
+    /// `{text: peer}` describes a system without a leader.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<Question>,
+    /// The possible answers to `role`: a list of roles, or a map from the system's own words to roles. The default is the
+    /// question's `text`, or else `[leader, follower]`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub roles: Option<RoleAnswers>,
     /// Asks the leader every second for its term: a whole number that rises with each election. Select it with `json`, or with the
     /// first group of `matches`. Without a term, depbench cannot see an election that the previous leader wins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -160,6 +168,8 @@ impl CommandTarget {
             form: Vec::new(),
             form_secrets: BTreeMap::new(),
             leader: None,
+            role: None,
+            roles: None,
             term: None,
             group: None,
             metrics: None,
@@ -169,7 +179,7 @@ impl CommandTarget {
     }
 
     /// Every program with its arguments, and the field it is in.
-    fn programs_by_field(&self) -> [(&'static str, &[String]); 9] {
+    fn programs_by_field(&self) -> [(&'static str, &[String]); 10] {
         fn asked(question: &Option<Question>) -> &[String] {
             question.as_ref().map_or(&[], |question| &question.command)
         }
@@ -180,6 +190,7 @@ impl CommandTarget {
             ("stop", &self.stop),
             ("ready", asked(&self.ready)),
             ("leader", asked(&self.leader)),
+            ("role", asked(&self.role)),
             ("term", asked(&self.term)),
             ("group", asked(&self.group)),
             (
@@ -191,9 +202,12 @@ impl CommandTarget {
         ]
     }
 
-    /// Whether its members report roles.
-    fn knows_roles(&self) -> bool {
-        self.leader.is_some() || ProtocolQueries::of(self.driver).status.is_some()
+    /// The `role` or `leader` question, with its placeholders.
+    fn role_question(&self) -> Option<RoleQuestion> {
+        match &self.role {
+            Some(role) => Some(RoleQuestion::named(role.clone(), self.roles.as_ref())),
+            None => self.leader.clone().map(RoleQuestion::leader),
+        }
     }
 
     fn is_alone(&self) -> bool {
@@ -250,8 +264,10 @@ impl Target for CommandTarget {
         let asks = ProtocolQueries::of(self.driver);
         match &self.group {
             Some(question) => question.text.is_none(),
-            // The roles also reveal the group, unless a `leader` question takes their place.
-            None => asks.membership.is_some() || asks.status.is_some() && self.leader.is_none(),
+            // The roles also reveal the group, unless a question takes their place.
+            None => {
+                asks.membership.is_some() || asks.status.is_some() && self.role_question().is_none()
+            }
         }
     }
 
@@ -284,13 +300,20 @@ impl Target for CommandTarget {
         (self.driver().capabilities().any_member_serves || finds_primary).then_some(endpoints)
     }
 
-    /// Returns no roles if the leader cannot be determined.
-    fn roles(&self) -> &'static [Role] {
-        match (self.is_alone(), self.knows_roles()) {
-            (true, _) => &[Role::Leader],
-            (false, true) => &[Role::Leader, Role::Follower],
-            (false, false) => &[],
+    /// Returns no roles if neither a question nor the driver can find them.
+    fn roles(&self) -> Vec<Role> {
+        match self.role_question() {
+            _ if self.is_alone() && self.role.is_none() => vec![Role::Leader],
+            Some(question) => question.roles(),
+            None if ProtocolQueries::of(self.driver).status.is_some() => {
+                vec![Role::Leader, Role::Follower]
+            }
+            None => Vec::new(),
         }
+    }
+
+    fn may_have_shards(&self) -> bool {
+        self.role.is_some()
     }
 
     fn members(&self, servers: usize) -> usize {
@@ -355,7 +378,10 @@ impl Target for CommandTarget {
             form: member.arguments(&self.form),
             stop: member.arguments(&self.stop),
             ready: question(&self.ready),
-            leader: question(&self.leader),
+            role: self.role_question().map(|mut role| {
+                role.question = member.question(&role.question);
+                role
+            }),
             term: question(&self.term),
             group: question(&self.group),
             metrics: self.metrics.clone().map(|metrics| {
@@ -389,7 +415,7 @@ impl Target for CommandTarget {
 
     fn status(&self, client_address: SocketAddr) -> StatusFuture<'_> {
         match ProtocolQueries::of(self.driver).status {
-            Some(ask) if self.leader.is_none() => ask(client_address),
+            Some(ask) if self.role_question().is_none() => ask(client_address),
             _ => Box::pin(self.status_of_port(client_address)),
         }
     }
@@ -455,7 +481,7 @@ mod tests {
         assert_eq!(plan.argv, ["valkey-server", "/data/valkey.conf"]);
         assert_eq!(plan.env["NODE"], "3");
         assert_eq!(plan.files["conf/my.conf"], "bind 10.0.0.3\ndir /data\n");
-        let leader = plan.leader.unwrap();
+        let leader = plan.role.unwrap().question;
         assert_eq!(leader.command, ["valkey-cli", "-h", "10.0.0.3", "role"]);
         assert_eq!(target.programs(), ["valkey-cli", "valkey-server"]);
     }
@@ -468,6 +494,34 @@ mod tests {
         assert_eq!(roles(json!({"driver": "none"})), 0);
         let leader = json!({"driver": "none", "leader": {"text": "{name}", "is": "s1"}});
         assert_eq!(roles(leader), 2);
+    }
+
+    #[test]
+    fn the_answer_to_the_role_question_is_a_label() {
+        let asked = json!({"command": ["x"], "matches": "^\\w+"});
+        let words = json!({"master": "leader", "slave": "follower", "sync": "follower"});
+        for (fields, roles, answer, role) in [
+            (json!({"role": {"text": "peer"}}), 1, "peer", "peer"),
+            (json!({"role": asked}), 2, "follower of s1", "follower"),
+            (
+                json!({"role": asked, "roles": ["a", "b", "c"]}),
+                3,
+                "b",
+                "b",
+            ),
+            (
+                json!({"role": asked, "roles": words}),
+                2,
+                "master\n0",
+                "leader",
+            ),
+        ] {
+            let target = example(&fields);
+            assert_eq!(target.roles().len(), roles);
+            let question = target.member(&layout::example(3), 0).role.unwrap();
+            assert_eq!(question.role(answer, true), role.parse().ok());
+            assert_eq!(question.role("candidate", true), None);
+        }
     }
 
     #[test]

@@ -112,8 +112,8 @@ impl Target for DepfastCopilot {
         true
     }
 
-    fn roles(&self) -> &'static [Role] {
-        &[Role::Pilot, Role::Copilot, Role::Follower]
+    fn roles(&self) -> Vec<Role> {
+        vec![Role::Pilot, Role::Copilot, Role::Follower]
     }
 
     /// There must be a majority without one of the two pilots, and an even size tolerates no more failures than the odd

@@ -91,10 +91,10 @@ impl Target for DepfastCpp {
         false
     }
 
-    fn roles(&self) -> &'static [Role] {
+    fn roles(&self) -> Vec<Role> {
         match self.protocol {
-            CppProtocol::Raft => &[Role::Leader, Role::Follower],
-            CppProtocol::Copilot => &[Role::Pilot, Role::Copilot, Role::Follower],
+            CppProtocol::Raft => vec![Role::Leader, Role::Follower],
+            CppProtocol::Copilot => vec![Role::Pilot, Role::Copilot, Role::Follower],
         }
     }
 

@@ -8,7 +8,8 @@ use workloads::{DriverKind, Workload};
 
 use super::paxos_library;
 use crate::{
-    Durability, Layout, LoadProblem, MemberCommand, Question, ReadGuarantee, StatusFuture, Target,
+    Durability, Layout, LoadProblem, MemberCommand, Question, ReadGuarantee, RoleQuestion,
+    StatusFuture, Target,
 };
 
 const PORT: u16 = 8800;
@@ -99,11 +100,11 @@ impl Target for Libpaxos {
             // The program looks for its library where it was built, which is wrong after a move or an upload.
             env: [("LD_LIBRARY_PATH".to_owned(), self.built("evpaxos"))].into(),
             // There are no elections. The clients submit their writes to the first replica.
-            leader: Some(Question {
+            role: Some(RoleQuestion::leader(Question {
                 text: Some(index.to_string()),
                 is: Some("0".to_owned()),
                 ..Question::default()
-            }),
+            })),
             // Each replica connects to every replica, including itself.
             group: Some(paxos_library::has_connections(
                 PORT,

@@ -85,7 +85,7 @@ impl Target for Redis {
         self.description().driver()
     }
 
-    fn roles(&self) -> &'static [Role] {
+    fn roles(&self) -> Vec<Role> {
         self.description().roles()
     }
 

@@ -93,11 +93,11 @@ impl Target for ReferenceCopilot {
         false
     }
 
-    fn roles(&self) -> &'static [Role] {
+    fn roles(&self) -> Vec<Role> {
         if self.protocol.has_pilots() {
-            &[Role::Pilot, Role::Copilot, Role::Follower]
+            vec![Role::Pilot, Role::Copilot, Role::Follower]
         } else {
-            &[Role::Leader, Role::Follower]
+            vec![Role::Leader, Role::Follower]
         }
     }
 

@@ -9,7 +9,7 @@ use workloads::{DriverKind, Workload};
 use super::paxos_library;
 use crate::{
     Durability, Endpoints, Layout, LoadProblem, MemberCommand, Question, ReadGuarantee,
-    StatusFuture, Target,
+    RoleQuestion, StatusFuture, Target,
 };
 
 const CLIENT_PORT: u16 = 3001;
@@ -136,7 +136,7 @@ impl Target for SPaxos {
                 ("logging.properties".to_owned(), LOGGING.to_owned()),
             ]
             .into(),
-            leader: Some(view.clone()),
+            role: Some(RoleQuestion::leader(view.clone())),
             term: Some(view),
             group: Some(paxos_library::has_connections(
                 PEER_PORT,

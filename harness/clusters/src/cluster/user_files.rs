@@ -65,7 +65,8 @@ impl CellCommands {
         };
         let member = target.member(&layout, index);
         let mut texts = [member.argv, member.prepare, member.form, member.stop].concat();
-        let questions = [member.ready, member.leader, member.term, member.group];
+        let role = member.role.map(|role| role.question);
+        let questions = [member.ready, role, member.term, member.group];
         texts.extend(
             questions
                 .into_iter()

@@ -42,7 +42,7 @@ fn unsupported(spec: &Spec, target: &dyn Target) -> Option<LoadProblem> {
             "reconnect_every",
             "answers only on a client's first connection",
         ),
-        _ if needs_leader && target.roles().is_empty() => ("find", "does not report its leader"),
+        _ if needs_leader && !target.has_leader() => ("find", "does not report its leader"),
         _ if needs_leader && spec.phases.baseline.as_secs_f64() < MIN_CPU_BASELINE_SECONDS => (
             "find",
             "is sampled once a second, so measuring its CPU needs a baseline of 3s",

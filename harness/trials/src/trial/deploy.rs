@@ -34,6 +34,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a member may take to report its status.
 const POLL_TIMEOUT: Span = Span::millis(900);
 
+/// Members that all claim to lead for this long lead different shards. A deposed leader hears of its successor within a few
+/// heartbeats, and a longer time would delay every trial of a system with shards.
+const LASTING_CLAIM: Duration = Duration::from_secs(2);
+
 /// A running target.
 pub(super) struct Deployment {
     target: Arc<TargetSpec>,
@@ -145,7 +149,7 @@ impl Deployment {
         }
     }
 
-    /// Waits until every member is ready, forms the group if needed, and waits until all have joined one leader. Returns
+    /// Waits until every member is ready, forms the group if needed, and waits until all have their roles. Returns
     /// the evidence that they are one group, if there is any.
     pub(super) async fn until_ready(
         &self,
@@ -153,13 +157,7 @@ impl Deployment {
         clients: Clients,
     ) -> Result<Option<String>, TrialError> {
         self.form().await?;
-        let has_leader = !self.target.target().roles().is_empty();
-        let settled = if has_leader {
-            Roles::settled
-        } else {
-            Roles::ready
-        };
-        self.until(roles, settled).await?;
+        self.until_settled(roles).await?;
         let deadline = Instant::now() + self.target.target().start_within().duration();
         let shown = loop {
             match group::ask(&self.members, &roles.claimants(), clients).await? {
@@ -172,17 +170,30 @@ impl Deployment {
                 // A member may still be joining, or not yet know that it was deposed.
                 Grouping::Apart { .. } => sleep(POLL_INTERVAL).await,
             }
-            self.until(roles, settled).await?;
+            self.until_settled(roles).await?;
         };
+        if roles.claimants().len() > 1 {
+            sleep(LASTING_CLAIM).await;
+            self.until_settled(roles).await?;
+            roles.accept_shards();
+        }
         for member in &self.members {
             member.watch_children().await?;
         }
         Ok(shown)
     }
 
-    /// Polls the members' roles until one of them leads.
+    /// Polls the members until they are ready, with roles and a leader if the target has them.
     pub(super) async fn until_settled(&self, roles: &mut Roles) -> Result<(), TrialError> {
-        self.until(roles, Roles::settled).await
+        let target = self.target.target();
+        let condition = if target.has_leader() {
+            Roles::settled
+        } else if target.roles().is_empty() {
+            Roles::ready
+        } else {
+            Roles::assigned
+        };
+        self.until(roles, condition).await
     }
 
     /// Polls the members until their roles satisfy `condition`.

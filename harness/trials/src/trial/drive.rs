@@ -111,6 +111,9 @@ struct RunningTrial<'a> {
 
 impl RunningTrial<'_> {
     fn record_start(&mut self, start: LoadStart) -> Result<(), TrialError> {
+        let roles = self.observer.roles.of(self.observer.names).into_iter();
+        let roles = roles.filter_map(|(node, role)| Some((node, role?)));
+        self.observer.recorder.files().roles(roles);
         let mut started = event(EventKind::LoadStarted);
         started.node = self.observer.roles.leader().cloned();
         self.observer.event(start.monotonic, started)

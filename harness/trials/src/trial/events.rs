@@ -193,8 +193,12 @@ impl TrialObserver<'_> {
             *member_roles = now;
             modified
         });
-        let Some(LeaderChange { from, to, term }) = change else {
-            return Ok(());
+        let (from, to, term) = match change {
+            Some(LeaderChange::Elected { from, to, term }) => (from, to, term),
+            Some(LeaderChange::SteppedDown) => {
+                return self.event_now(event(EventKind::LeaderSteppedDown).on(node.clone()));
+            }
+            None => return Ok(()),
         };
         let term = term.map_or(String::new(), |term| format!(" in term {term}"));
         if from.as_ref() == Some(&to) {

@@ -24,6 +24,7 @@ use super::TrialError;
 use super::deploy::{Clients, Deployment, LogOffsets, Member};
 use super::objection::Objection;
 use super::roles::Roles;
+use super::setup::Setup;
 use crate::plan::ShuffleRng;
 use client::Client;
 pub use delays::delay_of;
@@ -60,7 +61,7 @@ pub struct Inquiry<'a> {
     pub obstacles: BTreeMap<Component, String>,
     /// The delay to inject. By default it is derived from the latency.
     pub delay: Option<Span>,
-    /// The time limit, after which no new window begins.
+    /// The time limit, after which no new window begins. It counts from when the system serves.
     pub within: Duration,
     /// The seed for the order of the windows.
     pub seed: u64,
@@ -97,7 +98,6 @@ impl Inquiry<'_> {
         found: &mut Explanation,
         progress: &dyn Fn(&str),
     ) -> Result<(), TrialError> {
-        let deadline = Instant::now() + self.within;
         let no_client = || TrialError::Load("the cluster has no client node".to_owned());
         let client_node = self.cluster.clients().next().ok_or_else(no_client)?;
         let servers = Vec::from_iter(self.cluster.servers().take(self.cell.servers()).cloned());
@@ -105,44 +105,78 @@ impl Inquiry<'_> {
         let logs = LogOffsets::begin(self.cluster).await?;
         progress("starting the members");
         let deployment = Deployment::start(&self.cell.target, &servers).await?;
-        let mut session = Session {
-            cluster: self.cluster,
-            client_node,
-            deployment: &deployment,
-            roles: Roles::default(),
-            obstacles: self
-                .obstacles
-                .iter()
-                .map(|(component, why)| (*component, Some(why.clone())))
-                .collect(),
-            blind_spot: None,
-            deadline,
-            order: ShuffleRng::new(self.seed),
-        };
-        let outcome = session.all_requests(self, found, progress).await;
+        let outcome = self
+            .examine(&deployment, client_node, found, progress)
+            .await;
         // The end of a member explains whatever else went wrong.
         let outcome = deployment.check_alive().await.and(outcome);
         let blamed = deployment.failed(&outcome);
-        deployment.stop().await;
         let program = self.cell.target.target().name();
+        let blamed = servers.iter().find(|node| blamed.contains(node.name()));
+        // This is read first, or it would be what the member says about being stopped.
+        let last_output = match blamed {
+            Some(node) => logs.last_output(node, program).await,
+            None => None,
+        };
+        deployment.stop().await;
         for node in &servers {
             let place = |stream: &str| self.logs.join(format!("{}-{stream}.log", node.name()));
             for warning in logs.fetch_to(node, program, &[], place).await {
                 progress(&warning);
             }
         }
-        if let (Err(error), Some(node)) = (
-            &outcome,
-            servers.iter().find(|node| blamed.contains(node.name())),
-        ) && let Some((_, words)) = logs
-            .last_output(node, self.cell.target.target().name())
-            .await
-        {
+        if let (Err(error), Some(node), Some((_, words))) = (&outcome, blamed, last_output) {
             let Objection { cause, reason } = error.into();
             let reason = format!("{reason}\n{} said last:\n{words}", node.name());
             return Err(TrialError::Broken(Objection::new(cause, reason)));
         }
         outcome
+    }
+
+    /// Waits until the system serves, and measures it.
+    async fn examine(
+        &self,
+        deployment: &Deployment,
+        client_node: &Node,
+        found: &mut Explanation,
+        progress: &dyn Fn(&str),
+    ) -> Result<(), TrialError> {
+        let (cluster, cell) = (self.cluster, self.cell);
+        let mut roles = Roles::default();
+        deployment
+            .until_ready(&mut roles, Clients::of(&Workload::default()))
+            .await?;
+        if self.operations.contains(&OpKind::Write) {
+            let setup = Setup {
+                cluster,
+                cell,
+                deployment,
+            };
+            setup.await_write(roles.leader()).await?;
+        }
+        if let shards @ 2.. = roles.claimants().len() {
+            let majority_of_shard = deployment.members.len() / shards / 2 + 1;
+            found.promised_flushes = found.promised_flushes.min(majority_of_shard);
+        }
+        let longest = cell.target.target().longest_load();
+        let within = longest.map_or(self.within, |(longest, _)| {
+            self.within.min(longest.duration())
+        });
+        let mut session = Session {
+            cluster,
+            client_node,
+            deployment,
+            roles,
+            obstacles: self
+                .obstacles
+                .iter()
+                .map(|(component, why)| (*component, Some(why.clone())))
+                .collect(),
+            blind_spot: None,
+            deadline: Instant::now() + within,
+            order: ShuffleRng::new(self.seed),
+        };
+        session.all_requests(self, found, progress).await
     }
 }
 
@@ -154,12 +188,6 @@ impl Session<'_> {
         progress: &dyn Fn(&str),
     ) -> Result<(), TrialError> {
         let target = inquiry.cell.target.target();
-        self.deployment
-            .until_ready(&mut self.roles, Clients::of(&Workload::default()))
-            .await?;
-        if let Some((longest, _)) = target.longest_load() {
-            self.deadline = self.deadline.min(Instant::now() + longest.duration());
-        }
         let can_choose =
             target.driver().capabilities().any_member_serves || target.driver() == DriverKind::Resp;
         for at_follower in [false, true] {
@@ -246,11 +274,25 @@ impl Session<'_> {
             );
             rounds::give_up(&mut path, &reason);
         } else {
+            client.rest_for(self.client_node, delay).await?;
+            // A client library may send a key to the member that owns it, whichever member it was given.
+            let driver = inquiry.cell.target.target().driver();
+            if driver == DriverKind::Adapter
+                && let Some(owner) = self.other_entry(&path, client, delay).await?
+            {
+                if at_follower {
+                    return Ok(());
+                }
+                path = RequestPath {
+                    latency_ms: path.latency_ms,
+                    delay_ms: path.delay_ms,
+                    ..unmeasured(driver, path.operation, owner, path.roles)
+                };
+            }
             progress(&format!(
                 "{}s at {} take {latency:.1} ms; adding delays of {delay}",
                 path.operation, path.entry
             ));
-            client.rest_for(self.client_node, delay).await?;
             for attempt in 1..=MAX_MEASUREMENTS {
                 outcome = self.search(&mut path, client, delay).await;
                 rounds::give_up(&mut path, "the measurement was aborted");

@@ -17,14 +17,21 @@ pub(crate) struct Roles {
     leader: Option<NodeName>,
     /// The term in which `leader` was last seen to lead.
     term: Option<u64>,
+    /// The number of leaders, if the system has several. Their claims and terms are then independent of each other.
+    shards: Option<usize>,
 }
 
-/// The cluster is led by another member than before, or by the same one in a later term.
+/// A change in who leads.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct LeaderChange {
-    pub(crate) from: Option<NodeName>,
-    pub(crate) to: NodeName,
-    pub(crate) term: Option<u64>,
+pub(crate) enum LeaderChange {
+    /// A member has begun to lead, or leads in a later term. With shards, it is not known whom it has replaced.
+    Elected {
+        from: Option<NodeName>,
+        to: NodeName,
+        term: Option<u64>,
+    },
+    /// One of several leaders says that it no longer leads.
+    SteppedDown,
 }
 
 impl Roles {
@@ -45,7 +52,10 @@ impl Roles {
             self.begun += 1;
             self.claims.insert(node.clone(), self.begun);
         }
-        self.latest.insert(node.clone(), status);
+        let previous = self.latest.insert(node.clone(), status);
+        if self.shards.is_some() {
+            return self.change_of_shard(node, &previous?);
+        }
         let leader = self.leading()?.clone();
         let Status { term, role, .. } = self.latest[&leader];
         let before = std::mem::replace(&mut self.term, term);
@@ -55,16 +65,47 @@ impl Roles {
             return None;
         }
         let from = self.leader.replace(leader.clone());
-        Some(LeaderChange {
+        Some(LeaderChange::Elected {
             from,
             to: leader,
             term,
         })
     }
 
-    /// The member that leads, as far as is known.
+    fn change_of_shard(&self, node: &NodeName, before: &Status) -> Option<LeaderChange> {
+        let now = &self.latest[node];
+        let from = match (leads(before), leads(now)) {
+            (true, false) => return Some(LeaderChange::SteppedDown),
+            (false, true) => None,
+            (true, true) if before.term.is_some() && now.term > before.term => Some(node.clone()),
+            _ => return None,
+        };
+        Some(LeaderChange::Elected {
+            from,
+            to: node.clone(),
+            term: now.term,
+        })
+    }
+
+    /// Takes the present claims as lasting. If there are several, each of these members leads a shard.
+    pub(crate) fn accept_shards(&mut self) {
+        self.shards = Some(self.claims.len()).filter(|count| *count > 1);
+    }
+
+    /// The member that leads, as far as is known, or the first of several.
     pub(crate) fn leader(&self) -> Option<&NodeName> {
-        self.leader.as_ref()
+        match self.shards {
+            Some(_) => self.claims.keys().find(|node| !self.is_deposed(node)),
+            None => self.leader.as_ref(),
+        }
+    }
+
+    /// Whether a member that claims to lead has been replaced, which it may not know yet.
+    fn is_deposed(&self, node: &NodeName) -> bool {
+        match self.shards {
+            Some(shards) => self.claims.len() > shards && self.silent.contains(node),
+            None => self.leading() != Some(node),
+        }
     }
 
     /// The members that say that they lead.
@@ -82,19 +123,21 @@ impl Roles {
         members.iter().all(is_ready)
     }
 
+    /// Returns whether all `members` are ready and have a role.
+    pub(crate) fn assigned(&self, members: &[NodeName]) -> bool {
+        self.ready(members) && self.latest.values().all(|status| status.role.is_some())
+    }
+
     /// Returns whether all `members` are ready and have a role, and one of them leads.
     pub(crate) fn settled(&self, members: &[NodeName]) -> bool {
-        let have_roles = self.latest.values().all(|status| status.role.is_some());
-        self.ready(members) && have_roles && self.leading().is_some()
+        self.assigned(members) && self.leading().is_some()
     }
 
     /// Each of `members` with the role that it last reported. Faults choose their nodes by it.
     pub(crate) fn of(&self, members: &[NodeName]) -> Vec<(NodeName, Option<Role>)> {
-        let leading = self.leading();
         let account = |node: &NodeName| {
             let role = self.latest.get(node).and_then(|status| status.role);
-            // A deposed leader may not know it yet: only the newest term counts.
-            let deposed = role == Some(Role::Leader) && leading != Some(node);
+            let deposed = role == Some(Role::Leader) && self.is_deposed(node);
             (node.clone(), role.filter(|_| !deposed))
         };
         members.iter().map(account).collect()
@@ -134,7 +177,7 @@ impl Roles {
 
 /// Returns whether the member reports a role that orders the writes.
 fn leads(status: &Status) -> bool {
-    matches!(status.role, Some(Role::Leader | Role::Pilot))
+    status.role.is_some_and(Role::leads)
 }
 
 #[cfg(test)]
@@ -154,17 +197,57 @@ mod tests {
         })
     }
 
+    fn elected(from: Option<&str>, to: &str, term: Option<u64>) -> LeaderChange {
+        LeaderChange::Elected {
+            from: from.map(node),
+            to: node(to),
+            term,
+        }
+    }
+
+    #[test]
+    fn the_leaders_of_shards_come_and_go_independently() {
+        let mut roles = Roles::default();
+        let members = ["s1", "s2", "s3"].map(node);
+        let [s1, s2, s3] = &members;
+        let leading = |roles: &Roles| {
+            Vec::from_iter(
+                roles
+                    .of(&members)
+                    .iter()
+                    .map(|(_, role)| *role == Some(Role::Leader)),
+            )
+        };
+        roles.update(s1, status(Role::Leader, 1));
+        roles.update(s2, status(Role::Leader, 5));
+        roles.update(s3, status(Role::Follower, 1));
+        roles.accept_shards();
+        roles.update(s1, None);
+        assert_eq!(leading(&roles), [true, true, false]);
+        assert_eq!(
+            roles.update(s3, status(Role::Leader, 2)),
+            Some(elected(None, "s3", Some(2)))
+        );
+        assert_eq!(leading(&roles), [false, true, true]);
+        assert_eq!(roles.update(s2, status(Role::Leader, 5)), None);
+        assert_eq!(
+            roles.update(s2, status(Role::Leader, 6)),
+            Some(elected(Some("s2"), "s2", Some(6)))
+        );
+        assert_eq!(
+            roles.update(s1, status(Role::Follower, 2)),
+            Some(LeaderChange::SteppedDown)
+        );
+    }
+
     #[test]
     fn a_deposed_leader_does_not_count() {
         let mut roles = Roles::default();
         let change = roles.update(&node("s1"), status(Role::Leader, 1)).unwrap();
-        assert_eq!((change.from, change.to), (None, node("s1")));
+        assert_eq!(change, elected(None, "s1", Some(1)));
         roles.update(&node("s2"), status(Role::Follower, 1));
         let change = roles.update(&node("s2"), status(Role::Leader, 2)).unwrap();
-        assert_eq!(
-            (change.from, change.to, change.term),
-            (Some(node("s1")), node("s2"), Some(2))
-        );
+        assert_eq!(change, elected(Some("s1"), "s2", Some(2)));
         let now = roles.of(&[node("s1"), node("s2")]);
         assert_eq!(now, [(node("s1"), None), (node("s2"), Some(Role::Leader))]);
     }
@@ -184,7 +267,7 @@ mod tests {
         roles.update(&node("s1"), status(Role::Leader, 2));
         assert_eq!(roles.update(&node("s2"), status(Role::Follower, 6)), None);
         let change = roles.update(&node("s1"), status(Role::Leader, 7)).unwrap();
-        assert_eq!((change.from, change.to), (Some(node("s1")), node("s1")));
+        assert_eq!(change, elected(Some("s1"), "s1", Some(7)));
         assert_eq!(roles.update(&node("s1"), status(Role::Leader, 7)), None);
     }
 
@@ -202,12 +285,12 @@ mod tests {
         roles.update(&node("s2"), claims(Role::Leader));
         roles.update(&node("s1"), claims(Role::Follower));
         let change = roles.update(&node("s1"), claims(Role::Leader)).unwrap();
-        assert_eq!((change.from, change.to), (Some(node("s2")), node("s1")));
+        assert_eq!(change, elected(Some("s2"), "s1", None));
         // Once resumed, the old leader takes a moment to learn of the new one.
         assert_eq!(roles.update(&node("s2"), claims(Role::Leader)), None);
         assert_eq!(roles.update(&node("s2"), claims(Role::Follower)), None);
         let change = roles.update(&node("s2"), claims(Role::Leader)).unwrap();
-        assert_eq!(change.to, node("s2"));
+        assert_eq!(change, elected(Some("s1"), "s2", None));
     }
 
     #[test]

@@ -56,10 +56,10 @@ impl DataPaths {
     pub(super) fn protect_member(&self, member: &mut MemberCommand) {
         member.env.extend(self.variables());
         let questions = [
-            &mut member.ready,
-            &mut member.leader,
-            &mut member.term,
-            &mut member.group,
+            member.ready.as_mut(),
+            member.role.as_mut().map(|role| &mut role.question),
+            member.term.as_mut(),
+            member.group.as_mut(),
         ];
         let asked = questions
             .into_iter()

@@ -102,7 +102,7 @@ pub async fn try_out(
         }
     }
     let blamed = deployment.failed(&ready);
-    deployment.stop().await;
+    // The logs are read first, or they would end with what the members say about being stopped.
     for node in servers.iter().filter(|node| blamed.contains(node.name())) {
         for (_, words) in logs.last_outputs(node, name).await {
             let words = words.replace('\n', "\n    ");
@@ -112,6 +112,7 @@ pub async fn try_out(
                 .push(format!("  {node}: {name} said last:\n    {words}"));
         }
     }
+    deployment.stop().await;
     match ready {
         Err(TrialError::Node(lost)) => Err(lost),
         _ => Ok(tried),

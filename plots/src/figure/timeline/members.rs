@@ -56,12 +56,17 @@ pub(super) fn panels<'a>(trial: &'a TrialData, bands: &[Band]) -> Vec<MemberPane
     let faulted = BTreeSet::from_iter(bands.iter().filter_map(|band| band.node.as_ref()));
     let end = trial.slots.last().map_or(0.0, |slot| slot.end().seconds());
     let leaders = trial.leaders();
-    let part = |node, at: f64| match leaders[..leaders.partition_point(|(since, _)| *since <= at)]
-        .last()
-    {
-        _ if faulted.contains(node) => Part::Faulted,
-        Some((_, leader)) if *leader == node => Part::Leader,
-        _ => Part::Other,
+    let part = |node, at: f64| {
+        if faulted.contains(node) {
+            Part::Faulted
+        } else if leaders
+            .iter()
+            .any(|(time, leader)| *leader == node && time.contains(&at))
+        {
+            Part::Leader
+        } else {
+            Part::Other
+        }
     };
     let panel = |(mut title, mut series): (String, Series<'a>)| {
         // The axis has no room for more digits.

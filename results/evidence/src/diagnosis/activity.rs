@@ -12,7 +12,7 @@ const MAX_LOG_LINES: usize = 8;
 pub(super) fn table(scene: &Scene<'_>) -> Sheet {
     let mut sheet = Sheet::new(["member", "measure", "baseline", "with the fault"]);
     for node in scene.members() {
-        let role = match (scene.leader == Some(node), scene.slow.contains(&node)) {
+        let role = match (scene.leaders.contains(&node), scene.slow.contains(&node)) {
             (true, true) => " (leader, slow)",
             (true, false) => " (leader)",
             (false, true) => " (slow)",

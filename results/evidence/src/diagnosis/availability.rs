@@ -3,6 +3,7 @@
 use records::{EventKind, IntervalRow};
 
 use super::Sighting;
+use super::partial_outage::partial_outage;
 use super::period::{Stretch, length};
 use super::scene::Scene;
 use super::symptoms::{end_of, is_long_enough, undecided, worst};
@@ -30,7 +31,7 @@ pub(super) fn stays_down(scene: &Scene<'_>) -> Sighting {
         scene
             .episodes
             .iter()
-            .map(|episode| ends_down(scene, episode)),
+            .flat_map(|episode| [ends_down(scene, episode), partial_outage(scene, episode)]),
     )
 }
 
@@ -101,23 +102,43 @@ fn without_election(scene: &Scene<'_>) -> Sighting {
 }
 
 pub(super) fn needless_election(scene: &Scene<'_>) -> Sighting {
-    let Some(leader) = scene.trial.leader_at(scene.faults.start) else {
+    let leaders = scene.trial.leaders_at(scene.faults.start);
+    let (faulty, healthy): (Vec<_>, Vec<_>) = leaders
+        .iter()
+        .copied()
+        .partition(|leader| scene.slow.contains(leader));
+    if leaders.is_empty() && scene.trial.record.roles.is_empty() {
         return undecided("the members do not report who leads");
-    };
-    if scene.members().count() == 1 {
+    } else if leaders.is_empty() {
+        return Sighting::Absent;
+    } else if scene.members().count() == 1 {
         return undecided("a single server holds no elections");
-    } else if scene.slow.contains(&leader) || !scene.has_healthy_majority() {
+    } else if healthy.is_empty() || !scene.has_healthy_majority() {
         return undecided(
             "the fault left no healthy leader with a healthy majority, so no election could have been needless",
         );
     }
-    let mut elections = scene
-        .trial
-        .events
-        .iter()
-        .filter(|event| event.kind.is_election());
-    let Some(election) = elections.find(|event| event.at.seconds() >= scene.faults.start) else {
-        return without_election(scene);
+    let events = scene.trial.events.iter();
+    let mut since_fault = events.filter(|event| event.at.seconds() >= scene.faults.start);
+    let loss = since_fault.clone().find_map(|event| {
+        let leader = match (event.kind, &leaders[..]) {
+            (EventKind::LeaderChanged, [only]) => *only,
+            (EventKind::LeaderReelected | EventKind::LeaderSteppedDown, _) => {
+                event.node.as_ref()?
+            }
+            _ => return None,
+        };
+        healthy.contains(&leader).then_some((event, leader))
+    });
+    let Some((election, leader)) = loss else {
+        return if !faulty.is_empty() {
+            // That shard was entitled to an election, and the others have kept their leaders.
+            Sighting::Absent
+        } else if since_fault.any(|event| event.kind.is_election()) {
+            undecided("another member began to lead, but none of the leaders stepped down")
+        } else {
+            without_election(scene)
+        };
     };
     let mut earlier = scene
         .trial

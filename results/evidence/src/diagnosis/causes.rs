@@ -105,6 +105,11 @@ fn election(scene: &Scene<'_>) -> Option<String> {
 }
 
 fn slow_leader(scene: &Scene<'_>, leader: &NodeName) -> Option<String> {
+    if scene.trial.has_shards() {
+        return Some(format!(
+            "that the slow member {leader} leads one of the shards, and no other member took over."
+        ));
+    }
     (scene.has_traffic() && scene.has_one_leader())
         .then(|| format!("that the slow member {leader} is the leader: all replication goes through it, and no other member took over."))
 }

@@ -100,7 +100,9 @@ pub(super) struct Scene<'a> {
     /// The members that had a fault.
     pub(super) slow: Vec<&'a NodeName>,
     pub(super) healthy: Vec<&'a NodeName>,
-    /// The leader when the fault began. If the members report no roles, it is the member that sent by far the most to the others.
+    /// The leaders when the fault began. If the members report no roles, it is the member that sent by far the most to the others.
+    pub(super) leaders: Vec<&'a NodeName>,
+    /// The leader that the fault concerns: one that had it, or else the one that sends the most to the slow members.
     pub(super) leader: Option<&'a NodeName>,
     pub(super) baseline: Stretch,
     /// The time from the start of the first fault in the fault phase to the end of the last.
@@ -169,17 +171,32 @@ impl<'a> Scene<'a> {
             .iter()
             .copied()
             .find(|node| normal.member(node).sent() > MIN_LEADER_TRAFFIC_SHARE * sent);
-        let leader = trial.leader_at(faults.start).or(busiest);
+        let mut leaders = trial.leaders_at(faults.start);
+        if leaders.is_empty() && trial.record.roles.is_empty() {
+            leaders.extend(busiest);
+        }
         // A slow link from the leader makes the follower at its end slow, and leaves the leader as it was.
         let hit = BTreeSet::from_iter(effective.filter_map(|event| {
             let receiver = event
                 .fault
                 .as_ref()
                 .and_then(|fault| trial.record.links.get(fault));
+            let is_from_leader = event
+                .node
+                .as_ref()
+                .is_some_and(|node| leaders.contains(&node));
             receiver
-                .filter(|to| event.node.as_ref() == leader && members.contains(to))
+                .filter(|to| is_from_leader && members.contains(to))
                 .or(event.node.as_ref())
         }));
+        let concern = |leader: &&NodeName| {
+            let sent: f64 = hit
+                .iter()
+                .map(|slow| normal.member(leader).sent_to(slow))
+                .sum();
+            (hit.contains(*leader), sent as u64)
+        };
+        let leader = leaders.iter().copied().max_by_key(concern);
         let (slow, healthy) = members.iter().partition(|node| hit.contains(**node));
         Some(Scene {
             trial,
@@ -188,6 +205,7 @@ impl<'a> Scene<'a> {
             operations: OperationSeries::all(trial),
             slow,
             healthy,
+            leaders,
             leader,
             baseline,
             faults,
@@ -423,7 +441,7 @@ impl<'a> Scene<'a> {
         self.healthy
             .iter()
             .copied()
-            .rfind(|node| Some(*node) != self.leader)
+            .rfind(|node| !self.leaders.contains(node))
     }
 
     /// The bytes per second that a slow member would have received in a period, had it kept up.
@@ -473,7 +491,7 @@ impl<'a> Scene<'a> {
 
     /// Names a member for use in a sentence, such as `the leader s1` or `s2`.
     pub(super) fn name(&self, node: &NodeName) -> String {
-        if self.leader == Some(node) {
+        if self.leaders.contains(&node) {
             format!("the leader {node}")
         } else {
             node.to_string()

@@ -1,7 +1,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use vocab::ids::{FaultName, NodeName};
+use vocab::ids::{FaultName, NodeName, Role};
 use vocab::time::Wall;
 
 use super::atomic_file::{read_json, write_atomically, write_json};
@@ -98,6 +98,7 @@ impl TrialWriter {
             load: None,
             clients: None,
             timeout: None,
+            roles: [].into(),
             term_seen: None,
             links: std::collections::BTreeMap::new(),
             fault_phases: Default::default(),
@@ -144,6 +145,11 @@ impl TrialWriter {
     /// Notes that the leader has reported its term. It is stored when the trial ends.
     pub fn term_seen(&mut self, at: vocab::time::TrialTime) {
         self.record.term_seen = Some(at);
+    }
+
+    /// Notes the roles of the members at the start of the load.
+    pub fn roles(&mut self, roles: impl IntoIterator<Item = (NodeName, Role)>) {
+        self.record.roles = roles.into_iter().collect();
     }
 
     /// Records the number of clients and their timeout. They are stored with the start of the load.

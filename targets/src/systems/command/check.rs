@@ -11,7 +11,7 @@ use vocab::units::Span;
 
 use super::CommandTarget;
 use super::members::{MemberList, OWN, lone_list};
-use crate::{Question, page};
+use crate::{Endpoints, Question, Target, page};
 
 /// Longer preparations belong before the run.
 const MAX_START_TIMEOUT: Span = Span::seconds(3600);
@@ -41,7 +41,9 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
     }
     for (field, argv) in target.programs_by_field() {
         let at = match field {
-            "ready" | "leader" | "term" | "group" | "metrics" => at.key(field).key("command"),
+            "ready" | "leader" | "role" | "term" | "group" | "metrics" => {
+                at.key(field).key("command")
+            }
             _ => at.key(field),
         };
         texts.arguments(argv, &at);
@@ -95,7 +97,7 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
                 "a term is a number that changes, so it cannot use `is` or `text`",
                 "ask with `http` or `command`, and select the number with `json` or `matches`",
             );
-        } else if !target.knows_roles() {
+        } else if !target.has_leader() {
             texts.problems.add_with_help(
                 at,
                 "only the leader is asked for its term, and this driver cannot find it",
@@ -116,6 +118,7 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
             );
         }
     }
+    role(target, at, &mut texts);
     if target
         .folder
         .as_ref()
@@ -139,6 +142,47 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
         );
         problems.add(at.key("start_within"), message);
     }
+}
+
+fn role(target: &CommandTarget, at: &FieldPath, texts: &mut Texts<'_>) {
+    let Some(role) = &target.role else {
+        if target.roles.is_some() {
+            texts.problems.add(
+                at.key("roles"),
+                "there is no `role` question that could give these answers",
+            );
+        }
+        return;
+    };
+    texts.question(role, &at.key("role"));
+    let (field, problem, help) = if target.leader.is_some() {
+        (
+            "leader",
+            "`role` already says which members lead",
+            "keep one of them",
+        )
+    } else if role.is.is_some() || role.status.is_some() {
+        (
+            "role",
+            "a role is a word, so it cannot use `is` or `status`",
+            "select the word with `json` or `matches`",
+        )
+    } else if target.roles().is_empty() {
+        (
+            "role",
+            "no answer would give a member a role",
+            "name the answers, as in `roles: {s1: gateway, s2: storage}`",
+        )
+    } else if target.endpoints == Some(Endpoints::Leader) && !target.has_leader() {
+        (
+            "endpoints",
+            "none of the roles is `leader`",
+            "write `all`, or the name of a node",
+        )
+    } else {
+        return;
+    };
+    texts.problems.add_with_help(at.key(field), problem, help);
 }
 
 /// Checks texts with placeholders.
@@ -409,6 +453,18 @@ mod tests {
             (
                 json!({"form_secrets": {"token": {}}}),
                 "form_secrets.token: there is no `form` that could print this secret",
+            ),
+            (
+                json!({"roles": ["peer"]}),
+                "roles: there is no `role` question that could give these answers",
+            ),
+            (
+                json!({"role": {"text": "{name}"}}),
+                "role: no answer would give a member a role = name the answers, as in `roles: {s1: gateway, s2: storage}`",
+            ),
+            (
+                json!({"role": {"text": "peer"}, "leader": {"text": "a", "is": "a"}}),
+                "leader: `role` already says which members lead = keep one of them",
             ),
             (json!({"start": []}), "start: no program to start"),
             (

@@ -66,8 +66,8 @@ pub(super) async fn ask(
     }
     let told = join_all(members.iter().map(Member::membership)).await;
     let told = told.into_iter().collect::<Result<Vec<_>, _>>()?;
-    // A `leader` question may be a mere convention, and says nothing of whom the others follow.
-    let roles_are_own = first.plan.leader.is_none() && !leaders.is_empty();
+    // A question about roles may be a mere convention, and says nothing of whom the others follow.
+    let roles_are_own = first.plan.role.is_none() && !leaders.is_empty();
     let told: Vec<_> = names.zip(told).collect();
     Ok(by_protocol(&told, leaders, roles_are_own, clients))
 }

@@ -145,7 +145,7 @@ impl Member {
             }))
     }
 
-    /// Queries the status through the member's protocol and its `leader` question.
+    /// Queries the status through the member's protocol and its question about roles.
     async fn role_status(&self) -> MemberResult<Status> {
         let polled = self
             .node()
@@ -155,19 +155,12 @@ impl Member {
             Ok(status) => status,
             Err(error) => return Ok(Err(mask(&error.to_string()))),
         };
-        let Some(leader) = self.plan.leader.as_ref().filter(|_| !self.awaits_form()) else {
+        let Some(asked) = self.plan.role.as_ref().filter(|_| !self.awaits_form()) else {
             return Ok(Ok(status));
         };
-        let role = |answer: MemberAnswer| {
-            if answer.is_yes {
-                Role::Leader
-            } else {
-                Role::Follower
-            }
-        };
-        let answer = self.ask(leader).await?;
+        let answer = self.ask(&asked.question).await?;
         Ok(answer.map(|answer| Status {
-            role: Some(role(answer)),
+            role: asked.role(&answer.whole, answer.is_yes),
             ..status
         }))
     }
@@ -252,16 +245,31 @@ impl Member {
     /// Describes the member's answer to each question in its description.
     pub(in crate::trial) async fn answers(&self) -> Result<Vec<String>, NodeError> {
         let mut answers = Vec::new();
-        for (asked, question) in [("ready", &self.plan.ready), ("leader", &self.plan.leader)] {
-            if let Some(question) = question {
-                answers.push(match self.ask(question).await? {
-                    Ok(MemberAnswer { said, is_yes, .. }) => {
-                        let means = if is_yes { "yes" } else { "no" };
-                        format!("{asked}: {means}, {question} said `{said}`")
-                    }
-                    Err(reason) => format!("{asked}: no answer, {reason}"),
-                });
-            }
+        if let Some(question) = &self.plan.ready {
+            answers.push(match self.ask(question).await? {
+                Ok(MemberAnswer { said, is_yes, .. }) => {
+                    let means = if is_yes { "yes" } else { "no" };
+                    format!("ready: {means}, {question} said `{said}`")
+                }
+                Err(reason) => format!("ready: no answer, {reason}"),
+            });
+        }
+        if let Some(role) = &self.plan.role {
+            let question = &role.question;
+            answers.push(match self.ask(question).await? {
+                Ok(MemberAnswer {
+                    said,
+                    whole,
+                    is_yes,
+                }) => {
+                    let said = Vec::from_iter(said.split_whitespace()).join(" ");
+                    format!(
+                        "{}, {question} said `{said}`",
+                        role.describe(&whole, is_yes)
+                    )
+                }
+                Err(reason) => format!("{}: no answer, {reason}", role.field()),
+            });
         }
         if let Some(question) = &self.plan.term {
             answers.push(match self.term(question).await? {

@@ -70,8 +70,9 @@ impl Client {
         } else {
             "0%"
         };
+        // Several keys could belong to different shards, which wait for different members.
         let mix =
-            serde_json::json!({"write": write, "keys": {"uniform": {"count": 20}}}).to_string();
+            serde_json::json!({"write": write, "keys": {"uniform": {"count": 1}}}).to_string();
         let workload = Workload {
             clients: NonZeroU32::MIN,
             connections: NonZeroU32::MIN,

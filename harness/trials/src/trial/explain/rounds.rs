@@ -9,6 +9,7 @@ use std::time::Duration;
 use results::OpKind;
 use results::explain::{Component, Inference, Members, RequestPath};
 use tokio::time::Instant;
+use vocab::ids::NodeName;
 use vocab::units::Span;
 
 use super::Session;
@@ -88,6 +89,26 @@ impl Session<'_> {
                 }
             }
         }
+    }
+
+    /// The member that answers the client, if that is not the one to which it was told to connect.
+    pub(super) async fn other_entry(
+        &mut self,
+        path: &RequestPath,
+        client: &mut Client,
+        delay: Span,
+    ) -> Result<Option<NodeName>, TrialError> {
+        let others = path.roles.keys().filter(|node| **node != path.entry);
+        let answers = Inference::among(others.cloned().collect());
+        let mut probe = RequestPath {
+            components: [(Component::Answer, answers)].into(),
+            ..path.clone()
+        };
+        self.search(&mut probe, client, delay).await?;
+        Ok(match &probe.components[&Component::Answer].quorums[..] {
+            [only] if only.of.len() == 1 => only.of.first().cloned(),
+            _ => None,
+        })
     }
 
     /// The latency while a set is delayed, or while none is.

@@ -72,6 +72,8 @@ impl Setup<'_> {
             Evidence::NotNeeded("the target's `durability` claims no majority")
         } else if !matches!(spec, TargetSpec::Command(_)) && spec.shipped().is_none() {
             Evidence::NotNeeded("depbench itself configures which members vote")
+        } else if !spec.target().has_leader() && !spec.target().roles().is_empty() {
+            Evidence::NotNeeded("the system has no leader")
         } else if !ProbeClient::is_possible(self) {
             Evidence::Lacking(
                 "the target has no `driver` with which depbench could write".to_owned(),

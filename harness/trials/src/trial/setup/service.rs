@@ -19,7 +19,7 @@ const MAX_REFUSALS: Span = Span::seconds(10);
 const MIN_HELD: Span = Span::seconds(1);
 
 impl Setup<'_> {
-    /// Returns when a write has been acknowledged, or when the time for starting is over.
+    /// Waits for the first write, if the load has writes and a warm-up.
     pub(in crate::trial) async fn await_service(
         self,
         leader: Option<&NodeName>,
@@ -31,7 +31,18 @@ impl Setup<'_> {
             .start(Phase::Baseline)
             .is_some_and(|start| !start.is_zero());
         let writes = workload.command.is_none() && workload.kinds().contains(&OpKind::Write);
-        if !(has_warmup && writes && ProbeClient::is_possible(self)) {
+        if has_warmup && writes {
+            self.await_write(leader).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns when a write has been acknowledged, or when the time for starting is over.
+    pub(in crate::trial) async fn await_write(
+        self,
+        leader: Option<&NodeName>,
+    ) -> Result<(), TrialError> {
+        if !ProbeClient::is_possible(self) {
             return Ok(());
         }
         let mut client = ProbeClient::start(self, self.endpoints(leader), Requests::Writes).await?;
