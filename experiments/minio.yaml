@@ -58,6 +58,6 @@ targets:
 workload: {clients: 4, think: 80ms, write: 50%, keys: {uniform: {count: 200}}}
 phases: {warmup: 3s, baseline: 7s, fault: 10s}
 faults:
-  - {name: slow, type: {net.delay: {delay: 200ms}}, on: {role: peer, clients: exempt}}
+  - {name: slow, type: {net.delay: {delay: 400ms}}, on: {role: peer, clients: exempt}}
 expect:
   - never: worse-than-dead
