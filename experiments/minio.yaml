@@ -4,7 +4,7 @@
 # release of 2025-01-20. The HTTP driver cannot sign requests, so the bucket is public. Keep it on a private network.
 #
 # A write needs three of the four drives, but waits for every drive that is online. A slow member is therefore worse than a
-# dead one, and this run is meant to fail.
+# dead one, and this run is meant to fail. On a busy machine, give `depbench explain` more time with `--within 8m`.
 
 name: minio
 description: MinIO with four equal members, one of which is slow or dead.

@@ -45,6 +45,9 @@ pub struct Inference {
     pub unknown: Option<String>,
     /// All measurements.
     pub gradients: Vec<Gradient>,
+    /// Whether no more windows will come. A certain wait then counts, even if it is not known how often it occurs.
+    #[serde(skip)]
+    pub is_out_of_time: bool,
 }
 
 /// The reason why the search cannot continue.
@@ -210,8 +213,11 @@ impl Inference {
     }
 
     fn require(&self, sets: &[Members]) -> Result<(), Stop> {
-        let is_open =
-            |set: &&Members| !set.is_empty() && !self.gradient(set).is_some_and(Gradient::is_final);
+        let is_known = |gradient: &Gradient| {
+            gradient.is_final()
+                || self.is_out_of_time && gradient.estimate().and_then(Estimate::waits).is_some()
+        };
+        let is_open = |set: &&Members| !set.is_empty() && !self.gradient(set).is_some_and(is_known);
         let mut open = Vec::from_iter(sets.iter().filter(is_open).cloned());
         open.dedup();
         if open.is_empty() {
@@ -283,6 +289,18 @@ pub(super) mod tests {
             (1..size).for_each(|needed| assert_found(all, &[(needed, all)]));
             (1..size - 1).for_each(|needed| assert_found(all, &[(1, "1"), (needed, &all[1..])]));
         }
+    }
+
+    #[test]
+    fn a_certain_wait_is_kept_when_no_time_is_left_to_count_it() {
+        let mut found = Inference::among(set("2"));
+        for gradient in [3.2, 2.7, 3.9] {
+            found.record(set("2"), Some(gradient));
+        }
+        assert_eq!(found.advance(), [set("2")]);
+        found.is_out_of_time = true;
+        assert!(found.advance().is_empty());
+        assert_eq!(shape(&found), [(1, set("2"))]);
     }
 
     #[test]

@@ -63,6 +63,9 @@ impl Session<'_> {
             let mut latencies = BTreeMap::new();
             for window in round {
                 if Instant::now() > self.deadline {
+                    for found in path.components.values_mut() {
+                        found.is_out_of_time = true;
+                    }
                     give_up(path, "the time limit was reached; allow more with --within");
                     return Ok(());
                 }
