@@ -303,6 +303,11 @@ impl<'a> Scene<'a> {
         else {
             return false;
         };
+        // Only the requests of one shard would wait, which leaves the median as it was.
+        if self.trial.has_shards() {
+            return self.mean_ms(Phase::Fault) * (self.leaders.len() as f64)
+                < MIN_SHARE_OF_DELAY * delay;
+        }
         self.operations.iter().all(|series| {
             let rows = self.faulty.rows(series);
             let fast = rows.iter().filter(|row| {
