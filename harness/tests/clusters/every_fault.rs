@@ -2,6 +2,7 @@
 
 use experiment::from_text;
 use faults::{Availability, FaultType, Topology, available};
+use node::cgroup::{CgroupMode, Hierarchies};
 use node::facts::Facts;
 use testenv::MachineLock;
 
@@ -86,6 +87,30 @@ pub(crate) fn inject_all(
             assert!(matches!(ended.status.code(), Some(0 | 2)), "{ended}");
         }
     }
+}
+
+#[test]
+fn members_under_a_share_of_their_memory_avoid_rseq_on_cgroup_v1() {
+    let _swap = MachineLock::swap();
+    let Some(lab) = Lab::as_root("rseq") else {
+        return;
+    };
+    let mut run = lab.start(&format!(
+        "cluster: {{local: {{servers: 1, disk: shared}}}}\ntargets: [{{depfast-raft: {{}}}}]\n{LIGHT}\
+         phases: {{baseline: 5m, fault: 5s}}\nfaults: [{{type: {{memory.limit: {{share: 50%}}}}, on: {{node: s1}}}}]\n"
+    ));
+    let mark = format!("DEPBENCH_RUN={}", lab.name());
+    let member = || {
+        let servers = pids().filter(|pid| texts(*pid, "cmdline").contains(" serve "));
+        servers
+            .map(|pid| texts(pid, "environ"))
+            .find(|environment| environment.contains(&mark))
+    };
+    run.wait_until("its member runs", || member().is_some());
+    let is_v1 = Hierarchies::detect().mode() == CgroupMode::V1;
+    assert_eq!(member().unwrap().contains("glibc.pthread.rseq=0"), is_v1);
+    run.interrupt();
+    lab.assert_clean();
 }
 
 #[test]

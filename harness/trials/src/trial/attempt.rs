@@ -176,7 +176,7 @@ async fn attempt(
         .collect();
     let events = trial.cluster.events();
     live(TrialUpdate::Doing("starting servers"));
-    let deployment = Deployment::start(&trial.cell.target, &servers).await?;
+    let deployment = Deployment::start(trial.cell, &servers).await?;
     let mut roles = Roles::default();
     let ready = deployment.until_ready(&mut roles, Clients::of(&trial.cell.workload));
     // This stays `None` if the members never get ready. That is an error in their set-up, which a retry would only

@@ -5,6 +5,7 @@ mod group;
 mod logs;
 mod member;
 mod observe;
+mod rseq;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -14,6 +15,8 @@ use std::time::Duration;
 
 use clusters::agent::wire::{ExitCause, ProcessExit};
 use clusters::{Node, NodeError};
+use experiment::Cell;
+use faults::FaultSpec;
 use futures_util::future::join_all;
 use targets::{Layout, MemberAddress, MemberCommand, StatusError, TargetSpec};
 use tokio::time::{Instant, sleep};
@@ -46,15 +49,12 @@ pub(super) struct Deployment {
 
 impl Deployment {
     /// Empties the data directories of the nodes that are needed, and starts a member on each.
-    pub(super) async fn start(
-        spec: &TargetSpec,
-        servers: &[Node],
-    ) -> Result<Deployment, TrialError> {
+    pub(super) async fn start(cell: &Cell, servers: &[Node]) -> Result<Deployment, TrialError> {
         let mut deployment = Deployment {
-            target: Arc::new(spec.clone()),
+            target: Arc::new(cell.target.clone()),
             members: Vec::new(),
         };
-        match deployment.fill(servers).await {
+        match deployment.fill(servers, &cell.faults).await {
             Ok(()) => Ok(deployment),
             Err(error) => {
                 // Otherwise the started members would keep running and disturb the next trial.
@@ -64,7 +64,7 @@ impl Deployment {
         }
     }
 
-    async fn fill(&mut self, servers: &[Node]) -> Result<(), TrialError> {
+    async fn fill(&mut self, servers: &[Node], faults: &[FaultSpec]) -> Result<(), TrialError> {
         let spec = Arc::clone(&self.target);
         let target = spec.target();
         let servers = &servers[..target.members(servers.len())];
@@ -93,6 +93,7 @@ impl Deployment {
             layout.program = node.program().to_owned();
             let mut plan = target.member(&layout, index);
             data_paths.protect_member(&mut plan);
+            rseq::disable_if_unsafe(faults, node, &mut plan.env).await?;
             plans.push((node, address, plan));
         }
         let within = target.start_within().duration();
