@@ -23,6 +23,8 @@ pub struct Simulation {
     pub speeds: Vec<f64>,
     /// What measures that speed, if anything does.
     pub probe: Option<Probe>,
+    /// When its windows stop.
+    pub rule: StoppingRule,
     /// The source of all chance.
     pub random: StdRng,
     /// The time since the first trial began.
@@ -46,6 +48,7 @@ impl Simulation {
             store,
             speeds: machine.speeds(&mut random),
             probe: None,
+            rule: Simulation::RULE,
             random,
             now: Duration::ZERO,
         }
@@ -106,7 +109,7 @@ impl Simulation {
                 },
                 hold: Some(Simulation::HOLD),
             },
-            rule: Some(Simulation::RULE),
+            rule: Some(self.rule),
             expected: std::slice::from_ref(expected),
         };
         let (mut running, mut recording) = (Running::default(), Recording::default());

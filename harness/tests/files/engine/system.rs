@@ -164,6 +164,7 @@ impl Model {
         };
         let speed = self.draw_jitter(random);
         let mut simulation = Simulation {
+            rule: Simulation::RULE,
             probe: None,
             store,
             speeds,

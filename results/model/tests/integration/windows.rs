@@ -272,6 +272,50 @@ impl fmt::Display for Rates {
     }
 }
 
+/// The hardest figure to judge has every truth exactly on its bound. Any of its comparisons could then bring about a "no".
+#[test]
+fn a_figure_whose_claims_just_hold_is_rarely_contradicted() {
+    const COMPARISONS: usize = 20;
+    let compare = |seed| {
+        let (mut simulation, _) = simulation(seed, Harm::Steady, Machine::Shared);
+        simulation.rule.until = records::Goal::Claims;
+        let truth = simulation.truth_of(&Metric::Throughput, false)[0].1[0];
+        let found = measure(&mut simulation, &allowing(&Metric::Throughput, 1.0 / truth));
+        let widened = found
+            .ratio
+            .and_then(|ratio| ratio.among(COMPARISONS).interval);
+        let stands_out = widened.is_some_and(|(_, high)| high < truth);
+        [
+            found.verdict,
+            if stands_out {
+                found.verdict
+            } else {
+                BoundVerdict::Undecided
+            },
+        ]
+    };
+    let verdicts = Vec::from_iter(seeds(200).map(compare));
+    let [alone, corrected] = [0, 1].map(|form| {
+        let figures = verdicts.chunks(COMPARISONS);
+        figures
+            .filter(|figure| {
+                figure
+                    .iter()
+                    .any(|found| found[form] == BoundVerdict::Outside)
+            })
+            .count()
+    });
+    let confirmed = verdicts
+        .iter()
+        .filter(|[own, _]| *own == BoundVerdict::Inside)
+        .count();
+    let figures = verdicts.len() / COMPARISONS;
+    println!(
+        "of {figures} figures, {corrected} say no ({alone} without the correction); {confirmed} comparisons were confirmed"
+    );
+    assert!(20 * corrected <= figures && 20 * confirmed <= verdicts.len());
+}
+
 #[test]
 fn verdicts_match_the_truth() {
     if let Some(seed) = replayed_seed() {
