@@ -83,11 +83,15 @@ impl LeaderWatch {
         }
     }
 
+    /// Returns the member that comes this many places after the last known leader.
+    pub(crate) fn after_leader(&self, places: usize) -> Option<SocketAddr> {
+        let index = self.leader.load(Ordering::Relaxed);
+        (index < self.servers.len()).then(|| self.servers[(index + places) % self.servers.len()])
+    }
+
     /// Returns the last known leader, or `None` while an announced leader is unresponsive.
     pub(crate) fn leader(&self) -> Option<SocketAddr> {
-        self.servers
-            .get(self.leader.load(Ordering::Relaxed))
-            .copied()
+        self.after_leader(0)
     }
 }
 

@@ -16,7 +16,7 @@ use crate::error::LoadError;
 use crate::job::LoadJob;
 use crate::leader_watch::LeaderWatch;
 use crate::load::{
-    Backoff, Churn, Generator, InFlight, LoadRequest, OperationOutcome, Recorder, Reporter,
+    Access, Backoff, Churn, Generator, InFlight, LoadRequest, OperationOutcome, Recorder, Reporter,
     ServiceRecord, WaitingClient,
 };
 use crate::report::{LoadReport, NoticeKind};
@@ -181,7 +181,7 @@ impl<C: TaskClient> TaskLoop<C> {
         while !self.generator.borrow().recorder.is_over() {
             let (request, due) = self.next_request().await;
             let leader = stays_with.or_else(|| self.leader());
-            let server = caller.choose(leader);
+            let server = caller.choose(self.detour(&request, index).or(leader));
             if self.churn.borrow().is_due(index, due) {
                 self.churn.borrow_mut().renewed(index, due);
                 caller.renew();
@@ -241,6 +241,18 @@ impl<C: TaskClient> TaskLoop<C> {
                 }
             }
         }
+    }
+
+    /// The member at which a sticky client retries a write. Trying each in turn reaches a new leader before the watch knows of it,
+    /// while the old one may still answer reads.
+    fn detour(&self, request: &LoadRequest, connection: usize) -> Option<SocketAddr> {
+        let is_searching = request.failures > 0
+            && request.op == Access::Write
+            && self.generator.borrow().is_sticky(connection as u32);
+        self.leader_watch
+            .as_ref()
+            .filter(|_| is_searching)?
+            .after_leader(request.failures.into())
     }
 
     /// Waits until a request is due, and returns it with the time from which its latency is measured.
