@@ -38,6 +38,7 @@ mod effects;
 mod estimate;
 mod failures;
 mod fault_activity;
+mod footprint;
 mod interference;
 mod locality;
 mod longest_outage;
@@ -80,6 +81,7 @@ pub use diagnosis::{Cause, DeadComparison, Diagnosis, LateService, Sighting, Sym
 pub use effects::{Effects, Outage, Recovery};
 pub use estimate::Estimate;
 pub use failures::{FailureCount, Failures};
+pub use footprint::Footprint;
 pub use interference::{Interference, InterferenceSource};
 pub use locality::{HealthyNodes, Locality, Resource};
 pub use metric::Metric;

@@ -8,6 +8,7 @@ use crate::cpu_usage::BaselineCpu;
 use crate::diagnosis::Diagnosis;
 use crate::effects::Effects;
 use crate::failures::FailureCount;
+use crate::footprint::Footprint;
 use crate::interference::Interference;
 use crate::locality::Locality;
 use crate::longest_outage::LongestOutage;
@@ -52,6 +53,8 @@ pub struct TrialAnalysis {
     pub effects: Effects,
     /// The CPU usage of the members and the load generators in the baseline.
     pub cpu: BaselineCpu,
+    /// The share of the machine that the trial needed.
+    pub footprint: Option<Footprint>,
     /// The resources that the faults took from their members.
     pub losses: Vec<ResourceLoss>,
     /// Interference from other work on the machines.
@@ -91,6 +94,7 @@ impl TrialAnalysis {
             slow_for_ms: crate::recovery_time::of(trial, &steadiness, SLOW_THROUGHPUT),
             turns: trial.turns.clone(),
             cpu: BaselineCpu::of(trial),
+            footprint: Footprint::of(trial),
             losses: ResourceLoss::all(&trial.probes),
             diagnosis: Diagnosis::of(trial, &[&compared[..], &phases].concat(), &interference),
             interference,

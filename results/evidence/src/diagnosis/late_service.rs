@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use records::Ops;
+use records::{IntervalRow, Ops};
 use vocab::ids::Phase;
 use vocab::numbers::MedianRange;
 
@@ -13,7 +13,7 @@ use super::period::{Period, length};
 use super::scene::Scene;
 use super::symptoms::{GRACE, end_of, is_long_enough, undecided};
 use super::words::percent;
-use crate::operation::{seconds, served};
+use crate::operation::{OperationSeries, seconds, served};
 use crate::scale::MIN_DUE_REQUESTS;
 
 /// A fault is worse than a dead member if it leaves less than this share of the service that the dead member leaves. The
@@ -24,11 +24,27 @@ const WORSE_THAN_DEAD_RATIO: f64 = 0.5;
 /// lose capacity with a member, and a lower one would compare two outages.
 const MIN_SURVIVING_THROUGHPUT: f64 = 0.2;
 
+/// The end of a fault is this share of its intervals, but at least [`MIN_FINAL_INTERVALS`].
+const FINAL_SHARE: f64 = 0.1;
+
+/// A busy disk can spoil a single second.
+const MIN_FINAL_INTERVALS: usize = 2;
+
+/// With fewer requests due at the end of a fault, chance alone would often look like a decline.
+const MIN_FINAL_REQUESTS: f64 = 50.0;
+
+/// The service declines if it ends below this share of its average under the fault, and of the normal one.
+const DECLINE: f64 = 0.75;
+
 /// The service that the clients got in the last part of a fault, after the system had time to react.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct LateService {
     /// The throughput of each kind of operation, as a share of the baseline's.
     pub shares: BTreeMap<Ops, f64>,
+    /// The share of the normal throughput at the very end of the fault, if some kind of operation was declining then.
+    pub declined_to: Option<f64>,
+    /// The number of writes that succeeded during the fault.
+    pub writes: u64,
     /// The length of the fault in seconds.
     pub fault_seconds: f64,
     /// The seconds from the start of the fault until the end of its first outage, or zero without one.
@@ -57,6 +73,7 @@ impl LateService {
         );
         let mut service = LateService {
             fault_seconds: length(&scene.episode),
+            writes: (whole.writes() * whole.seconds()) as u64,
             is_disturbed: scene.is_disturbed(Phase::Fault, &end),
             ..LateService::default()
         };
@@ -65,6 +82,8 @@ impl LateService {
             let due = Some(series.baseline_rps * seconds(&rows))
                 .filter(|due| *due >= MIN_DUE_REQUESTS)?;
             service.shares.insert(series.ops, served(&rows) / due);
+            let declines = decline(series, &whole.rows(series)).into_iter();
+            service.declined_to = declines.chain(service.declined_to).reduce(f64::min);
             if let Some([.., last]) = series.outages(&whole.rows(series)).next() {
                 let until = last.start.plus(last.length).seconds() - scene.episode.start;
                 service.outage_seconds = service.outage_seconds.max(until);
@@ -116,7 +135,13 @@ impl LateService {
                 undecided("other work on the machine may account for the loss")
             }
             Some(found) => Sighting::Seen(found.sentence(service.fault_seconds)),
-            None if !service.needs_reference() => Sighting::Absent,
+            None if !service.needs_reference() => match service.declined_to {
+                Some(share) if share < WORSE_THAN_DEAD_RATIO => undecided(&format!(
+                    "the service fell to {} of normal at the very end, and only a longer fault can show whether that lasts",
+                    percent(share)
+                )),
+                _ => Sighting::Absent,
+            },
             None if dead.is_empty() => undecided("no trial with the member killed is valid"),
             None if 2 * survivors <= dead.len() => undecided(
                 "the service suffered, but it does not survive the death of that member either",
@@ -127,6 +152,16 @@ impl LateService {
             None => Sighting::Absent,
         }
     }
+}
+
+/// The share of the normal throughput in the last of these intervals, if it is clearly below that of all of them.
+fn decline(series: &OperationSeries<'_>, rows: &[&IntervalRow]) -> Option<f64> {
+    let count = ((FINAL_SHARE * rows.len() as f64) as usize).max(MIN_FINAL_INTERVALS);
+    let due = |rows: &[&IntervalRow]| series.baseline_rps * seconds(rows);
+    let mut ends = (count..rows.len()).map(|count| &rows[rows.len() - count..]);
+    let last = ends.find(|last| due(last) >= MIN_FINAL_REQUESTS)?;
+    let [at_end, overall] = [last, rows].map(|rows| served(rows) / due(rows));
+    (at_end < DECLINE * overall.min(1.0)).then_some(at_end)
 }
 
 impl DeadComparison {

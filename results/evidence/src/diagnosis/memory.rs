@@ -57,7 +57,7 @@ enum Trend {
 pub(super) struct MemoryGrowth {
     from: f64,
     to: f64,
-    /// The growth that the writes and the passing time account for.
+    /// The growth that the writes, the passing time and a new role account for.
     expected: f64,
     trend: Trend,
     pub(super) per_second: f64,
@@ -148,6 +148,12 @@ impl MemoryGrowth {
                     .fold(by_baseline, f64::max)
             }
         };
+        // A follower that takes over needs as much memory as its predecessor did.
+        let is_promoted =
+            !scene.leaders.contains(&node) && scene.trial.leaders_at(during.end).contains(&node);
+        let for_leading = scene.leader.filter(|_| is_promoted).map_or(0.0, |leader| {
+            (Memory::of(scene, leader).at(during.start) - memory.at(during.start)).max(0.0)
+        });
         // A leak may grow with the writes or with time, as that of requests which never finish does.
         let grew = |from: f64, to: f64| {
             let part = part(&during, from, to);
@@ -165,7 +171,7 @@ impl MemoryGrowth {
         (length(&during) >= MIN_OBSERVED_SECONDS).then(|| MemoryGrowth {
             from: memory.at(during.start),
             to: memory.at(during.end),
-            expected,
+            expected: expected + for_leading,
             trend,
             per_second: memory.growth(&second_half) / length(&second_half),
             left: last.activity.memory_left_bytes,

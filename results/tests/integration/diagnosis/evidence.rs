@@ -28,6 +28,21 @@ fn reads_do_not_hide_an_outage_of_writes() {
 }
 
 #[test]
+fn a_collapse_at_the_end_of_a_fault_is_not_averaged_away() {
+    use depbench_results::stats::{LateService, Sighting};
+
+    for (seconds, is_fine) in [(17..20, false), (12..15, true)] {
+        let trials = cell(2, None, during(seconds, steady(300))).evidence.trials;
+        let service = trials[0].diagnosis.late_service.as_ref();
+        assert!(!service.unwrap().needs_reference());
+        assert_eq!(
+            LateService::judge(service, &[]) == Sighting::Absent,
+            is_fine
+        );
+    }
+}
+
+#[test]
 fn writes_do_not_hide_reads_that_stay_slow() {
     let slow = cell(2, None, |at| Moment {
         reads: Some((50, if at < 20 { 100 } else { 2000 })),
@@ -61,6 +76,29 @@ fn repeated_stalls_after_the_fault_count_as_stays_slow() {
         judged(Symptom::StaysSlow, &pulsing).verdict,
         BoundVerdict::Outside
     );
+}
+
+#[test]
+fn a_new_leader_may_grow_to_the_size_of_the_old_one() {
+    for (new_leader, per_second, is_leak) in [
+        (2, 2_000_000, false),
+        (2, 8_000_000, true),
+        (3, 2_000_000, true),
+    ] {
+        let cell = cell(1, Some(new_leader), |at| Moment {
+            growth: match at {
+                0 => [20_000_000, 0, 0],
+                10..20 => [0, per_second, 0],
+                _ => [0; 3],
+            },
+            ..steady(1000)
+        });
+        assert_eq!(
+            named(&cell).contains("memory-growth"),
+            is_leak,
+            "{new_leader} {per_second}"
+        );
+    }
 }
 
 #[test]
