@@ -29,7 +29,7 @@ pub enum Step {
     Judge,
 }
 
-/// Trials that are measured together: one, or the two sides of a comparison, which an executor may run at the same time.
+/// Trials that an executor may run at the same time, such as the two sides of a comparison or the light scenarios of an audit.
 pub type Group = Vec<PlannedTrial>;
 
 /// A set of trials that do not depend on each other's outcomes.

@@ -1,11 +1,13 @@
 //! The state of a run while its trials run: the clusters, the directory of results, the name.
 
 mod executor;
+mod lanes;
 mod live_cluster;
 mod start;
 mod time_share;
 mod twins;
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -38,10 +40,10 @@ pub(super) struct RunSession<'a> {
     custom: Option<CustomRun<'a>>,
     /// The directory for the results.
     path: &'a Path,
-    /// The name of the run, which tags its cluster, and then that of the twin.
+    /// The name of the run, which tags its cluster, and then those of its further clusters.
     names: Vec<ReservedName>,
-    /// The cluster, and its twin.
-    clusters: [Option<LiveCluster>; 2],
+    /// The cluster, and those that run beside it. There is an entry for each name.
+    clusters: Vec<Option<LiveCluster>>,
     pub(super) dir: Option<RunDir>,
     lock: Option<Flock<File>>,
     /// The versions of the targets' programs.
@@ -71,7 +73,7 @@ impl<'a> RunSession<'a> {
             custom,
             path,
             names: vec![name],
-            clusters: [None, None],
+            clusters: vec![None],
             dir: None,
             lock: None,
             programs: Versions::default(),
@@ -88,7 +90,7 @@ impl<'a> RunSession<'a> {
             self.names[0].run(),
             self.experiment,
             &self.options.program,
-            self.cluster(Place::Alone),
+            self.cluster(Place::MAIN),
             &self.programs,
         )
     }
@@ -117,6 +119,25 @@ impl<'a> RunSession<'a> {
         progress: &mut ProgressDisplay,
     ) -> Result<(), RunError> {
         progress.watch_steal(dir.environment());
+        let trial = Trial {
+            rebuilt: self.take_rebuilt(Place::MAIN),
+            ..self.trial_on(Place::MAIN, planned, cell, afterwards)
+        };
+        let (attempt, ended) = self
+            .last_attempt(dir, planned, trial, stopping, &RefCell::new(progress))
+            .await?;
+        Ok(attempt.files.finish(attempt.validity, ended)?)
+    }
+
+    /// Attempts a trial until it need not be repeated. Returns the last attempt and the time of its end.
+    async fn last_attempt(
+        &self,
+        dir: &RunDir,
+        planned: &PlannedTrial,
+        mut trial: Trial<'_>,
+        stopping: Option<StoppingRule>,
+        progress: &RefCell<&mut ProgressDisplay>,
+    ) -> Result<(Attempt, Wall), RunError> {
         let mut files = self.begin(dir, planned, stopping)?;
         let attempt = if let Some(obstacle) = self.impossible.get(&planned.id.cell) {
             let reason = format!("not possible here: {obstacle}");
@@ -127,19 +148,19 @@ impl<'a> RunSession<'a> {
             }
         } else {
             loop {
-                let trial = Trial {
-                    rebuilt: self.take_rebuilt(Place::Alone),
-                    ..self.trial_on(Place::Alone, planned, cell, afterwards)
-                };
-                let attempt = measure(&trial, files, &mut |live| progress.live(&live)).await?;
+                let attempt =
+                    measure(&trial, files, &mut |live| progress.borrow_mut().live(&live)).await?;
+                trial.rebuilt.clear();
                 match attempt.reason_to_repeat {
-                    Some(reason) => files = again(attempt.files, planned, reason, progress)?,
+                    Some(reason) => {
+                        files = again(attempt.files, planned, reason, &mut progress.borrow_mut())?;
+                    }
                     None => break attempt,
                 }
             }
         };
-        progress.trials_done(&[(planned, &attempt)]);
-        Ok(attempt.files.finish(attempt.validity, Wall::now())?)
+        progress.borrow_mut().trials_done(&[(planned, &attempt)]);
+        Ok((attempt, Wall::now()))
     }
 
     /// Makes the files of a trial.

@@ -28,7 +28,7 @@ impl Executor for ClusterExecutor<'_, '_> {
     async fn is_possible(&mut self, cell: &Cell) -> Result<bool, RunError> {
         self.bring_up(cell).await?;
         // The cells of the experiment were checked with the cluster, but a strategy may have made this one.
-        let obstacle = Preflight::of_faults(self.session.cluster(Place::Alone), cell).await;
+        let obstacle = Preflight::of_faults(self.session.cluster(Place::MAIN), cell).await;
         if let Some(obstacle) = obstacle.map_err(ClusterError::from)? {
             self.session
                 .impossible
@@ -114,6 +114,14 @@ impl Executor for ClusterExecutor<'_, '_> {
                 .await?
             {
                 Some(pair) => self.run_twins(pair, open, done, afterwards).await?,
+                None if self
+                    .session
+                    .bring_up_lanes(group, self.progress, self.stop)
+                    .await? =>
+                {
+                    unless_stopped(self.stop, self.session.lane_trials(group, self.progress))
+                        .await?;
+                }
                 None => {
                     self.run_in_turn(group, &open[1..], done, afterwards)
                         .await?;
@@ -142,7 +150,7 @@ impl Executor for ClusterExecutor<'_, '_> {
 impl ClusterExecutor<'_, '_> {
     async fn bring_up(&mut self, cell: &Cell) -> Result<(), RunError> {
         self.session
-            .bring_up(&cell.cluster, Place::Alone, self.progress, self.stop)
+            .bring_up(&cell.cluster, Place::MAIN, self.progress, self.stop)
             .await
     }
 

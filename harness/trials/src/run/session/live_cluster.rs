@@ -1,4 +1,4 @@
-//! Brings up the cluster of a run, and its twin.
+//! Brings up the cluster of a run, and those that run beside it.
 
 use clusters::runtime::StopSignals;
 use clusters::spec::ClusterSpec;
@@ -18,17 +18,18 @@ use crate::run::{RunError, background_load, environment};
 /// Identifies one of the clusters of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Place {
-    /// The run's only cluster.
-    Alone,
+    /// A cluster with its whole budget. Most runs have only the first.
+    Lane(usize),
     /// The first or the second of two clusters that share the machine.
     Twin(usize),
 }
 
 impl Place {
+    pub(super) const MAIN: Place = Place::Lane(0);
+
     pub(super) fn index(self) -> usize {
         match self {
-            Place::Alone => 0,
-            Place::Twin(index) => index,
+            Place::Lane(index) | Place::Twin(index) => index,
         }
     }
 }
@@ -54,6 +55,15 @@ impl RunSession<'_> {
         stop: &mut StopSignals,
     ) -> Result<(), RunError> {
         let index = place.index();
+        if index == self.names.len() {
+            let twin = format!("{}-twin", self.experiment.spec.name);
+            let name = ReservedName::reserve(&twin, Wall::now());
+            let name = name.map_err(RunError::system(
+                "cannot reserve a name for another cluster",
+            ))?;
+            self.names.push(name);
+            self.clusters.push(None);
+        }
         let is_other = |up: &LiveCluster| up.spec != *spec || up.place != place;
         if self.clusters[index].as_ref().is_some_and(is_other) {
             self.down_from(index).await?;
@@ -94,12 +104,6 @@ impl RunSession<'_> {
         if first && matches!(spec, ClusterSpec::Local(_)) {
             progress.disturbed(background_load::here().await);
         }
-        if index == self.names.len() {
-            let twin = format!("{}-twin", experiment.spec.name);
-            let name = ReservedName::reserve(&twin, Wall::now());
-            let name = name.map_err(RunError::system("cannot reserve a name for the twin"))?;
-            self.names.push(name);
-        }
         let cells = || experiment.cells.iter().filter(|cell| cell.cluster == *spec);
         let settings = Settings {
             program: options.program.clone(),
@@ -108,7 +112,7 @@ impl RunSession<'_> {
                 .map_or_else(|| layer_for(cells()), |custom| custom.layer),
             format: self.format.clone(),
             commands: cells().map(Cell::commands).collect(),
-            has_twin: place != Place::Alone,
+            has_twin: matches!(place, Place::Twin(_)),
             ..Settings::new(self.names[index].run().clone())?
         };
         let tell = |step| progress.step(&step);
@@ -178,8 +182,7 @@ impl RunSession<'_> {
         self.down_from(0).await
     }
 
-    /// Shuts down the clusters from `index` on, which means both or only the twin. A failure of one does not keep the
-    /// other up.
+    /// Shuts down the clusters from `index` on. A failure of one does not keep the others up.
     async fn down_from(&mut self, index: usize) -> Result<(), RunError> {
         let up = self.clusters[index..].iter_mut().filter_map(Option::take);
         let down = up.map(|up| {
