@@ -65,12 +65,29 @@ pub struct ScenarioResult {
     pub faults: String,
     /// The median share of the normal throughput that was left late in the fault, if the scenario judges that.
     pub kept: Option<f64>,
+    /// How far the scenario was tried, if a trial had a lasting fault.
+    #[serde(default)]
+    pub tried: Option<Extent>,
+    /// How many variations of its times were tried without a finding.
+    #[serde(default)]
+    pub variations: usize,
     /// The confirmed weaknesses, the worst first.
     pub findings: Vec<Finding>,
     /// Whether all checks without a finding were decided.
     pub coverage: Coverage,
     /// Whether the user has accepted incomplete coverage.
     pub gap_is_accepted: bool,
+}
+
+/// The length of a fault, and what was written during it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Extent {
+    /// The bytes of the values that were written.
+    pub bytes: u64,
+    /// The number of acknowledged writes.
+    pub writes: u64,
+    /// The length of the fault.
+    pub seconds: u64,
 }
 
 /// How completely a scenario was checked.
@@ -164,11 +181,23 @@ impl Audit {
 
     /// The outcomes, with a row for each entry of the catalogue and a column for each role.
     pub fn grid(&self) -> Sheet {
-        const ROLES: [&str; 2] = ["leader", "follower"];
-        let mut sheet = Sheet::new(["scenario"].into_iter().chain(ROLES));
-        for ScenarioResult { name, role, .. } in &self.scenarios {
-            if ROLES.contains(&role.as_str()) && sheet.rows.iter().all(|row| row[0] != *name) {
-                let outcomes = ROLES.map(|role| {
+        let with_faults = || {
+            self.scenarios
+                .iter()
+                .filter(|scenario| scenario.id != "no-fault")
+        };
+        let mut roles = Vec::from_iter(with_faults().map(|scenario| scenario.role.as_str()));
+        // Scripts that read the grid rely on both usual columns.
+        let usual = ["leader", "follower"];
+        if roles.iter().any(|role| usual.contains(role)) {
+            roles.extend(usual);
+        }
+        roles.sort_by_key(|role| role_order(role));
+        roles.dedup();
+        let mut sheet = Sheet::new(["scenario"].into_iter().chain(roles.iter().copied()));
+        for ScenarioResult { name, .. } in with_faults() {
+            if sheet.rows.iter().all(|row| row[0] != *name) {
+                let outcomes = roles.iter().map(|role| {
                     self.scenario(name, role)
                         .map(ScenarioResult::label)
                         .unwrap_or_default()
@@ -178,4 +207,9 @@ impl Audit {
         }
         sheet
     }
+}
+
+/// Leaders come first, then followers, and then the system's own roles.
+fn role_order(role: &str) -> (bool, bool, &str) {
+    (role != "leader", role != "follower", role)
 }

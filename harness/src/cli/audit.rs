@@ -1,3 +1,4 @@
+use std::num::NonZeroU8;
 use std::path::PathBuf;
 
 use clap::Args;
@@ -15,7 +16,7 @@ use super::{CliError, Exit, heal, output};
 
 /// Finds the fail-slow weaknesses of a system: where is a slow member worse than a dead one?
 ///
-/// Learns how the system fails over, runs a catalogue of faults on its leader and on a follower, and confirms every suspect on
+/// Learns how the system fails over, runs a catalogue of faults on a member of each role, and confirms every suspect on
 /// fresh servers. Each finding comes with an experiment file that reproduces it. Only the cluster and the targets of the file are
 /// used.
 #[derive(Debug, Args)]
@@ -45,6 +46,9 @@ pub(super) struct AuditArgs {
     /// Run only these scenarios, given by name, by role, or by both as in `leader-frozen`.
     #[arg(long, value_name = "SCENARIO", value_delimiter = ',')]
     only: Vec<String>,
+    /// Run up to this many light scenarios side by side on a local cluster. By default, the idle capacity of the machine decides.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=32))]
+    jobs: Option<u8>,
     /// Use the scenarios in this file instead of the built-in ones.
     #[arg(long, value_name = "FILE")]
     catalogue: Option<PathBuf>,
@@ -62,7 +66,7 @@ pub(super) struct AuditArgs {
     resume: Option<PathBuf>,
     /// Show the finished audits in these directories side by side, without measuring or judging anything.
     #[arg(long, value_name = "DIR", num_args = 1..)]
-    #[arg(conflicts_with_all = ["file", "target", "set", "within", "only", "catalogue", "accept", "resume"])]
+    #[arg(conflicts_with_all = ["file", "target", "set", "within", "jobs", "only", "catalogue", "accept", "resume"])]
     overview: Vec<PathBuf>,
     /// Confirm that this device of this node may be formatted, which destroys all data on it. See `depbench run --help`.
     #[arg(long, value_name = "NODE:DEVICE", value_delimiter = ',')]
@@ -95,6 +99,7 @@ impl AuditArgs {
         };
         let options = AuditOptions {
             within: self.within.map(Span::duration),
+            jobs: self.jobs.and_then(NonZeroU8::new),
             accepted: self
                 .accept
                 .as_deref()
@@ -152,17 +157,18 @@ impl AuditArgs {
         if let Some(obstacle) = AuditPlan::obstacle(&experiment) {
             return Err(CliError::Refused(obstacle));
         }
-        Ok(AuditPlan::new(&experiment, self.catalogue()?, of_load)?)
+        let mut plan = AuditPlan::new(&experiment, self.catalogue()?, of_load)?;
+        if !self.only.is_empty() {
+            plan.select(&self.only).map_err(CliError::Refused)?;
+        }
+        Ok(plan)
     }
 
     fn catalogue(&self) -> Result<Catalogue, CliError> {
-        let mut catalogue: Catalogue = match &self.catalogue {
+        let catalogue: Catalogue = match &self.catalogue {
             Some(file) => load_document(file)?,
             None => read_document("the built-in catalogue", DEFAULT_CATALOGUE.into())?,
         };
-        if !self.only.is_empty() {
-            catalogue.select(&self.only).map_err(CliError::Refused)?;
-        }
         catalogue
             .validate()
             .map_err(|problem| CliError::Refused(format!("the catalogue is invalid: {problem}")))?;

@@ -1,9 +1,10 @@
 //! Finds the fail-slow weaknesses of a system, by the rule that a slow member must not be worse than a dead one.
 //!
-//! - `catalogue`, `subject` and `scenario` make ordinary experiments from the scenarios and the user's system;
+//! - `catalogue`, `selection`, `subject` and `scenario` make ordinary experiments from the scenarios and the user's system;
 //! - `survey` learns the system's `profile`, from which lengths and severities follow;
-//! - `evidence` holds the trials so far, `judge` confirms or dismisses suspects, and `assessment` combines both;
-//! - `strategy` hands the next trial to the engine, and `progress` announces it;
+//! - `evidence` holds the trials so far, `judge` confirms or dismisses suspects, `length` prolongs what ended too
+//!   early, and `assessment` combines them;
+//! - `strategy` hands the next trials to the engine, as many as `lanes` allows, and `progress` announces them;
 //! - `directory`, `reproducer` and `accepted` read and write the audit's files, and `overview` combines several audits.
 
 mod accepted;
@@ -12,11 +13,14 @@ mod catalogue;
 mod directory;
 mod evidence;
 mod judge;
+mod lanes;
+mod length;
 pub mod overview;
 mod profile;
 mod progress;
 mod reproducer;
 mod scenario;
+mod selection;
 mod strategy;
 mod subject;
 mod survey;
@@ -24,10 +28,12 @@ mod survey;
 mod tests;
 
 use std::collections::BTreeSet;
+use std::num::NonZeroU8;
 use std::path::Path;
 use std::time::Duration;
 
 use clusters::agent::wire::Layer;
+use clusters::spec::ClusterSpec;
 use experiment::{Experiment, ExperimentError, Override};
 use faults::{FaultType, LatencyNeeds};
 use results::audit::Overview;
@@ -35,8 +41,9 @@ use results::stats::BoundVerdict;
 use results::{Analysis, RunDir};
 use vocab::terminal::{self, print_error};
 
-use self::assessment::{Assessment, Purpose};
+use self::assessment::Assessment;
 use self::evidence::Evidence;
+use self::lanes::Lanes;
 use self::progress::Progress;
 use self::strategy::AuditStrategy;
 use self::subject::Subject;
@@ -60,6 +67,8 @@ pub struct AuditPlan {
 pub struct AuditOptions {
     /// The time limit for the trials of each system.
     pub within: Option<Duration>,
+    /// How many light trials run side by side on a local cluster, instead of as many as fit.
+    pub jobs: Option<NonZeroU8>,
     /// The outcomes that do not fail the audit.
     pub accepted: Accepted,
     /// Devices that the user has confirmed to be formatted.
@@ -83,6 +92,19 @@ impl AuditPlan {
             catalogue,
             subjects,
         })
+    }
+
+    /// Keeps only the scenarios that these words name.
+    ///
+    /// # Errors
+    /// Fails if a word can match no scenario.
+    pub fn select(&mut self, words: &[String]) -> Result<(), String> {
+        let has_role = |role| {
+            self.subjects
+                .iter()
+                .any(|subject| subject.target().roles().contains(&role))
+        };
+        self.catalogue.select(words, has_role)
     }
 
     /// Returns the reason why a system of the experiment cannot be audited, if there is one.
@@ -199,6 +221,12 @@ impl AuditPlan {
             subject,
             catalogue: &self.catalogue,
             within: options.within,
+            lanes: match subject.cell().cluster {
+                ClusterSpec::Local(_) => options
+                    .jobs
+                    .map_or_else(Lanes::of_this_machine, Lanes::Fixed),
+                ClusterSpec::Ssh(_) => Lanes::Fixed(NonZeroU8::MIN),
+            },
             progress: (!options.quiet).then(Progress::default),
         };
         // The layer that can stall a disk serves every other disk fault too.
@@ -234,10 +262,7 @@ impl AuditPlan {
             .versions
             .get(subject.target().name())
             .cloned();
-        if wanted
-            .iter()
-            .any(|(purpose, _)| *purpose != Purpose::FindMildest)
-        {
+        if wanted.iter().any(|wanted| !wanted.purpose.is_optional()) {
             audit.limits.push(
                 "The audit ended before all its trials had run. `--resume` continues it."
                     .to_owned(),

@@ -18,11 +18,7 @@ impl Overview {
                 rows.push(row);
             }
         }
-        rows.sort_by_key(|(role, _)| {
-            ["leader", "follower"]
-                .iter()
-                .position(|known| known == role)
-        });
+        rows.sort_by_key(|(role, _)| super::role_order(role));
         rows
     }
 

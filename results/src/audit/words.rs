@@ -1,9 +1,12 @@
 //! An audit in sentences, for the terminal, the page and the summary.
 
+use std::fmt;
+
 use evidence::Cause;
 
-use super::{Audit, Coverage, Finding, Harm, ScenarioResult};
+use super::{Audit, Coverage, Extent, Finding, Harm, ScenarioResult};
 use crate::answer::wrapped;
+use crate::table::thousands;
 
 /// A longer reason, which usually quotes a log, is truncated in lists. The HTML page shows it in full.
 const MAX_REASON_CHARS: usize = 240;
@@ -87,6 +90,17 @@ impl FindingGroup<'_> {
     }
 }
 
+impl fmt::Display for Extent {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} writes", thousands(self.writes as f64))?;
+        match self.bytes / 1_000_000 {
+            0 => Ok(()),
+            megabytes => write!(f, " with {megabytes} MB"),
+        }?;
+        write!(f, " in {} s", self.seconds)
+    }
+}
+
 impl Coverage {
     fn title(&self) -> &'static str {
         match self {
@@ -129,7 +143,13 @@ impl ScenarioResult {
         let title = self.coverage.title();
         match self.coverage.reason() {
             Some(reason) => sentences.push(format!("{title}: {}.", reason.trim_end_matches('.'))),
-            None if sentences.is_empty() => sentences.push(format!("{title}.")),
+            None if sentences.is_empty() => {
+                sentences.push(format!("{title}."));
+                sentences.extend(
+                    self.tried
+                        .map(|tried| format!("The fault covered {tried}.")),
+                );
+            }
             None => {}
         }
         sentences.join(" ")
@@ -150,7 +170,10 @@ impl Audit {
         let key = |(scenario, finding): (&ScenarioResult, &Finding)| {
             let place = match (finding.harm, finding.cause) {
                 // Lasting damage covers several symptoms, each of which is a separate weakness.
-                (Harm::LastingDamage, _) => Some(finding.file.clone()),
+                (Harm::LastingDamage, _) => {
+                    let symptom = finding.file.rsplit('.').nth(1).unwrap_or_default();
+                    Some(format!("{} {symptom}", scenario.role))
+                }
                 (_, None) => Some(scenario.role.clone()),
                 (_, Some(_)) => None,
             };
@@ -239,13 +262,41 @@ impl Audit {
                 };
                 format!(" ({}{rest})", start.trim_end_matches('.'))
             });
+            let extent = (*coverage == Coverage::Complete).then(|| self.extent_of_fine());
             format!(
-                "{}: {}{}.",
+                "{}: {}{}.{}",
                 coverage.title(),
                 ids.join(", "),
-                reason.unwrap_or_default()
+                reason.unwrap_or_default(),
+                extent.flatten().unwrap_or_default()
             )
         }))
+    }
+
+    /// Says how far the scenarios that were fine have been tried.
+    fn extent_of_fine(&self) -> Option<String> {
+        let fine = || {
+            let all = self.scenarios.iter();
+            all.filter(|scenario| {
+                scenario.findings.is_empty() && scenario.coverage == Coverage::Complete
+            })
+        };
+        let mut tried =
+            Vec::from_iter(fine().filter_map(|scenario| Some((scenario.tried?, &scenario.id))));
+        tried.sort();
+        let ((most, id), (usual, _)) = (tried.last()?, tried[(tried.len() - 1) / 2]);
+        let variations = match fine().map(|scenario| scenario.variations).sum() {
+            0_usize => String::new(),
+            1 => " One variation with other timing did no harm either.".to_owned(),
+            count => format!(" {count} variations with other timing did no harm either."),
+        };
+        Some(if tried.len() == 1 {
+            format!(" The fault of {id} covered {most}.{variations}")
+        } else {
+            format!(
+                " A typical fault covered {usual}, and that of {id} covered {most}.{variations}"
+            )
+        })
     }
 
     /// Renders the whole answer of the audit in `dir`, wrapped to the width `columns`.

@@ -63,6 +63,7 @@ impl Accepted {
                 audit.system
             ));
         }
+        let mut gone = Vec::new();
         for scenario in &mut audit.scenarios {
             let outcomes = self
                 .0
@@ -78,6 +79,23 @@ impl Accepted {
                 };
                 finding.is_accepted = accepts(Some(finding.harm)) || accepts(Some(similar));
             }
+            let occurs = |harm: Harm| {
+                let mut found = scenario.findings.iter().map(|finding| finding.harm);
+                found.any(|found| {
+                    found == harm || (found.is_loss_of_service() && harm.is_loss_of_service())
+                })
+            };
+            for outcome in outcomes.into_iter().flatten() {
+                if !scenario.has_gap() && !outcome.0.is_some_and(occurs) {
+                    gone.push(format!("`{}` in {}", String::from(*outcome), scenario.id));
+                }
+            }
+        }
+        if !gone.is_empty() {
+            audit.limits.push(format!(
+                "These accepted outcomes no longer occur, and would hide a relapse unless you remove them: {}.",
+                gone.join(", ")
+            ));
         }
     }
 

@@ -1,33 +1,31 @@
 //! Derives the findings so far, and the trials that are still wanted, from the evidence alone.
+//!
+//! This file lists the scenarios of a system, `checks` judges each of them, and `finding` describes what was confirmed.
 
+mod checks;
+mod finding;
+
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use experiment::Cell;
-use faults::{FaultSpec, FaultType};
-use results::audit::{Audit, Coverage, Finding, Harm, ScenarioResult};
-use results::stats::{LateService, MedianRange, Sighting, Symptom};
-use serde_json::{Value, json};
-use targets::{ReadGuarantee, WriteGuarantee};
-use vocab::ids::{CellId, Role, TrialId};
+use results::audit::{Audit, Coverage, ScenarioResult};
+use results::stats::Symptom;
+use serde_json::Value;
+use vocab::ids::{CellId, Role};
 
 use super::catalogue::{Catalogue, Template};
-use super::evidence::{Evidence, MAX_ATTEMPTS, Observation};
-use super::judge::{Check, Standing, Tally, gap_of};
+use super::evidence::{Evidence, Observation};
 use super::profile::Profile;
-use super::scenario::{Scenario, in_words, without_faults};
+use super::scenario::{Scenario, in_words};
 use super::subject::{Subject, slug};
 use super::survey::Survey;
+use crate::plan::ShuffleRng;
 
-/// If less than this share of the service remains with a dead member, the reference gets more trials, because an unlucky
-/// one would excuse every fault.
-const FULL_SERVICE: f64 = 0.8;
-/// A system is steady under a load if a long trial without a fault has this share of the throughput of a short baseline.
-const STEADY_THROUGHPUT: f64 = 0.8;
-const MAX_DEAD_TRIALS: usize = 3;
-/// The number of trials for each follower, if the critical follower changes between starts.
-const BLIND_TRIALS: usize = 3;
-/// The number of bisection steps over the range of severities.
-const SEVERITY_STEPS: usize = 3;
+/// With this many variations of a scenario, the factors of a range of one to five lie about a quarter apart.
+const MAX_VARIATIONS: usize = 8;
+/// Steps of the golden ratio cover a range evenly, however early they stop.
+const GOLDEN_STEP: f64 = 0.618_034;
 
 /// Why a trial is wanted, from the most urgent to the least.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,19 +39,48 @@ pub(super) enum Purpose {
     /// The first trial was inconclusive.
     Repeat,
     FindMildest,
+    /// The variation with this number.
+    Vary(usize),
+}
+
+impl Purpose {
+    /// Whether such trials only use time that is left.
+    pub(super) fn is_optional(self) -> bool {
+        self >= Purpose::FindMildest
+    }
+}
+
+/// The next trial of a cell.
+pub(super) struct Wanted {
+    pub(super) purpose: Purpose,
+    pub(super) cell: Cell,
+    /// Whether it may run beside other trials.
+    pub(super) is_shared: bool,
 }
 
 pub(super) struct Assessment<'a> {
     subject: &'a Subject,
     evidence: &'a Evidence,
     has_fixed_leader: bool,
+    /// The trial that ran the catalogue's load alone and without a fault.
+    pub(super) healthy: Option<&'a Observation>,
     pub(super) audit: Audit,
     /// The next trial of each cell that needs one, the most urgent first.
-    pub(super) wanted: Vec<(Purpose, Cell)>,
+    pub(super) wanted: Vec<Wanted>,
     /// The experiment of each finding, with the name of its file.
     pub(super) reproducers: Vec<(String, Value)>,
     /// Why the system does not run even without a fault.
     pub(super) failure: Option<String>,
+}
+
+/// An entry of the catalogue for one member and file.
+#[derive(Clone, Copy)]
+struct Placement<'a> {
+    template: &'a Template,
+    role: Role,
+    file: &'a str,
+    /// Whether everything that it depends on has been learned.
+    is_ready: bool,
 }
 
 impl<'a> Assessment<'a> {
@@ -63,11 +90,13 @@ impl<'a> Assessment<'a> {
         evidence: &'a Evidence,
     ) -> Assessment<'a> {
         let mut survey = Survey::new(subject, evidence);
-        let learning = survey.learn(catalogue).err();
+        survey.learn(catalogue);
+        let has_learned = survey.pending.is_empty();
         let mut this = Assessment {
             subject,
             evidence,
             has_fixed_leader: survey.profile.has_fixed_leader,
+            healthy: survey.healthy,
             audit: Audit {
                 system: subject.name.clone(),
                 learned: survey.learned,
@@ -76,35 +105,87 @@ impl<'a> Assessment<'a> {
                 seconds: evidence.time_spent().as_secs(),
                 ..Audit::default()
             },
-            failure: survey.failure.filter(|_| learning.is_none()),
-            wanted: Vec::from_iter(learning.map(|cell| (Purpose::Learn, *cell))),
+            failure: survey.failure.filter(|_| has_learned),
+            wanted: Vec::new(),
             reproducers: Vec::new(),
         };
-        if let Some(healthy) = survey.wrong_when_healthy {
-            this.add("no", "fault", "fault", Ok(healthy));
+        for (cell, is_light) in survey.pending {
+            this.want(Purpose::Learn, cell, is_light);
         }
+        if let Some(healthy) = survey.wrong_when_healthy {
+            let result = this.examine(unreached("no", "fault", "fault"), Ok(healthy));
+            this.audit.scenarios.push(result);
+        }
+        let profile = &mut survey.profile;
         for template in &catalogue.scenarios {
-            for &role in &template.roles {
+            let needs_more = template.uses("traffic") || template.uses("capacity");
+            let is_ready = has_learned || (survey.knows_timing && !needs_more);
+            for role in roles_of(template, catalogue, profile) {
                 let members = if role == Role::Follower {
-                    survey.profile.followers
+                    profile.followers
                 } else {
                     1
                 };
                 for position in 0..members {
-                    survey.profile.position = position;
-                    this.add_template(template, role, &survey.profile);
+                    profile.position = position;
+                    this.add(
+                        Placement {
+                            template,
+                            role,
+                            file: "",
+                            is_ready,
+                        },
+                        profile,
+                        catalogue,
+                    );
                 }
             }
+        }
+        for word in catalogue.only.unmatched(&this.audit.scenarios) {
+            let mut missing = unreached("unknown", word, word);
+            missing.id.clone_from(word);
+            if has_learned {
+                missing.coverage = Coverage::NotPossible(
+                    "this system has no such role, file or follower".to_owned(),
+                );
+            }
+            this.audit.scenarios.push(missing);
         }
         this.note_exits();
         if this.failure.is_some() {
             this.wanted.clear();
         }
-        this.wanted.sort_by_key(|(purpose, _)| *purpose);
-        let mut cells = BTreeSet::new();
-        this.wanted
-            .retain(|(_, cell)| cells.insert(cell.id.clone()));
+        this.order_wanted();
         this
+    }
+
+    /// Only the first trial of a cell may share the machine, so that neighbours can neither confirm nor dismiss a suspect.
+    fn want(&mut self, purpose: Purpose, cell: Cell, is_light: bool) {
+        let is_shared = is_light && self.evidence.trials(&cell.id).is_empty();
+        self.wanted.push(Wanted {
+            purpose,
+            cell,
+            is_shared,
+        });
+    }
+
+    /// Keeps the longest form of each cell, for its most urgent purpose.
+    fn order_wanted(&mut self) {
+        self.wanted
+            .sort_by_key(|wanted| (wanted.purpose, Reverse(wanted.is_shared)));
+        for next in std::mem::take(&mut self.wanted) {
+            match self
+                .wanted
+                .iter_mut()
+                .find(|kept| kept.cell.id == next.cell.id)
+            {
+                Some(kept) if kept.cell.phases.total() < next.cell.phases.total() => {
+                    kept.cell = next.cell;
+                }
+                Some(_) => {}
+                None => self.wanted.push(next),
+            }
+        }
     }
 
     /// A slow member that exits is no worse than a dead one, but its operator wants to know.
@@ -126,332 +207,160 @@ impl<'a> Assessment<'a> {
         }
     }
 
-    fn add_template(&mut self, template: &Template, role: Role, profile: &Profile) {
-        let entry = template.name.as_str();
+    fn add(&mut self, placement: Placement<'_>, profile: &Profile, catalogue: &Catalogue) {
+        let entry = placement.template.name.as_str();
         let files = match &profile.files {
-            _ if !template.uses("file") => vec![String::new()],
-            Ok(files) => files.clone(),
-            Err(gap) => {
-                return self.add(&role.to_string(), entry, entry, Err(gap.clone()));
-            }
+            Ok(files) if placement.template.uses("file") => files.clone(),
+            _ => vec![String::new()],
         };
-        for file in files {
-            let name = format!("{entry}-{}", slug(&file));
-            let name = &(name.trim_end_matches('-').to_owned() + &profile.suffix());
-            let id = CellId::new(&format!("{role}-{name}"));
-            let profile = &profile.after(self.evidence.trials(&id));
-            let mut scenario = template
-                .instantiate(self.subject, profile, role, &file)
-                .map_err(Coverage::NotPossible);
-            if !profile.member(role).is_dispensable
-                && template.never.contains(&Symptom::WorseThanDead)
-            {
-                scenario = Err(Coverage::NotPossible(format!(
-                    "the system does not survive a dead {role}, so there is nothing to compare with"
-                )));
+        for file in &files {
+            let name = format!("{entry}-{}", slug(file));
+            let name = name.trim_end_matches('-').to_owned() + &profile.suffix();
+            let result = unreached(&placement.role.to_string(), entry, &name);
+            if catalogue.only.includes(&result) {
+                let placement = Placement { file, ..placement };
+                let scenario = self.scenario(placement, profile, &result.id);
+                let result = self.examine(result, scenario);
+                let result = self.vary(result, placement, profile);
+                self.audit.scenarios.push(result);
             }
-            if !profile.checks_history && template.never.is_empty() {
-                scenario = Err(Coverage::NotApplicable(
-                    "the history is not checked".to_owned(),
-                ));
-            }
-            if let Ok(scenario) = &mut scenario {
-                scenario.cell.id = id;
-                scenario.may_miss = role == Role::Follower && profile.followers_swap;
-            }
-            self.add(&role.to_string(), entry, name, scenario);
         }
     }
 
-    fn add(&mut self, role: &str, entry: &str, name: &str, scenario: Result<Scenario, Coverage>) {
-        let mut result = ScenarioResult {
-            id: format!("{role}-{name}"),
-            entry: entry.to_owned(),
-            name: name.to_owned(),
-            role: role.to_owned(),
-            faults: scenario
-                .as_ref()
-                .map(|scenario| in_words(&scenario.cell))
-                .unwrap_or_default(),
-            kept: None,
-            findings: Vec::new(),
-            coverage: Coverage::NotReached,
-            gap_is_accepted: false,
-        };
+    /// The experiment for the next trial of the cell `id`, or why there is none.
+    fn scenario(
+        &self,
+        placement: Placement<'_>,
+        profile: &Profile,
+        id: &str,
+    ) -> Result<Scenario, Coverage> {
+        let Placement {
+            template,
+            role,
+            file,
+            is_ready,
+        } = placement;
+        if let (true, Err(gap)) = (template.uses("file"), &profile.files) {
+            return Err(gap.clone());
+        } else if !profile.checks_history && template.never.is_empty() {
+            return Err(Coverage::NotApplicable(
+                "the history is not checked".to_owned(),
+            ));
+        } else if !profile.can_lose(role) && template.never.contains(&Symptom::WorseThanDead) {
+            return Err(Coverage::NotPossible(format!(
+                "the system does not survive a dead {role}, so there is nothing to compare with"
+            )));
+        }
+        let id = CellId::new(id);
+        let trials = self.evidence.trials(&id);
+        let mut scenario = template
+            .instantiate(self.subject, &profile.after(trials), role, file)
+            .map_err(Coverage::NotPossible)?;
+        scenario.cell.id = id;
+        scenario.may_miss = role == Role::Follower && profile.followers_swap;
+        scenario.is_light &= is_ready;
+        scenario.normal_rps = self
+            .healthy
+            .filter(|_| template.workload.is_none())
+            .map(|trial| trial.baseline_rps);
+        scenario.lengthen(trials);
+        Ok(scenario)
+    }
+
+    fn examine(
+        &mut self,
+        mut result: ScenarioResult,
+        scenario: Result<Scenario, Coverage>,
+    ) -> ScenarioResult {
         result.coverage = match scenario {
-            Ok(scenario) => self.judge(&self.lengthened(scenario), &mut result),
+            Ok(scenario) => {
+                result.faults = in_words(&scenario.cell);
+                self.judge(&scenario, &mut result)
+            }
             Err(gap) => gap,
         };
         result.findings.sort_by_key(|finding| finding.harm);
-        self.audit.scenarios.push(result);
+        result
     }
 
-    /// A buffer may have a bound and a recovery may be slow, so a hint of lasting damage is followed up with a longer phase.
-    fn lengthened(&self, mut scenario: Scenario) -> Scenario {
-        let first = self
-            .evidence
-            .trials(&scenario.cell.id)
-            .iter()
-            .find(|trial| trial.invalid.is_none());
-        let hints = [
-            Symptom::MemoryGrowth,
-            Symptom::StaysBehind,
-            Symptom::StaysSlow,
-        ]
-        .into_iter()
-        .filter(|symptom| {
-            scenario.never.contains(symptom)
-                && first.is_some_and(|trial| {
-                    Check::Never(*symptom).sighting(trial, &[]) != Sighting::Absent
-                })
-        });
-        for phase in BTreeSet::from_iter(hints.map(Symptom::phase)) {
-            scenario.lengthen(phase);
-        }
-        scenario
-    }
-
-    /// Adds the findings of a scenario to its result, and returns how far it has been checked.
-    fn judge(&mut self, scenario: &Scenario, result: &mut ScenarioResult) -> Coverage {
-        let cell = &scenario.cell;
-        let trials = match self.usable_trials(cell, &result.role) {
-            Ok(trials) => trials,
-            Err(gap) => return gap,
+    /// Tries a scenario that was fine with other times. The first variation that is suspect takes its place, under the same name.
+    fn vary(
+        &mut self,
+        mut result: ScenarioResult,
+        placement: Placement<'_>,
+        profile: &Profile,
+    ) -> ScenarioResult {
+        let is_fine = |result: &ScenarioResult| {
+            result.findings.is_empty() && result.coverage == Coverage::Complete
         };
-        let services = || trials.iter().filter_map(|trial| trial.service());
-        result.kept = MedianRange::of(services().map(LateService::worst_share))
-            .filter(|_| scenario.dead.is_some())
-            .map(|kept| kept.median);
-        let reference = scenario
-            .dead
-            .as_ref()
-            .filter(|_| services().any(LateService::needs_reference));
-        let dead = reference
-            .map(|cell| self.dead_services(cell))
-            .unwrap_or_default();
-        let mut coverage = Coverage::Complete;
-        for check in [Check::History, Check::Crash]
-            .into_iter()
-            .chain(scenario.never.iter().copied().map(Check::Never))
-        {
-            let mut tally = Tally::of(check, &trials, &dead);
-            let is_election = check == Check::Never(Symptom::NeedlessElection);
-            if is_election && self.has_fixed_leader && tally.seen.is_empty() {
+        let Some([from, to]) = placement.template.vary.filter(|_| is_fine(&result)) else {
+            return result;
+        };
+        let start =
+            ShuffleRng::new(self.subject.experiment.spec.seed).draw() as f64 / u64::MAX as f64;
+        let mut profile = profile.clone();
+        for number in 1..=MAX_VARIATIONS {
+            profile.stretch =
+                from * (to / from).powf((start + GOLDEN_STEP * number as f64).fract());
+            let Ok(scenario) = self.scenario(
+                placement,
+                &profile,
+                &format!("varied-{}-{number}", result.id),
+            ) else {
                 continue;
-            }
-            tally.happens_anyway = is_election && self.evidence.has_unstable_leader();
-            if tally.wants_trial() {
-                let purpose = match tally.harm() {
-                    _ if tally.seen.is_empty() => Purpose::Repeat,
-                    harm if harm <= Harm::Outage && !tally.is_proof() => Purpose::ConfirmSevere,
-                    _ => Purpose::Confirm,
-                };
-                self.wanted.push((purpose, cell.clone()));
-            }
-            match tally.standing() {
-                Standing::Fine if scenario.may_miss && trials.len() < BLIND_TRIALS => {
-                    self.wanted.push((Purpose::Repeat, cell.clone()));
-                    coverage = Coverage::Undecided(
-                        "the fault may have missed the follower that matters".to_owned(),
-                    );
-                }
-                Standing::Fine => {}
-                Standing::Confirmed if let Some(gap) = self.control(cell, &tally) => {
-                    coverage = gap;
-                }
-                Standing::Confirmed => result
-                    .findings
-                    .extend(self.finding(scenario, &result.id, &tally, &dead)),
-                Standing::Suspected => coverage = Coverage::Undecided(tally.suspicion()),
-                Standing::Undecided(reason)
-                    if coverage == Coverage::Complete || !tally.seen.is_empty() =>
-                {
-                    coverage = Coverage::Undecided(reason);
-                }
-                Standing::Undecided(_) => {}
-            }
-        }
-        let lacks_reference =
-            reference.is_some_and(|dead| self.evidence.trials(&dead.id).is_empty());
-        if lacks_reference {
-            Coverage::NotReached
-        } else {
-            coverage
-        }
-    }
-
-    /// The trials whose fault hit a member with the right role, or why there is none.
-    fn usable_trials(&mut self, cell: &Cell, role: &str) -> Result<Vec<&'a Observation>, Coverage> {
-        /// A follower may be elected just before its fault.
-        const MAX_MISPLACED: usize = 4;
-        let (all, target) = (self.evidence.trials(&cell.id), self.subject.target());
-        let is_misplaced = |trial: &Observation| {
-            role == "follower" && !target.roles().is_empty() && trial.hit_leader()
-        };
-        let usable = Vec::from_iter(all.iter().filter(|trial| !is_misplaced(trial)));
-        let is_disk_fault = cell
-            .faults
-            .iter()
-            .all(|fault| fault.kind.name().starts_with("disk."));
-        let stalls_files = |fault: &FaultSpec| matches!(&fault.kind, FaultType::DiskStall(stall) if stall.files.is_some());
-        match usable[..] {
-            _ if all.len() - usable.len() >= MAX_MISPLACED => Err(Coverage::Undecided(
-                "the member that got the fault kept being the leader".to_owned(),
-            )),
-            [] => {
-                self.wanted.push((Purpose::Screen, cell.clone()));
-                Err(Coverage::NotReached)
-            }
-            [only] => match gap_of(only, target, is_disk_fault) {
-                None | Some(Coverage::Undecided(_)) => Ok(usable),
-                Some(gap) => Err(gap),
-            },
-            // Some files are only synced now and then, such as after an election.
-            _ if cell.faults.iter().all(stalls_files)
-                && usable.iter().all(|trial| trial.is_futile()) =>
-            {
-                Err(Coverage::NotApplicable(
-                    "the member did not sync that file during the fault".to_owned(),
-                ))
-            }
-            _ => Ok(usable),
-        }
-    }
-
-    /// Some systems hold elections on a schedule, or slow down under their load alone. A fault is blamed for either only once an
-    /// equally long trial without it has been free of it. Returns why the fault cannot be blamed yet.
-    fn control(&mut self, cell: &Cell, tally: &Tally<'_>) -> Option<Coverage> {
-        let normal_rps = tally.typical()?.0.baseline_rps;
-        let (is_stable, doubt): (&dyn Fn(&Observation) -> bool, _) = match tally.check {
-            Check::Never(Symptom::NeedlessElection) => (
-                &|trial| !trial.diagnosis.has_early_election,
-                "there were elections, but the leadership was not stable for that long without a fault either",
-            ),
-            Check::Never(Symptom::StaysSlow) => (
-                &|trial| trial.baseline_rps >= STEADY_THROUGHPUT * normal_rps,
-                "the system stayed slow, but it did not sustain this load for that long without a fault either",
-            ),
-            _ => return None,
-        };
-        let control = without_faults(cell);
-        let trials = self.evidence.trials(&control.id);
-        if trials
-            .iter()
-            .any(|trial| trial.invalid.is_none() && is_stable(trial))
-        {
-            None
-        } else if trials.len() < MAX_ATTEMPTS {
-            self.wanted.push((Purpose::Reference, control));
-            Some(Coverage::NotReached)
-        } else {
-            Some(Coverage::Undecided(doubt.to_owned()))
-        }
-    }
-
-    fn dead_services(&mut self, cell: &Cell) -> Vec<&'a LateService> {
-        let trials = self.evidence.trials(&cell.id);
-        let services = Vec::from_iter(trials.iter().filter_map(Observation::service));
-        if trials.len() < MAX_DEAD_TRIALS
-            && services
-                .first()
-                .is_none_or(|first| first.worst_share() < FULL_SERVICE)
-        {
-            self.wanted.push((Purpose::Reference, cell.clone()));
-        }
-        services
-    }
-
-    fn finding(
-        &mut self,
-        scenario: &Scenario,
-        id: &str,
-        tally: &Tally<'_>,
-        dead: &[&LateService],
-    ) -> Option<Finding> {
-        let (trial, evidence, _) = tally.typical()?;
-        let (harm, seen) = (tally.harm(), tally.seen.len());
-        let file = format!("findings/{id}.{}.yaml", tally.check.name());
-        let mut document = scenario.document.clone();
-        // `never` fails by the majority of the trials, whereas one wrong history or crash is enough. Those get enough trials
-        // to expect three, counting two more misses than there were: a rare harm is only found by a lucky start.
-        (document["expect"], document["trials"]) = match tally.check {
-            Check::Never(symptom) => (json!([{"never": symptom}]), json!(3 + 2 * tally.missed)),
-            Check::History | Check::Crash => (
-                json!([]),
-                json!((3 * (seen + tally.missed + 2)).div_ceil(seen)),
-            ),
-        };
-        self.reproducers.push((file.clone(), document));
-        let dead_trial = scenario.dead.as_ref().and_then(|cell| {
-            let trial = self
-                .evidence
-                .trials(&cell.id)
-                .iter()
-                .find(|trial| trial.invalid.is_none())?;
-            Some(TrialId {
-                cell: cell.id.clone(),
-                number: trial.number,
-            })
-        });
-        let promise = if harm == Harm::WrongData {
-            self.weaker_promise()
-        } else {
-            ""
-        };
-        Some(Finding {
-            harm,
-            evidence: format!("{evidence}{promise}"),
-            cause: tally.cause().filter(|_| harm.is_loss_of_service()),
-            seen,
-            of: seen + tally.missed,
-            mildest: self.mildest(scenario, tally.check, dead),
-            trial: TrialId {
-                cell: scenario.cell.id.clone(),
-                number: trial.number,
-            },
-            dead_trial,
-            file,
-            is_accepted: false,
-        })
-    }
-
-    /// Returns a caveat if the target does not clearly promise linearizability.
-    fn weaker_promise(&self) -> &'static str {
-        let target = self.subject.target();
-        match (target.reads(), target.guarantee()) {
-            (Some(ReadGuarantee::Quorum), _) => "",
-            (_, WriteGuarantee::Memory | WriteGuarantee::FsyncOne) => {
-                " The target promises neither synced writes nor reads by a majority, so this may be within its promise."
-            }
-            (Some(_), _) => {
-                " The target reads from its leader alone, so a stale read is within its promise unless it uses leases."
-            }
-            (None, _) => {
-                " The target does not declare its `reads`, so a stale read may be within its promise."
-            }
-        }
-    }
-
-    /// Bisects the range of severities with single trials, and returns the mildest fault that did the harm so far.
-    fn mildest(
-        &mut self,
-        scenario: &Scenario,
-        check: Check,
-        dead: &[&LateService],
-    ) -> Option<String> {
-        let (mut harmless, mut harmful, mut found) = (0.0, 1.0, None);
-        for _ in 0..SEVERITY_STEPS {
-            let severity = f64::midpoint(harmless, harmful);
-            let cell = scenario.at_severity(severity)?;
-            let Some(trial) = self.evidence.trials(&cell.id).first() else {
-                self.wanted.push((Purpose::FindMildest, cell));
-                break;
             };
-            match check.sighting(trial, dead) {
-                Sighting::Seen(_) => (harmful, found) = (severity, Some(in_words(&cell))),
-                Sighting::Absent | Sighting::Undecided(_) => harmless = severity,
+            let trials = self.evidence.trials(&scenario.cell.id);
+            if trials.is_empty() {
+                self.want(Purpose::Vary(number), scenario.cell, scenario.is_light);
+            } else if checks::has_suspect(&scenario, trials) {
+                let varied = self.examine(result.clone(), Ok(scenario));
+                if !is_fine(&varied) {
+                    return varied;
+                }
+                result.variations += 1;
+            } else if trials[0].invalid.is_none() {
+                result.variations += 1;
             }
         }
-        found
+        result
+    }
+}
+
+/// The roles that get an entry of the catalogue.
+fn roles_of(template: &Template, catalogue: &Catalogue, profile: &Profile) -> BTreeSet<Role> {
+    let has_entry_for_followers = catalogue
+        .scenarios
+        .iter()
+        .any(|other| other.name == template.name && other.roles.contains(&Role::Follower));
+    let places = || template.faults.iter().filter_map(|fault| fault.get("on"));
+    let needs_usual_roles = places().any(|on| {
+        ["role", "to", "resolve"]
+            .iter()
+            .any(|key| on.get(key).is_some())
+    });
+    let of = |&listed: &Role| {
+        let is_transferable =
+            !needs_usual_roles && (listed == Role::Follower || !has_entry_for_followers);
+        profile
+            .roles_for(listed)
+            .into_iter()
+            .filter(move |role| *role == listed || is_transferable)
+    };
+    template.roles.iter().flat_map(of).collect()
+}
+
+fn unreached(role: &str, entry: &str, name: &str) -> ScenarioResult {
+    ScenarioResult {
+        id: format!("{role}-{name}"),
+        entry: entry.to_owned(),
+        name: name.to_owned(),
+        role: role.to_owned(),
+        faults: String::new(),
+        kept: None,
+        tried: None,
+        variations: 0,
+        findings: Vec::new(),
+        coverage: Coverage::NotReached,
+        gap_is_accepted: false,
     }
 }

@@ -7,9 +7,9 @@ use results::stats::Symptom;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use vocab::ids::{FaultName, Role};
-use vocab::terminal::not_one_of;
 
 use super::profile::Profile;
+use super::selection::Selection;
 use super::subject::Subject;
 
 /// The text of the catalogue that is used by default.
@@ -24,6 +24,8 @@ const MAX_SCENARIOS: usize = 300;
 pub struct Catalogue {
     pub(super) workload: Parameters,
     pub(super) scenarios: Vec<Template>,
+    #[serde(skip)]
+    pub(super) only: Selection,
 }
 
 /// A scenario with placeholders, for one or both roles.
@@ -39,6 +41,16 @@ pub(super) struct Template {
     /// Replaces the catalogue's load.
     #[serde(default)]
     pub(super) workload: Option<Parameters>,
+    /// Whether its own load is light enough to run beside other scenarios.
+    #[serde(default)]
+    pub(super) light: bool,
+    /// The number of writes that must succeed during the fault before the scenario counts as fine.
+    #[serde(default)]
+    pub(super) writes: u64,
+    /// The range of factors by which variations stretch the times of the faults.
+    #[serde(default)]
+    pub(super) vary: Option<[f64; 2]>,
+    /// The symptoms that must be ruled out. Any other is a suspect too if a trial shows it.
     #[serde(default = "default_checks")]
     pub(super) never: Vec<Symptom>,
     /// The mildest severity of the first fault that is worth trying.
@@ -73,12 +85,19 @@ impl Catalogue {
             return Err(format!("expected 1 to {MAX_SCENARIOS} scenarios"));
         }
         let subject = Subject::stock(&self.workload)?;
-        let profile = Profile::new(&subject);
+        let mut profile = Profile::new(&subject);
         let mut ids = BTreeSet::new();
         for template in &self.scenarios {
             let problem = |problem: &str| format!("scenario `{}`: {problem}", template.name);
             if template.faults.is_empty() || template.roles.is_empty() {
                 return Err(problem("it needs at least one fault and one role"));
+            } else if template
+                .vary
+                .is_some_and(|[from, to]| !(0.0 < from && from < to))
+            {
+                return Err(problem(
+                    "`vary` needs two positive factors, the smaller one first",
+                ));
             }
             for &role in &template.roles {
                 if !matches!(role, Role::Leader | Role::Follower) {
@@ -86,50 +105,14 @@ impl Catalogue {
                 } else if !ids.insert(template.id(role)) {
                     return Err(problem(&format!("it is listed twice for the {role}")));
                 }
-                template
-                    .instantiate(&subject, &profile, role, "*")
-                    .map_err(|reason| problem(&reason))?;
+                for stretch in [1.0].into_iter().chain(template.vary.into_iter().flatten()) {
+                    profile.stretch = stretch;
+                    template
+                        .instantiate(&subject, &profile, role, "*")
+                        .map_err(|reason| problem(&reason))?;
+                }
             }
         }
-        Ok(())
-    }
-
-    /// Keeps only the scenarios that these words name, by their name, their role or both.
-    ///
-    /// # Errors
-    /// Fails if a word matches no scenario.
-    pub fn select(&mut self, words: &[String]) -> Result<(), String> {
-        let names = |template: &Template, role: Role| {
-            [
-                role.to_string(),
-                template.name.to_string(),
-                template.id(role),
-            ]
-        };
-        let all = self.scenarios.iter().flat_map(|template| {
-            template
-                .roles
-                .iter()
-                .flat_map(|role| names(template, *role))
-        });
-        let known = BTreeSet::from_iter(all);
-        if let Some(word) = words.iter().find(|word| !known.contains(*word)) {
-            return Err(format!(
-                "`{word}` is no scenario; {}",
-                not_one_of(word, known.iter().map(String::as_str))
-            ));
-        }
-        for template in &mut self.scenarios {
-            let roles = template.roles.iter().copied();
-            template.roles = roles
-                .filter(|role| {
-                    names(template, *role)
-                        .iter()
-                        .any(|name| words.contains(name))
-                })
-                .collect();
-        }
-        self.scenarios.retain(|template| !template.roles.is_empty());
         Ok(())
     }
 }

@@ -5,8 +5,11 @@
 #   {failover}  the time to replace a leader          {length}    the length of the fault phase, four times that
 #   {delay}     a tenth of the time to fail over      {traffic}   the member's usual bytes per second with its peers
 #   {capacity}  the highest rate of requests          {warmup}    the time to warm up under the light load below
+#   {election}  the part of a failover until another member leads
 #   {crowd}     as many clients as the driver can keep waiting
 #   {file}      each kind of file that the leader syncs, in a scenario of its own
+#
+# Every symptom that a trial shows is a suspect. `never` lists those that the scenario must also rule out to count as fine.
 
 # The load is light, so that only waiting can halve its throughput, and a busy machine cannot.
 workload: {clients: 8, think: 40ms, write: 50%, keys: {uniform: {count: 16}}, sample_keys: 16, timeout: 2s}
@@ -22,7 +25,7 @@ scenarios:
   - name: file-hangs
     roles: [leader]
     faults: [{type: {disk.stall: {files: "{file}"}}}]
-    phases: {recovery: "{0.3*length}"}
+    phases: {recovery: "{0.6*length}"}
 
   - name: frozen
     roles: [leader]
@@ -40,9 +43,10 @@ scenarios:
   - name: deaf
     roles: [leader]
     faults: [{type: {net.partition: {direction: in}}, on: {clients: exempt}}]
+    phases: {recovery: "{0.6*length}"}
 
   # Most requests are reads, so some clients stay with the old leader. The others retry their writes, which thus reach the new leader
-  # as soon as there is one. This scenario only has the checks that all have: for wrong data and for crashes.
+  # as soon as there is one.
   - name: isolated
     roles: [leader]
     workload:
@@ -56,36 +60,81 @@ scenarios:
       timeout: 1s
       retries: 10
     faults: [{type: {net.partition: {}}, on: {clients: exempt}}]
+    light: true
+    never: []
+
+  # An old leader may answer for only a moment too long. That takes several failovers to meet, and writers that do not wait.
+  - name: isolated-in-turn
+    roles: [leader]
+    workload:
+      clients: 24
+      connections: 24
+      sticky: true
+      think: 80ms
+      write: 10%
+      keys: {uniform: {count: 1}}
+      sample_keys: 1
+      timeout: "{0.1*election}"
+      retries: 10
+    faults: [{type: {net.partition: {}}, on: {clients: exempt, resolve: track}}]
+    phases: {fault: "{1.6*length}"}
+    light: true
+    never: []
+
+  # It returns while its clients still wait for writes that the new leader has dropped. Few keys are written twice, so a loss stays visible.
+  - name: isolated-briefly
+    roles: [leader]
+    workload: {clients: 8, think: 80ms, write: 50%, keys: {uniform: {count: 400}}, sample_keys: 400, timeout: 60s}
+    faults: [{type: {net.partition: {}}, on: {clients: exempt}}]
+    phases: {fault: "{2*election}", recovery: "{0.6*length}"}
+    light: true
     never: []
 
   - name: disk-slow
     roles: [leader, follower]
     faults: [{type: {disk.latency: {delay: "{delay}"}}}]
+    phases: {recovery: "{0.6*length}"}
     mildest: {disk.latency: {delay: 10ms}}
+    vary: [0.25, 8]
+
+  # Reads and writes that are never synced are slow too, such as those of a debug log. The delays add up, and longer ones would
+  # get the member replaced.
+  - name: disk-crawls
+    roles: [leader, follower]
+    faults: [{type: {disk.latency: {delay: "{0.03*election}", on: all}}}]
+    phases: {recovery: "{0.6*length}"}
+    mildest: {disk.latency: {delay: 5ms, on: all}}
+    vary: [2, 20]
 
   - name: packets-late
     roles: [leader, follower]
     faults: [{type: {net.delay: {delay: "{delay}"}}, on: {clients: exempt}}]
+    phases: {recovery: "{0.6*length}"}
     mildest: {net.delay: {delay: 10ms}}
+    vary: [0.25, 8]
 
   - name: packets-lost
     roles: [leader, follower]
     faults: [{type: {net.loss: {share: 30%}}, on: {clients: exempt}}]
+    phases: {recovery: "{0.6*length}"}
     mildest: {net.loss: {share: 2%}}
 
   - name: network-card-slow
     roles: [leader, follower]
     faults: [{type: {net.rate: {rate: "{0.2*traffic}", direction: both}}, on: {clients: exempt}}]
+    phases: {recovery: "{0.6*length}"}
     mildest: {net.rate: {rate: "{2*traffic}", direction: both}}
 
   - name: cpu-slow
     roles: [leader, follower]
     faults: [{type: {cpu.quota: {share: 10%, of: usage}}}]
+    phases: {recovery: "{0.6*length}"}
     mildest: {cpu.quota: {share: 80%, of: usage}}
 
   - name: loses-leader
     roles: [follower]
     faults: [{type: {net.partition: {}}, on: {to: leader}}]
+    phases: {recovery: "{0.6*length}"}
     never: [worse-than-dead, needless-election]
 
   - name: returns
@@ -94,19 +143,27 @@ scenarios:
     phases: {fault: "{0.5*length}", recovery: "{length}"}
     never: [needless-election, stays-behind]
 
-  # A leader that wakes up may answer before it learns that it was replaced.
+  # Each pause outlasts an election. A leader that wakes up may answer before it learns that it was replaced, or take the lead back.
   - name: pauses
-    roles: [leader]
-    faults: [{type: {process.pause: {for: "{1.5*failover}", period: "{2.5*failover}"}}}]
-    phases: {fault: "{5*failover}"}
-    never: []
+    roles: [leader, follower]
+    faults: [{type: {process.pause: {for: "{1.2*election}", period: "{1.6*election}"}}}]
+    phases: {recovery: "{0.6*length}"}
 
-  # It answers just often enough to stay connected, while large writes pile up for it.
+  # These pauses are too short for a failover, and take only a quarter of the time. A finding means that the system amplifies them.
+  - name: stutters
+    roles: [leader, follower]
+    faults: [{type: {process.pause: {for: "{0.15*election}", period: "{0.6*election}"}}}]
+    phases: {recovery: "{0.6*length}"}
+    vary: [1, 5]
+
+  # It answers just often enough to stay connected, while writes pile up for it. Flow control hurts only once its window is full,
+  # so the fault lasts for 12,000 writes with 48 MB, however long they take.
   - name: backlog
     roles: [follower]
-    workload: {clients: 8, think: 80ms, value: 10KB, keys: {uniform: {count: 16}}, timeout: 2s}
+    workload: {clients: 40, think: 50ms, value: 4KB, keys: {uniform: {count: 1000}}, timeout: 2s}
+    writes: 12000
     faults: [{type: {net.rate: {rate: 100KB/s, direction: in}}, on: {clients: exempt}}]
-    phases: {baseline: 5s, fault: 20s}
+    phases: {baseline: 5s, fault: 25s}
     never: [worse-than-dead, memory-growth]
 
   # Its link is several times faster than the writes, but a copy of all data takes a while.

@@ -8,6 +8,7 @@ use results::{ResultsError, RunDir, replace_file};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use super::selection::Selection;
 use super::subject::Subject;
 use super::{Accepted, AuditPlan, Catalogue, reproducer};
 use crate::run::RunError;
@@ -18,6 +19,8 @@ pub(super) const RESULT: &str = "audit.json";
 #[derive(Serialize, Deserialize)]
 struct StoredPlan {
     catalogue: Catalogue,
+    #[serde(default)]
+    only: Selection,
     /// The name and the experiment of each system.
     systems: Vec<(String, String)>,
 }
@@ -30,7 +33,11 @@ impl AuditPlan {
     pub fn open(dir: &Path) -> Result<AuditPlan, RunError> {
         let path = dir.join(PLAN);
         let stored = fs::read(&path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));
-        let StoredPlan { catalogue, systems } = stored.map_err(|error| RunError::NotResumable {
+        let StoredPlan {
+            catalogue,
+            only,
+            systems,
+        } = stored.map_err(|error| RunError::NotResumable {
             dir: dir.to_owned(),
             reason: format!("it holds no audit ({PLAN}: {error})"),
         })?;
@@ -42,7 +49,7 @@ impl AuditPlan {
             ));
         }
         Ok(AuditPlan {
-            catalogue,
+            catalogue: Catalogue { only, ..catalogue },
             subjects,
         })
     }
@@ -54,6 +61,7 @@ impl AuditPlan {
             .map(|subject| (subject.name.clone(), subject.experiment.resolved()));
         let stored = json!(StoredPlan {
             catalogue: self.catalogue.clone(),
+            only: self.catalogue.only.clone(),
             systems: systems.collect()
         });
         replace_file(&dir.join(PLAN), format!("{stored:#}\n").as_bytes())

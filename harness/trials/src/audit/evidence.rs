@@ -1,10 +1,11 @@
 //! The part of the trials' results by which an audit decides.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use experiment::Cell;
-use results::stats::{Cause, Diagnosis, LateService, MedianRange, TrialAnalysis, Turn};
+use results::stats::{Cause, Diagnosis, Footprint, LateService, MedianRange, TrialAnalysis, Turn};
 use results::{Analysis, Crash, HistoryVerdict, InvalidCause, Ops};
 use vocab::ids::{CellId, Phase};
 use vocab::units::Span;
@@ -20,7 +21,11 @@ pub(super) struct Evidence(pub(super) BTreeMap<CellId, Vec<Observation>>);
 #[derive(Debug, Default)]
 pub(super) struct Observation {
     pub(super) number: u32,
-    pub(super) took: Duration,
+    /// When it ran, by the wall clock.
+    pub(super) time: Range<Duration>,
+    /// The planned length of its fault phase.
+    pub(super) fault: Duration,
+    pub(super) footprint: Option<Footprint>,
     /// The time outside its phases, which is mostly spent starting the servers.
     pub(super) overhead: Duration,
     pub(super) invalid: Option<(InvalidCause, String)>,
@@ -77,8 +82,24 @@ impl Evidence {
             .any(|trial| trial.diagnosis.has_early_election)
     }
 
+    /// The time in which at least one trial ran.
     pub(super) fn time_spent(&self) -> Duration {
-        self.executed().map(|trial| trial.took).sum()
+        let mut times = Vec::from_iter(self.executed().map(|trial| &trial.time));
+        times.sort_by_key(|time| time.start);
+        let (mut spent, mut until) = (Duration::ZERO, Duration::ZERO);
+        for time in times {
+            spent += time.end.saturating_sub(time.start.max(until));
+            until = until.max(time.end);
+        }
+        spent
+    }
+
+    /// The number of trials that ran at the same time as this one, itself included.
+    pub(super) fn concurrency(&self, trial: &Observation) -> usize {
+        let overlaps = |other: &&Observation| {
+            other.time.start < trial.time.end && trial.time.start < other.time.end
+        };
+        self.executed().filter(overlaps).count().max(1)
     }
 
     /// The median overhead of the trials so far.
@@ -109,9 +130,18 @@ impl Observation {
             .phases
             .iter()
             .map(|phase| phase.length.duration());
+        let [began, ended] =
+            <[i64; 2]>::from(record.span()).map(|nanos| Duration::from_nanos(nanos.max(0) as u64));
+        let fault = record
+            .setup
+            .phases
+            .iter()
+            .find(|span| span.phase == Phase::Fault);
         Observation {
             number: record.setup.id.number,
-            took: record.time_spent(),
+            time: began..ended,
+            fault: fault.map_or(Duration::ZERO, |span| span.length.duration()),
+            footprint: trial.footprint,
             overhead: record.time_spent().saturating_sub(phases.sum()),
             invalid: validity.cause().zip(validity.reason().map(str::to_owned)),
             crash: record.crash.clone(),

@@ -15,6 +15,8 @@ const SIGHTINGS: usize = 3;
 const MISSES: usize = 2;
 /// Below this share of the dead member's service, a loss is called an outage.
 const OUTAGE: f64 = 0.1;
+/// Below this share of its normal throughput, a service has stopped.
+const STOPPED: f64 = 0.01;
 
 /// One thing that a scenario must not cause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,7 +49,20 @@ pub(super) struct Tally<'a> {
     pub(super) happens_anyway: bool,
 }
 
+/// Whether the service stopped in most of the trials in which the member was killed.
+pub(super) fn stops_when_dead(dead: &[&LateService]) -> bool {
+    2 * dead
+        .iter()
+        .filter(|trial| trial.worst_share() < STOPPED)
+        .count()
+        > dead.len()
+}
+
 impl Check {
+    pub(super) const SERVICE: Check = Check::Never(Symptom::WorseThanDead);
+    pub(super) const OUTAGE: Check = Check::Never(Symptom::StaysDown);
+    pub(super) const ELECTION: Check = Check::Never(Symptom::NeedlessElection);
+
     pub(super) fn name(self) -> &'static str {
         match self {
             Check::History => "wrong-data",
@@ -82,7 +97,18 @@ impl Check {
                 Sighting::Undecided(format!("the history could not be checked: {reason}"))
             }
             (Check::History | Check::Crash, ..) => Sighting::Absent,
-            (Check::Never(Symptom::WorseThanDead), ..) => LateService::judge(trial.service(), dead),
+            (Check::SERVICE, ..) => LateService::judge(trial.service(), dead),
+            (Check::OUTAGE, ..)
+                if let Some(service) = trial.service()
+                    && !service.survives()
+                    && stops_when_dead(dead) =>
+            {
+                Sighting::Seen(format!(
+                    "After {} more writes, the service was down to {:.0} % of normal. It also stops with that member killed, although a majority is left.",
+                    results::table::thousands(service.writes as f64),
+                    100.0 * service.worst_share()
+                ))
+            }
             (Check::Never(symptom), ..) => {
                 let unobserved =
                     || Sighting::Undecided("no member was observed under the fault".to_owned());
@@ -109,9 +135,7 @@ impl<'a> Tally<'a> {
         for trial in trials {
             match check.sighting(trial, dead) {
                 Sighting::Seen(evidence) => {
-                    let service = trial
-                        .service()
-                        .filter(|_| check == Check::Never(Symptom::WorseThanDead));
+                    let service = trial.service().filter(|_| check == Check::SERVICE);
                     let ratio = service
                         .and_then(|service| service.compare(dead))
                         .map_or(1.0, DeadComparison::ratio);

@@ -1,5 +1,7 @@
 //! The measured properties of a system, and the fault lengths and severities that are derived from them.
 
+use std::collections::BTreeMap;
+
 use clusters::spec::SshRole;
 use results::InvalidCause;
 use results::audit::Coverage;
@@ -20,18 +22,23 @@ const MIN_LENGTH: f64 = 10.0;
 const MAX_DELAY: f64 = 0.5;
 /// The lowest rate that `net.rate` accepts, in bytes per second.
 const MIN_TRAFFIC: f64 = 1e3;
+/// The traffic of a member that could not be observed, in bytes per second.
+const DEFAULT_TRAFFIC: f64 = 1e4;
 /// The number of clients in an overload, with shared connections and with one connection each.
 const CROWDS: [u32; 2] = [512, 64];
 
-const PLACEHOLDERS: [&str; 8] = [
-    "warmup", "failover", "length", "delay", "traffic", "capacity", "crowd", "file",
+const PLACEHOLDERS: [&str; 9] = [
+    "warmup", "failover", "election", "length", "delay", "traffic", "capacity", "crowd", "file",
 ];
 
 /// The measured properties of a system. Those that have not been measured keep their defaults.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub(super) struct Profile {
     pub(super) warmup: u64,
     pub(super) failover: f64,
+    /// The part of a failover until another member leads. The clients may need longer to find it.
+    pub(super) election: f64,
     /// Requests per second.
     pub(super) capacity: f64,
     /// The patterns of the files that the leader syncs, or why none is known.
@@ -40,8 +47,17 @@ pub(super) struct Profile {
     pub(super) checks_history: bool,
     /// Whether no member took over from a killed leader, so that the system has no elections to miss.
     pub(super) has_fixed_leader: bool,
-    pub(super) leader: Member,
-    pub(super) follower: Member,
+    pub(super) survives_dead_leader: bool,
+    /// Whether the system answers no reads, as a queue does.
+    pub(super) only_writes: bool,
+    /// The roles of the members, with the leader first. There is at least one.
+    pub(super) roles: Vec<Role>,
+    /// The node that stands for each role, if the members report none.
+    pub(super) stand_ins: BTreeMap<Role, String>,
+    /// The bytes per second that a member of each role exchanges with the others.
+    traffic: BTreeMap<Role, f64>,
+    /// The factor by which a variation stretches the times of the faults.
+    pub(super) stretch: f64,
     /// How many followers get each scenario: one if they are alike, and otherwise all.
     pub(super) followers: u8,
     /// Whether the follower that matters most changes from one start to the next.
@@ -51,43 +67,17 @@ pub(super) struct Profile {
     crowd: u32,
 }
 
-/// The member that represents a role.
-#[derive(Debug, Clone)]
-pub(super) struct Member {
-    /// The member's node, if the members report no roles.
-    pub(super) node: Option<String>,
-    /// The member's traffic with the other members, in bytes per second.
-    pub(super) traffic: f64,
-    /// False if the service did not recover after this member was killed.
-    pub(super) is_dispensable: bool,
-}
-
-impl Member {
-    /// Records the member's traffic. Only TCP is observed, so the default is kept if none was seen.
-    pub(super) fn learn_traffic(&mut self, bytes_per_second: f64) {
-        if bytes_per_second > 0.0 {
-            self.traffic = bytes_per_second.max(MIN_TRAFFIC);
-        }
-    }
-}
-
 impl Profile {
     pub(super) fn new(subject: &Subject) -> Profile {
         let (target, nodes) = (
             subject.target(),
             subject.cell().cluster.names(SshRole::Server),
         );
-        let member = |index: usize| Member {
-            node: nodes
-                .get(index)
-                .filter(|_| target.roles().is_empty())
-                .cloned(),
-            traffic: 1e4,
-            is_dispensable: true,
-        };
+        let stand_ins = [Role::Leader, Role::Follower].into_iter().zip(nodes);
         Profile {
             warmup: 1,
             failover: MIN_FAILOVER,
+            election: MIN_FAILOVER,
             capacity: 1e3,
             files: Err(Coverage::NotReached),
             checks_history: subject.cell().workload.sample_keys > 0,
@@ -95,8 +85,14 @@ impl Profile {
             followers_swap: false,
             position: 0,
             has_fixed_leader: false,
-            leader: member(0),
-            follower: member(1),
+            survives_dead_leader: true,
+            only_writes: false,
+            roles: Some(target.roles())
+                .filter(|own| !own.is_empty() && !target.has_leader())
+                .unwrap_or_else(|| vec![Role::Leader, Role::Follower]),
+            stand_ins: stand_ins.filter(|_| target.roles().is_empty()).collect(),
+            traffic: BTreeMap::new(),
+            stretch: 1.0,
             crowd: CROWDS[usize::from(!target.driver().capabilities().shares_connections)],
         }
     }
@@ -113,11 +109,33 @@ impl Profile {
         profile
     }
 
-    pub(super) fn member(&self, role: Role) -> &Member {
-        if role == Role::Leader {
-            &self.leader
-        } else {
-            &self.follower
+    /// The role that gets the leader's scenarios. In a system without leaders, that is its first role.
+    pub(super) fn primary(&self) -> Role {
+        self.roles[0]
+    }
+
+    /// The roles that get the scenarios which the catalogue lists for the leader or for a follower.
+    pub(super) fn roles_for(&self, listed: Role) -> Vec<Role> {
+        match listed {
+            Role::Leader => vec![self.primary()],
+            _ => Vec::from_iter(
+                self.roles
+                    .iter()
+                    .copied()
+                    .filter(|role| *role != Role::Leader),
+            ),
+        }
+    }
+
+    /// Whether the system is expected to survive the death of a member with this role.
+    pub(super) fn can_lose(&self, role: Role) -> bool {
+        role != Role::Leader || self.survives_dead_leader
+    }
+
+    /// Records a member's traffic. Only TCP is observed, so the default is kept if none was seen.
+    pub(super) fn learn_traffic(&mut self, role: Role, bytes_per_second: f64) {
+        if bytes_per_second > 0.0 {
+            self.traffic.insert(role, bytes_per_second.max(MIN_TRAFFIC));
         }
     }
 
@@ -167,15 +185,18 @@ impl Profile {
             .trim()
             .parse()
             .map_err(|_| format!("the factor in `{{{expression}}}` is not a number"))?;
-        let millis = |seconds: f64| json!(format!("{:.0}ms", 1e3 * factor * seconds));
+        let millis =
+            |seconds: f64| json!(format!("{:.0}ms", 1e3 * self.stretch * factor * seconds));
         Ok(match name.trim_start() {
             "warmup" => millis(self.warmup as f64),
             "failover" => millis(self.failover),
+            "election" => millis(self.election),
             "length" => json!(format!("{}s", (factor * self.length()).ceil())),
             "delay" => millis((self.failover / 10.0).min(MAX_DELAY)),
             "traffic" => json!(format!(
                 "{:.0}KB/s",
-                (factor * self.member(role).traffic).max(MIN_TRAFFIC) / 1e3
+                (factor * self.traffic.get(&role).unwrap_or(&DEFAULT_TRAFFIC)).max(MIN_TRAFFIC)
+                    / 1e3
             )),
             "capacity" => json!(format!("{}/s", (factor * self.capacity).ceil())),
             "crowd" => json!(self.crowd),

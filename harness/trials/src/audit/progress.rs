@@ -4,11 +4,10 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use experiment::Cell;
 use results::audit::Audit;
 use vocab::terminal::print_error;
 
-use super::assessment::Purpose;
+use super::assessment::{Purpose, Wanted};
 use super::evidence::Evidence;
 use super::scenario::in_words;
 use crate::run::minutes;
@@ -37,7 +36,7 @@ impl Progress {
         }
     }
 
-    pub(super) fn show(&self, audit: &Audit, purpose: Purpose, cell: &Cell, left: Duration) {
+    pub(super) fn show(&self, audit: &Audit, next: &[&Wanted], left: Duration) {
         for sentence in &audit.learned {
             self.once(sentence, &format!("       {sentence}"));
         }
@@ -49,23 +48,19 @@ impl Progress {
                 );
             }
         }
-        let doing = match purpose {
-            Purpose::Learn if cell.id.as_str() == "learn-capacity" => {
-                "measuring the highest throughput"
-            }
-            Purpose::Learn => "learning the system",
-            Purpose::Reference => "measuring the reference",
-            Purpose::Screen => "testing",
-            Purpose::ConfirmSevere | Purpose::Confirm => "confirming a suspicion",
-            Purpose::Repeat => "testing again",
-            Purpose::FindMildest => "looking for a milder fault",
-        };
         let elapsed = format!("{:>2}:{:02}", audit.seconds / 60, audit.seconds % 60);
-        let line = format!(
-            "{elapsed}  {doing} with {} (about {} left, unless there are new suspects)",
-            in_words(cell),
+        let left = format!(
+            "about {} left, unless there are new suspects",
             minutes(left)
         );
+        let line = match &Vec::from_iter(next.iter().copied().map(activity))[..] {
+            [only] => format!("{elapsed}  {only} ({left})"),
+            all => format!(
+                "{elapsed}  running {} trials side by side ({left}):\n         {}",
+                all.len(),
+                all.join("\n         ")
+            ),
+        };
         self.once(&line, &line);
     }
 
@@ -74,4 +69,20 @@ impl Progress {
             print_error(&format!("{line}\n"));
         }
     }
+}
+
+fn activity(Wanted { purpose, cell, .. }: &Wanted) -> String {
+    let doing = match purpose {
+        Purpose::Learn if cell.id.as_str() == "learn-capacity" => {
+            "measuring the highest throughput"
+        }
+        Purpose::Learn => "learning the system",
+        Purpose::Reference => "measuring the reference",
+        Purpose::Screen => "testing",
+        Purpose::ConfirmSevere | Purpose::Confirm => "confirming a suspicion",
+        Purpose::Repeat => "testing again",
+        Purpose::FindMildest => "looking for a milder fault",
+        Purpose::Vary(_) => "varying the timing",
+    };
+    format!("{doing} with {}", in_words(cell))
 }

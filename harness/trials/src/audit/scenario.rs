@@ -2,6 +2,7 @@
 
 use experiment::Cell;
 use faults::spec::SeverityRange;
+use faults::{FaultSpec, Resolve};
 use results::Parameters;
 use results::stats::Symptom;
 use serde_json::{Value, json};
@@ -17,7 +18,17 @@ pub(super) struct Scenario {
     /// The scenario's experiment file.
     pub(super) document: Value,
     pub(super) cell: Cell,
+    pub(super) role: Role,
+    /// The symptoms that must be ruled out.
     pub(super) never: Vec<Symptom>,
+    /// The number of writes that the fault must cover.
+    pub(super) writes: u64,
+    /// Whether the system should be serving at the end of the fault, because it needed no failover or has had time for one.
+    pub(super) must_serve: bool,
+    /// Whether it may run beside other scenarios.
+    pub(super) is_light: bool,
+    /// The throughput that its baseline should have, if that is known.
+    pub(super) normal_rps: Option<f64>,
     /// The reference cell, in which the member is killed, if the scenario is compared with one.
     pub(super) dead: Option<Cell>,
     /// Whether a trial may miss the critical member by chance.
@@ -34,13 +45,18 @@ impl Template {
         role: Role,
         file: &str,
     ) -> Result<Scenario, String> {
-        let filled = |mut value: Value| profile.fill(&mut value, role, file).map(|()| value);
+        let mut unstretched = profile.clone();
+        unstretched.stretch = 1.0;
+        let filled = |mut value: Value| unstretched.fill(&mut value, role, file).map(|()| value);
         let mut document = subject.document();
         if let Some(workload) = &self.workload {
             document["workload"] = filled(json!(workload))?;
         }
         if !profile.checks_history {
             document["workload"]["sample_keys"] = json!(0);
+        }
+        if profile.only_writes {
+            document["workload"]["write"] = json!("100%");
         }
         let mut phases = json!({"warmup": format!("{}s", profile.warmup), "baseline": "3s", "fault": "{length}"});
         for (phase, length) in &self.phases {
@@ -52,7 +68,8 @@ impl Template {
             .iter()
             .enumerate()
             .map(|(index, fault)| complete_fault(fault, index, profile, role));
-        document["faults"] = filled(faults.collect::<Result<_, _>>()?)?;
+        document["faults"] = faults.collect::<Result<_, _>>()?;
+        profile.fill(&mut document["faults"], role, file)?;
         document["expect"] = self
             .never
             .iter()
@@ -82,8 +99,25 @@ impl Template {
         } else {
             role.to_string()
         };
+        let stays = |fault: &FaultSpec| fault.is_plain() && fault.on.resolve == Resolve::Once;
+        let outlasts_failover = cell.faults.iter().all(stays)
+            && cell
+                .phases
+                .fault
+                .is_some_and(|fault| fault.as_secs_f64() >= profile.length());
+        let disturbs_neighbours = cell.faults.iter().any(|fault| {
+            let name = fault.kind.name();
+            name.ends_with(".contention") || name.starts_with("memory.")
+        });
         Ok(Scenario {
             document,
+            role,
+            writes: self.writes,
+            must_serve: !is_elsewhere
+                && profile.can_lose(role)
+                && (role == Role::Follower || outlasts_failover),
+            is_light: (self.light || self.workload.is_none()) && !disturbs_neighbours,
+            normal_rps: None,
             never: self.never.clone(),
             may_miss: false,
             range: cell.faults.first_mut().and_then(|fault| fault.find.take()),
@@ -123,9 +157,8 @@ fn complete_fault(
     }
     // `to` and `count` need a role.
     if let Some(node) = profile
-        .member(role)
-        .node
-        .as_ref()
+        .stand_ins
+        .get(&role)
         .filter(|_| !on.contains_key("to") && !on.contains_key("count"))
     {
         on.remove("role");
@@ -135,22 +168,6 @@ fn complete_fault(
 }
 
 impl Scenario {
-    /// Lengthens the fault or the recovery, to follow up a hint of lasting damage.
-    pub(super) fn lengthen(&mut self, phase: Phase) {
-        /// In the default catalogue, about 70 MB then pile up, so a buffer that is bounded at tens of megabytes levels off.
-        const FAULT_FACTOR: u32 = 4;
-        /// The judged part of the longer recovery begins after the first one had ended.
-        const RECOVERY_FACTOR: u32 = 2;
-        let phases = &mut self.cell.phases;
-        let (length, factor) = if phase == Phase::Fault {
-            (&mut phases.fault, FAULT_FACTOR)
-        } else {
-            (&mut phases.recovery, RECOVERY_FACTOR)
-        };
-        *length = length.map(|length| (factor * length.duration()).into());
-        self.document["phases"] = json!(phases);
-    }
-
     /// The cell with a severity between the mildest (0) and its own (1), if the catalogue gives a range.
     pub(super) fn at_severity(&self, severity: f64) -> Option<Cell> {
         let mut cell = self.cell.clone();
@@ -160,6 +177,15 @@ impl Scenario {
         (fault.kind, fault.find) = (fault.severity(severity)?, None);
         Some(cell)
     }
+}
+
+/// A cell that ends with its fault, which is enough to judge the service.
+pub(super) fn without_recovery(cell: &Cell) -> Cell {
+    let mut shorter = cell.clone();
+    if cell.faults.iter().all(|fault| fault.during == Phase::Fault) {
+        shorter.phases.recovery = None;
+    }
+    shorter
 }
 
 /// A cell with the same load and length, but without faults.

@@ -1,6 +1,9 @@
 //! The trials that learn a system before its scenarios run.
 
+use std::collections::BTreeSet;
+
 use clusters::spec::SshRole;
+use experiment::Cell;
 use faults::spec::shortest_phase_for_turns;
 use results::audit::Coverage;
 use results::stats::{LateService, Turn};
@@ -23,7 +26,8 @@ const WARMUP_TRIALS: [u64; 2] = [6, 30];
 const FAILOVER_TRIALS: [u64; 2] = [10, 60];
 /// A follower is critical if the service while it is delayed is below this share of the service while the others are.
 const CRITICAL_FOLLOWER_SHARE: f64 = 0.6;
-/// The number of times that differing followers are compared, to see whether the same one is critical after every start.
+/// The number of times that differing followers are compared, to rule out noise and to see whether the same one is critical
+/// after every start.
 const FOLLOWER_TRIALS: usize = 3;
 /// Each kind of file costs a trial, so only the most frequently synced ones get one.
 const MAX_FILE_KINDS: usize = 4;
@@ -33,6 +37,12 @@ pub(super) struct Survey<'a> {
     subject: &'a Subject,
     evidence: &'a Evidence,
     pub(super) profile: Profile,
+    /// The cells that need a trial now, each with whether it may run beside others.
+    pub(super) pending: Vec<(Cell, bool)>,
+    /// Whether the lengths of the phases are known.
+    pub(super) knows_timing: bool,
+    /// The trial without a fault.
+    pub(super) healthy: Option<&'a Observation>,
     pub(super) learned: Vec<String>,
     pub(super) limits: Vec<String>,
     /// The trial without a fault, if its history is wrong already.
@@ -44,8 +54,8 @@ pub(super) struct Survey<'a> {
 impl<'a> Survey<'a> {
     pub(super) fn new(subject: &'a Subject, evidence: &'a Evidence) -> Survey<'a> {
         let (profile, mut limits) = (Profile::new(subject), Vec::new());
-        if let (Some(first), Some(second)) = (&profile.leader.node, &profile.follower.node) {
-            limits.push(format!("The members report no roles, so {first} stood for the leader and {second} for a follower."));
+        if let [first, second] = Vec::from_iter(profile.stand_ins.values())[..] {
+            limits.push(format!("The members report no roles, so {first} stood for the leader and {second} for a follower. A `role` question can tell them apart, or say that they are alike."));
         }
         if subject.cell().workload.sample_keys == 0 {
             limits.push("Wrong data was not looked for, because the target promises no current reads, or the load samples no keys.".to_owned());
@@ -54,6 +64,9 @@ impl<'a> Survey<'a> {
             subject,
             evidence,
             profile,
+            pending: Vec::new(),
+            knows_timing: false,
+            healthy: None,
             learned: Vec::new(),
             limits,
             wrong_when_healthy: None,
@@ -62,26 +75,40 @@ impl<'a> Survey<'a> {
     }
 
     /// Learns what the scenarios of this catalogue depend on.
-    pub(super) fn learn(&mut self, catalogue: &Catalogue) -> Measured<()> {
-        self.warmup()?;
-        if self.failure.is_none() {
-            self.failover()?;
+    pub(super) fn learn(&mut self, catalogue: &Catalogue) {
+        self.step(false, Survey::warmup);
+        if self.failure.is_some() || !self.pending.is_empty() {
+            return;
         }
+        self.step(true, Survey::failover);
         if self.failure.is_some() {
-            return Ok(());
+            return;
         }
         let any = |test: fn(&Template) -> bool| catalogue.scenarios.iter().any(test);
+        let has_followers = any(|template| template.roles.contains(&Role::Follower));
+        self.knows_timing = self.pending.is_empty();
         if any(|template| template.uses("file")) {
-            self.files()?;
+            self.step(true, Survey::files);
         }
-        if any(|template| template.roles.contains(&Role::Follower)) {
-            self.unlike_followers()?;
-            self.dead_follower()?;
+        if has_followers && self.profile.roles.contains(&Role::Follower) {
+            self.step(true, Survey::unlike_followers);
+        }
+        if has_followers && self.knows_timing {
+            for role in self.profile.roles.clone().into_iter().skip(1) {
+                self.step(true, |survey| survey.dead_member(role));
+            }
         }
         if any(|template| template.uses("capacity")) {
-            self.capacity()?;
+            self.step(false, Survey::capacity);
         }
-        Ok(())
+    }
+
+    /// Learns one thing, or notes the trial that it lacks.
+    fn step(&mut self, is_light: bool, learn: impl FnOnce(&mut Self) -> Measured<()>) {
+        let position = self.pending.len();
+        if let Err(cell) = learn(self) {
+            self.pending.insert(position, (*cell, is_light));
+        }
     }
 
     /// Makes a scenario from `fields`, which are written as in the catalogue. `None` if the target cannot run it.
@@ -109,11 +136,19 @@ impl<'a> Survey<'a> {
     }
 
     fn warmup(&mut self) -> Measured<()> {
+        let load = if self.profile.only_writes {
+            "-writes"
+        } else {
+            ""
+        };
         for seconds in WARMUP_TRIALS {
             let half = format!("{}s", seconds / 2);
             let fields = json!({"faults": [], "never": [], "phases": {"warmup": half, "baseline": half, "fault": null}});
-            let Some(healthy) = self.scenario(&format!("warm-up-{seconds}s"), Role::Leader, fields)
-            else {
+            let Some(healthy) = self.scenario(
+                &format!("warm-up{load}-{seconds}s"),
+                self.profile.primary(),
+                fields,
+            ) else {
                 break;
             };
             // The longer trial is the second attempt.
@@ -130,11 +165,25 @@ impl<'a> Survey<'a> {
             self.profile.warmup = trial
                 .warmed_up_after
                 .map_or(seconds, |time| time.duration().as_secs() + 1);
+            self.healthy = Some(trial);
+            let has_adapter = self.subject.target().driver_settings().adapter.is_some();
             match trial.invalid {
-                Some((InvalidCause::SetupFailed, _)) => break,
+                // An adapter need not implement reads, and only a trial shows whether it does.
+                Some((InvalidCause::NoReads, _)) if has_adapter && !self.profile.only_writes => {
+                    (self.profile.only_writes, self.profile.checks_history) = (true, false);
+                    self.limits.push("The adapter answered no read, so the load only wrote, and wrong data was not looked for.".to_owned());
+                    return self.warmup();
+                }
+                Some((InvalidCause::SetupFailed | InvalidCause::NoReads, _)) => break,
                 None if 2 * self.profile.warmup <= seconds => break,
                 _ => {}
             }
+        }
+        let roles = self.healthy.iter().flat_map(|trial| &trial.diagnosis.roles);
+        let roles =
+            BTreeSet::from_iter(roles.map(|role| if role.leads() { Role::Leader } else { *role }));
+        if !roles.is_empty() && self.profile.stand_ins.is_empty() {
+            self.profile.roles = Vec::from_iter(roles);
         }
         if self.failure.is_none() {
             self.learned
@@ -145,7 +194,12 @@ impl<'a> Survey<'a> {
 
     /// A killed leader's connections close at once, so a frozen one may take longer to replace.
     fn failover(&mut self) -> Measured<()> {
-        let killed = self.replace_leader(true, 0.0)?;
+        let killed = self.replace_leader(true, 0.0);
+        // This will probably be needed next, and can run at the same time.
+        if let (Err(_), Err(frozen)) = (&killed, self.replace_leader(false, 0.0)) {
+            self.pending.push((*frozen, true));
+        }
+        let killed = killed?;
         if let Some((InvalidCause::Unhealthy, reason)) =
             killed.and_then(|trial| trial.invalid.as_ref())
         {
@@ -156,24 +210,45 @@ impl<'a> Survey<'a> {
             self.limits.push("The time to fail over could not be measured, so the faults may have been too short.".to_owned());
             return Ok(());
         };
+        let primary = self.profile.primary();
         self.profile
-            .leader
-            .learn_traffic(trial.diagnosis.peer_traffic);
-        self.profile.leader.is_dispensable = service.survives();
-        self.profile.has_fixed_leader = self.profile.leader.node.is_none()
+            .learn_traffic(primary, trial.diagnosis.peer_traffic);
+        self.profile.survives_dead_leader = service.survives();
+        self.profile.has_fixed_leader = self.profile.stand_ins.is_empty()
             && !service.survives()
             && trial.leader_changed_after.is_none();
-        self.learned.push(after_death("the leader", service));
-        if service.survives() {
-            let after_kill = failover_of(trial).unwrap_or(0.0);
-            let after_pause = self
-                .replace_leader(false, after_kill)?
-                .and_then(failover_of);
-            self.profile.failover = after_kill
-                .max(after_pause.unwrap_or(0.0))
-                .round()
-                .max(MIN_FAILOVER);
-            let (failover, length) = (self.profile.failover, self.profile.length());
+        self.learned.push(after_death(primary, service));
+        if !service.survives() {
+            return Ok(());
+        }
+        let after_kill = failover_of(trial).unwrap_or(0.0);
+        let frozen = self.replace_leader(false, after_kill)?;
+        let longest = frozen
+            .and_then(failover_of)
+            .into_iter()
+            .fold(after_kill, f64::max);
+        self.profile.failover = longest.round().max(MIN_FAILOVER);
+        let election = frozen.and_then(|trial| trial.leader_changed_after);
+        self.profile.election = election
+            .map_or(longest, Span::as_secs_f64)
+            .round()
+            .max(MIN_FAILOVER);
+        let (failover, length, member) = (
+            self.profile.failover,
+            self.profile.length(),
+            a_member(primary),
+        );
+        if let Some(stuck) = frozen.filter(|trial| failover_of(trial).is_none()) {
+            self.limits.push(match stuck.service() {
+                Some(service) => format!(
+                    "With {member} frozen for {:.0} s, the service never recovered, and ended at {:.0} % of normal.",
+                    service.fault_seconds,
+                    100.0 * service.worst_share()
+                ),
+                None => format!("The time to recover with {member} frozen could not be measured, so the faults may have been too short."),
+            });
+            self.learned.push(format!("It recovers from that death within about {failover} s, so faults last for {length} s."));
+        } else {
             self.learned.push(format!(
                 "It fails over within about {failover} s, so faults last for {length} s."
             ));
@@ -198,7 +273,7 @@ impl<'a> Survey<'a> {
                 mut cell,
                 dead: Some(dead),
                 ..
-            }) = self.scenario(&name, Role::Leader, fields)
+            }) = self.scenario(&name, self.profile.primary(), fields)
             else {
                 break;
             };
@@ -218,22 +293,20 @@ impl<'a> Survey<'a> {
 
     fn files(&mut self) -> Measured<()> {
         let fields = json!({"faults": [{"type": {"disk.latency": {"delay": "2ms", "by": "fuse"}}}], "phases": {"baseline": "1s", "fault": "6s"}});
-        let Some(trial) = self.observe("files", Role::Leader, fields)? else {
+        let Some(trial) = self.observe("files", self.profile.primary(), fields)? else {
             return Ok(());
         };
         let mut files = trial.synced_files.clone();
         // Scenarios are named after their files.
-        let mut names = std::collections::BTreeSet::new();
+        let mut names = BTreeSet::new();
         files.retain(|file| names.insert(slug(file)));
         self.profile.files = if files.is_empty() {
             let only_whole =
-                || Coverage::NotApplicable("the leader syncs no single files".to_owned());
+                || Coverage::NotApplicable("the member syncs no single files".to_owned());
             Err(gap_of(trial, self.subject.target(), true).unwrap_or_else(only_whole))
         } else {
-            self.learned.push(format!(
-                "The leader syncs these files: {}.",
-                files.join(", ")
-            ));
+            self.learned
+                .push(format!("It syncs these files: {}.", files.join(", ")));
             if files.len() > MAX_FILE_KINDS {
                 self.limits.push(format!(
                     "These files were not stalled by themselves: {}.",
@@ -251,7 +324,7 @@ impl<'a> Survey<'a> {
         let fields = json!({"faults": [fault], "phases": phases});
         let nodes = self.subject.cell().cluster.names(SshRole::Server);
         let order = |turn: &Turn| nodes.iter().position(|node| node == turn.node.as_str());
-        let mut positions = Vec::new();
+        let (mut positions, mut followers) = (Vec::new(), 1);
         for round in 1..=FOLLOWER_TRIALS {
             let trial = self.observe(
                 &format!("followers-{round}"),
@@ -265,7 +338,7 @@ impl<'a> Survey<'a> {
                 Some(turns @ [worst, .., best])
                     if worst.rps < CRITICAL_FOLLOWER_SHARE * best.rps =>
                 {
-                    self.profile.followers = turns.len() as u8;
+                    followers = turns.len() as u8;
                     positions.push(
                         turns
                             .iter()
@@ -275,10 +348,7 @@ impl<'a> Survey<'a> {
                 }
                 _ if round > 1 => {}
                 Some([_]) => return Ok(()),
-                Some([_, ..]) => {
-                    self.learned.push("Its followers are alike.".to_owned());
-                    return Ok(());
-                }
+                Some([_, ..]) => break,
                 _ => {
                     self.limits.push(
                         "The followers could not be compared, and only one of them got faults."
@@ -288,6 +358,11 @@ impl<'a> Survey<'a> {
                 }
             }
         }
+        if 2 * positions.len() < FOLLOWER_TRIALS {
+            self.learned.push("Its followers are alike.".to_owned());
+            return Ok(());
+        }
+        self.profile.followers = followers;
         self.profile.followers_swap = positions.iter().any(|position| *position != positions[0]);
         self.learned.push(
             "A delay hurts more on one follower than on another, so each gets every scenario."
@@ -296,22 +371,18 @@ impl<'a> Survey<'a> {
         Ok(())
     }
 
-    fn dead_follower(&mut self) -> Measured<()> {
+    fn dead_member(&mut self, role: Role) -> Measured<()> {
         let frozen = self.scenario(
-            "follower",
-            Role::Follower,
+            "death",
+            role,
             json!({"faults": [{"type": {"process.pause": {}}}]}),
         );
         if let Some(dead) = frozen.and_then(|scenario| scenario.dead) {
             let trial = self.evidence.require(&dead)?;
             self.profile
-                .follower
-                .learn_traffic(trial.diagnosis.peer_traffic);
-            self.learned.extend(
-                trial
-                    .service()
-                    .map(|service| after_death("a follower", service)),
-            );
+                .learn_traffic(role, trial.diagnosis.peer_traffic);
+            self.learned
+                .extend(trial.service().map(|service| after_death(role, service)));
         }
         Ok(())
     }
@@ -319,7 +390,7 @@ impl<'a> Survey<'a> {
     fn capacity(&mut self) -> Measured<()> {
         let fields = json!({"faults": [], "workload": {"clients": 32, "keys": {"uniform": {"count": 1000}}}, "phases": {"fault": null}});
         if let Some(trial) = self
-            .observe("capacity", Role::Leader, fields)?
+            .observe("capacity", self.profile.primary(), fields)?
             .filter(|trial| trial.invalid.is_none())
         {
             self.profile.capacity = trial.baseline_rps;
@@ -344,7 +415,15 @@ fn failover_of(trial: &Observation) -> Option<f64> {
         .reduce(f64::max)
 }
 
-fn after_death(member: &str, service: &LateService) -> String {
+fn a_member(role: Role) -> String {
+    match role {
+        Role::Leader => "the leader".to_owned(),
+        role => format!("one {role}"),
+    }
+}
+
+fn after_death(role: Role, service: &LateService) -> String {
+    let member = a_member(role);
     let (percent, seconds) = (100.0 * service.worst_share(), service.fault_seconds);
     format!(
         "With {member} killed, it has {percent:.0} % of its normal throughput after {seconds:.0} s."

@@ -1,5 +1,7 @@
 //! Audits of model systems, whose trials take no time.
 
+mod breadth;
+
 use experiment::{Cell, from_text, read_document};
 use results::audit::{Audit, Coverage, Harm};
 use results::stats::{Cause, Diagnosis, LateService, Sighting, Symptom, Turn};
@@ -17,7 +19,7 @@ fn catalogue(text: &str) -> Catalogue {
 fn sound_trial(cell: &Cell, number: u32) -> Observation {
     let mut trial = Observation {
         number,
-        took: cell.phases.total().duration() + Duration::from_secs(3),
+        fault: cell.phases.fault.map_or(Duration::ZERO, Span::duration),
         overhead: Duration::from_secs(3),
         diagnosis: Diagnosis {
             symptoms: Symptom::ALL
@@ -38,6 +40,8 @@ fn sound_trial(cell: &Cell, number: u32) -> Observation {
 fn serve(trial: &mut Observation, share: f64) {
     trial.diagnosis.late_service = Some(LateService {
         shares: [(Ops::All, share)].into(),
+        writes: (600.0 * share * trial.fault.as_secs_f64()) as u64,
+        fault_seconds: trial.fault.as_secs_f64(),
         ..LateService::default()
     });
 }
@@ -48,31 +52,48 @@ fn audit(
     within: Option<u64>,
     flaw: impl Fn(&str, &mut Observation),
 ) -> (Audit, Vec<Cell>) {
-    let mut catalogue = catalogue(DEFAULT_CATALOGUE);
-    catalogue
-        .select(&Vec::from_iter(only.iter().map(ToString::to_string)))
-        .unwrap();
-    let text = "{name: x, cluster: {local: {servers: 3}}, targets: [{etcd: {pre_vote: true}}]}";
-    let plan = AuditPlan::new(
-        &from_text("x", text.to_owned()).unwrap(),
-        catalogue,
+    let (audit, batches) = audit_of("{etcd: {pre_vote: true}}", only, within, flaw);
+    (audit, batches.concat())
+}
+
+/// Audits this target on a machine with two CPUs, and returns the cells that ran together. Only trials with a footprint do.
+fn audit_of(
+    target: &str,
+    only: &[&str],
+    within: Option<u64>,
+    flaw: impl Fn(&str, &mut Observation),
+) -> (Audit, Vec<Vec<Cell>>) {
+    let text = format!("{{name: x, cluster: {{local: {{servers: 3}}}}, targets: [{target}]}}");
+    let mut plan = AuditPlan::new(
+        &from_text("x", text).unwrap(),
+        catalogue(DEFAULT_CATALOGUE),
         Vec::new(),
     )
     .unwrap();
+    plan.select(&Vec::from_iter(only.iter().map(ToString::to_string)))
+        .unwrap();
     let (subject, catalogue) = (&plan.subjects[0], &plan.catalogue);
     let strategy = AuditStrategy {
         subject,
         catalogue,
         within: within.map(Duration::from_secs),
+        lanes: Lanes::Fitting {
+            cpus: 2.0,
+            memory: 6 << 30,
+        },
         progress: None,
     };
     let (mut evidence, mut order) = (Evidence::default(), Vec::new());
-    while let Some(cell) = strategy.choose(&evidence) {
-        let trials = evidence.0.entry(cell.id.clone()).or_default();
-        let mut trial = sound_trial(&cell, trials.len() as u32 + 1);
-        flaw(cell.id.as_str(), &mut trial);
-        trials.push(trial);
-        order.push(cell);
+    while let Some(cells) = Some(strategy.choose(&evidence)).filter(|cells| !cells.is_empty()) {
+        let now = evidence.time_spent();
+        for cell in &cells {
+            let trials = evidence.0.entry(cell.id.clone()).or_default();
+            let mut trial = sound_trial(cell, trials.len() as u32 + 1);
+            flaw(cell.id.as_str(), &mut trial);
+            trial.time = now..now + cell.phases.total().duration() + trial.overhead;
+            trials.push(trial);
+        }
+        order.push(cells);
         assert!(order.len() < 200, "the audit does not end");
     }
     let assessment = Assessment::of(subject, catalogue, &evidence);
@@ -255,8 +276,8 @@ fn a_short_audit_confirms_an_outage_and_lists_what_it_missed() {
 #[test]
 fn rare_wrong_data_is_reported_first_and_a_milder_fault_is_found() {
     let (audit, _) = audit(
-        &["leader-disk-slow", "pauses"],
-        None,
+        &["leader-disk-slow", "leader-pauses"],
+        Some(600),
         |id, trial| match id {
             "leader-pauses" if trial.number == 1 => {
                 trial.history = Some(HistoryVerdict::Violated {
@@ -285,7 +306,7 @@ fn faults_scale_with_failover_and_cover_each_differing_follower() {
     let (_, order) = audit(&["follower-disk-slow"], None, |id, trial| match id {
         "learn-failover-frozen-10s" => serve(trial, 0.0),
         "learn-failover-frozen-60s" => trial.leader_changed_after = Some(Span::seconds(12)),
-        "learn-followers-1" => {
+        "learn-followers-1" | "learn-followers-3" => {
             let turn = |(node, rps): (&str, f64)| Turn {
                 node: node.parse().unwrap(),
                 rps,
@@ -317,7 +338,6 @@ fn faults_scale_with_failover_and_cover_each_differing_follower() {
 fn the_time_limit_holds_for_a_system_that_starts_slowly() {
     for limit in [300, 330, 360] {
         let (audit, _) = audit(&["leader"], Some(limit), |_, trial| {
-            trial.took += Duration::from_secs(70);
             trial.overhead += Duration::from_secs(70);
         });
         assert!(audit.seconds <= limit, "{} of {limit}", audit.seconds);
@@ -340,12 +360,12 @@ fn a_load_that_overwhelms_the_healthy_system_is_halved() {
 #[test]
 fn a_buffer_gets_time_to_reach_its_bound() {
     let (audit, order) = audit(&["backlog"], None, |id, trial| {
-        if id == "follower-backlog" && trial.took < Duration::from_secs(60) {
+        if id == "follower-backlog" && trial.fault < Duration::from_secs(40) {
             let symptoms = &mut trial.diagnosis.symptoms;
             symptoms.insert(Symptom::MemoryGrowth, Sighting::Seen(String::new()));
         }
     });
-    assert_eq!(order.last().unwrap().phases.fault, Some(Span::seconds(80)));
+    assert_eq!(order.last().unwrap().phases.fault, Some(Span::seconds(50)));
     assert_eq!(audit.verdict(), BoundVerdict::Inside);
 }
 

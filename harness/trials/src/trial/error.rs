@@ -52,6 +52,8 @@ pub enum TrialError {
     /// Reads did not return what had been written.
     #[error("a write to {target} cannot be read back: {reason}")]
     NotReadBack {
+        /// Whether no read was answered at all.
+        lacks_reads: bool,
         /// The system under test.
         target: String,
         /// The results of the reads, and a remedy.

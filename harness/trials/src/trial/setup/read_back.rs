@@ -97,6 +97,10 @@ impl Setup<'_> {
         };
         let reason =
             format!("{acknowledged} writes of one key were acknowledged in {within}, but {reads}");
-        Err(TrialError::NotReadBack { target, reason })
+        Err(TrialError::NotReadBack {
+            lacks_reads: last_read.is_none(),
+            target,
+            reason,
+        })
     }
 }

@@ -1,0 +1,61 @@
+//! Decides how many light trials run side by side.
+
+use std::num::NonZeroU8;
+
+use node::cpus::HostCpus;
+use node::procfs::MachineMemory;
+
+use super::evidence::{Evidence, Observation};
+
+/// The trials may fill the machine to this share on average. The rest absorbs their bursts.
+const MAX_UTILISATION: f64 = 0.8;
+/// All clusters share one disk, and each reserves space on it.
+const MAX_LANES: usize = 8;
+/// The controller, the agents and the kernel add about a third to the CPU time of the nodes.
+const OVERHEAD: f64 = 1.35;
+/// A fault may let the members grow to this multiple of their memory.
+const MEMORY_RESERVE: u64 = 3;
+
+/// The room for clusters.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Lanes {
+    Fixed(NonZeroU8),
+    /// As many as fit into what is idle of these CPUs, and into these bytes.
+    Fitting {
+        cpus: f64,
+        memory: u64,
+    },
+}
+
+impl Lanes {
+    pub(super) fn of_this_machine() -> Lanes {
+        Lanes::Fitting {
+            cpus: HostCpus::detect().capacity(),
+            memory: MachineMemory::read().map_or(0, |memory| memory.available.0),
+        }
+    }
+
+    /// The number of trials like the `healthy` one that fit beside the other work that the latest trials met.
+    pub(super) fn count(self, healthy: Option<&Observation>, evidence: &Evidence) -> usize {
+        let (cpus, memory, each) = match (self, healthy.and_then(|trial| trial.footprint)) {
+            (Lanes::Fixed(count), _) => return count.get().into(),
+            (Lanes::Fitting { cpus, memory }, Some(each)) => (cpus, memory, each),
+            (_, None) => return 1,
+        };
+        let measured = evidence
+            .executed()
+            .filter_map(|trial| Some((trial, trial.footprint?)));
+        let latest = measured.max_by_key(|(trial, _)| trial.time.end);
+        let needed = OVERHEAD * each.cpus;
+        let others = latest.map_or(0.0, |(trial, used)| {
+            used.busy_cpus
+                - OVERHEAD * used.cpus
+                - (evidence.concurrency(trial) - 1) as f64 * needed
+        });
+        let by_cpu = (MAX_UTILISATION * cpus - others.max(0.0)) / needed;
+        let by_memory = memory / (MEMORY_RESERVE * each.memory).max(1);
+        (by_cpu as usize)
+            .min(by_memory as usize)
+            .clamp(1, MAX_LANES)
+    }
+}

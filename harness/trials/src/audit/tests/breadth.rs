@@ -1,0 +1,268 @@
+//! Audits of harm that no scenario expects, of systems with other shapes, and on several clusters at once.
+
+use results::stats::Footprint;
+
+use super::*;
+
+const ETCD: &str = "{etcd: {}}";
+const QUEUE: &str = "{command: {name: queue, start: [x], port: 1, driver: adapter, adapter: {command: [x]}, durability: memory, role: {text: peer}}}";
+
+fn service(trial: &mut Observation) -> &mut LateService {
+    trial.diagnosis.late_service.as_mut().unwrap()
+}
+
+fn show(trial: &mut Observation, symptom: Symptom) {
+    trial
+        .diagnosis
+        .symptoms
+        .insert(symptom, Sighting::Seen(String::new()));
+}
+
+fn text(audit: &Audit) -> String {
+    audit.text("".as_ref(), None)
+}
+
+fn ids(audit: &Audit) -> Vec<&str> {
+    Vec::from_iter(audit.scenarios.iter().map(|scenario| scenario.id.as_str()))
+}
+
+#[test]
+fn a_symptom_is_a_suspect_although_the_scenario_does_not_list_it() {
+    const ID: &str = "follower-packets-lost";
+    for (symptom, harm) in [
+        (Symptom::NeedlessElection, Harm::NeedlessElection),
+        (Symptom::StaysBehind, Harm::LastingDamage),
+        (Symptom::StaysSlow, Harm::LastingDamage),
+        (Symptom::MemoryGrowth, Harm::LastingDamage),
+        (Symptom::StaysDown, Harm::Outage),
+    ] {
+        let [once, always] = [1, 9].map(|trials| {
+            audit(&[ID], None, |id, trial| {
+                if id == ID && trial.number <= trials {
+                    show(trial, symptom);
+                }
+            })
+            .0
+        });
+        assert_eq!(once.verdict(), BoundVerdict::Inside, "{symptom}");
+        assert_eq!(findings(&always), [(ID, harm, 3, 3)]);
+    }
+}
+
+#[test]
+fn a_follower_must_not_stop_the_service_even_if_a_dead_one_does() {
+    let (audit, _) = audit(&["backlog"], None, |id, trial| match id {
+        "follower-backlog" => serve(trial, 0.04),
+        "killed-follower-backlog" => serve(trial, 0.0),
+        _ => {}
+    });
+    assert_eq!(findings(&audit), [("follower-backlog", Harm::Outage, 3, 3)]);
+    assert_eq!(audit.scenarios[0].coverage, Coverage::Complete);
+}
+
+#[test]
+fn a_decline_at_the_end_lengthens_the_fault_and_its_reference() {
+    let (audit, order) = audit(&["deaf"], None, |id, trial| {
+        match (id, trial.fault.as_secs()) {
+            ("leader-deaf", ..40) => service(trial).declined_to = Some(0.6),
+            ("leader-deaf", _) => serve(trial, 0.2),
+            _ => {}
+        }
+    });
+    assert_eq!(findings(&audit), [("leader-deaf", Harm::Slowdown, 2, 2)]);
+    let lengths = order
+        .last_chunk()
+        .unwrap()
+        .each_ref()
+        .map(|cell: &Cell| cell.phases.fault.unwrap());
+    assert_eq!(lengths, [10, 20, 40, 40, 40].map(Span::seconds));
+}
+
+#[test]
+fn a_backlog_is_fine_only_once_it_has_reached_its_size() {
+    for (rate, verdict, words) in [
+        (
+            600,
+            BoundVerdict::Inside,
+            "15,000 writes with 60 MB in 25 s",
+        ),
+        (
+            100,
+            BoundVerdict::Inside,
+            "15,000 writes with 60 MB in 150 s",
+        ),
+        (20, BoundVerdict::Undecided, "only 500 of the 12,000 writes"),
+    ] {
+        let (audit, _) = audit(&["backlog"], None, |_, trial| {
+            service(trial).writes = rate * trial.fault.as_secs();
+        });
+        assert_eq!(audit.verdict(), verdict);
+        assert!(text(&audit).contains(words), "{}", text(&audit));
+    }
+}
+
+#[test]
+fn a_variation_reports_under_the_name_of_its_scenario() {
+    let (audit, order) = audit(&["follower-stutters"], Some(900), |id, trial| {
+        if id == "varied-follower-stutters-3" {
+            show(trial, Symptom::NeedlessElection);
+        }
+    });
+    assert_eq!(
+        findings(&audit),
+        [("follower-stutters", Harm::NeedlessElection, 3, 3)]
+    );
+    let stutters = order
+        .iter()
+        .filter(|cell| cell.id.as_str().contains("stutters") && !cell.faults.is_empty());
+    assert_eq!(
+        BTreeSet::from_iter(stutters.map(scenario::in_words)).len(),
+        4
+    );
+}
+
+#[test]
+fn a_leaderless_queue_gets_each_scenario_once() {
+    let (audit, batches) = audit_of(
+        QUEUE,
+        &["frozen", "peer-deaf", "loses-leader", "packets-lost"],
+        None,
+        |id, trial| {
+            trial.invalid =
+                (id == "learn-warm-up-6s").then(|| (InvalidCause::NoReads, String::new()));
+        },
+    );
+    assert_eq!(
+        ids(&audit),
+        [
+            "peer-frozen",
+            "peer-deaf",
+            "peer-packets-lost",
+            "loses-leader"
+        ]
+    );
+    assert!(
+        audit.scenarios[..3]
+            .iter()
+            .all(|scenario| !scenario.has_gap())
+    );
+    assert!(
+        batches.concat()[1..]
+            .iter()
+            .all(|cell| !cell.workload.has_reads())
+    );
+    assert!(text(&audit).contains("the load only wrote"));
+}
+
+#[test]
+fn a_service_that_never_recovers_has_no_failover_time() {
+    let (audit, _) = audit(&["deaf"], None, |id, trial| {
+        if id.starts_with("learn-failover-frozen") {
+            serve(trial, 0.0);
+        }
+    });
+    assert!(text(&audit).contains("frozen for 60 s, the service never recovered"));
+    assert!(!audit.learned.concat().contains("fails over"));
+}
+
+#[test]
+fn one_noisy_trial_does_not_make_followers_differ() {
+    let (audit, _) = audit(&["follower-frozen"], None, |id, trial| {
+        let turn = |rps| Turn {
+            node: "s2".parse().unwrap(),
+            rps,
+            p99_ms: None,
+        };
+        trial.turns = [
+            if id == "learn-followers-1" {
+                50.0
+            } else {
+                190.0
+            },
+            200.0,
+        ]
+        .map(turn)
+        .into();
+    });
+    assert_eq!(ids(&audit), ["follower-frozen"]);
+}
+
+#[test]
+fn printed_names_can_be_selected_and_others_do_not_pass() {
+    let (one, _) = audit(&["leader-file-hangs-wal"], None, |_, _| {});
+    assert_eq!(
+        (ids(&one), one.verdict()),
+        (vec!["leader-file-hangs-wal"], BoundVerdict::Inside)
+    );
+    for name in ["leader-file-hangs-other", "follower-frozen-no7"] {
+        assert_eq!(
+            audit(&[name], None, |_, _| {}).0.verdict(),
+            BoundVerdict::Undecided
+        );
+    }
+    for name in ["frozen-wal", "peer-frozen", "follower-deaf"] {
+        assert!(
+            catalogue(DEFAULT_CATALOGUE)
+                .select(&[name.to_owned()], |_| false)
+                .is_err(),
+            "{name}"
+        );
+    }
+}
+
+#[test]
+fn an_accepted_finding_that_is_gone_is_mentioned() {
+    let (mut audit, _) = audit(&["deaf"], None, |_, _| {});
+    let accepted: Accepted = read_document("x", "etcd: {leader-deaf: [outage]}".into()).unwrap();
+    accepted.apply(&mut audit);
+    assert!(text(&audit).contains("remove them: `outage` in leader-deaf."));
+}
+
+#[test]
+fn only_first_trials_under_a_light_load_share_an_idle_machine() {
+    for (busy_cpus, memory, lanes) in [(0.25, 0, 4), (0.25, 1 << 30, 2), (1.9, 0, 1)] {
+        let only = [
+            "leader-disk-hangs",
+            "frozen",
+            "deaf",
+            "cpu-slow",
+            "backlog",
+            "retry-storm",
+        ];
+        let (audit, batches) = audit_of(ETCD, &only, None, |id, trial| {
+            trial.footprint = Some(Footprint {
+                cpus: 0.24,
+                busy_cpus,
+                memory,
+            });
+            if id == "leader-deaf" {
+                serve(trial, 0.0);
+            }
+        });
+        assert_eq!(findings(&audit), [("leader-deaf", Harm::Outage, 2, 2)]);
+        assert_eq!(batches.iter().map(Vec::len).max(), Some(lanes));
+        let mut seen = BTreeSet::new();
+        for batch in &batches {
+            for cell in batch {
+                assert!(
+                    (seen.insert(&cell.id) && cell.workload.clients.get() == 8) || batch.len() == 1,
+                    "{}",
+                    cell.id
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn a_baseline_that_neighbours_slowed_down_hides_no_loss() {
+    let (audit, _) = audit_of(ETCD, &["deaf", "frozen"], None, |id, trial| {
+        trial.footprint = Some(Footprint::default());
+        match (id, trial.number) {
+            ("leader-deaf", 1) => trial.baseline_rps *= 0.3,
+            ("leader-deaf", _) => serve(trial, 0.3),
+            _ => {}
+        }
+    });
+    assert_eq!(findings(&audit), [("leader-deaf", Harm::Slowdown, 3, 3)]);
+}
