@@ -2,6 +2,7 @@
 
 use schemars::generate::SchemaSettings;
 use serde_json::{Value, json};
+use vocab::ids::Role;
 
 use super::Spec;
 
@@ -15,6 +16,12 @@ pub fn text() -> String {
         .into_root_schema_for::<Spec>()
         .to_value();
     add_short_forms(&mut schema["definitions"]);
+    // Any name is a role, but an editor should offer the built-in ones.
+    let role = &mut schema["definitions"]["Role"];
+    *role = json!({
+        "description": role["description"],
+        "anyOf": [{"type": "string", "enum": Role::BUILT_IN}, {"type": "string"}],
+    });
     let mut text = serde_json::to_string_pretty(&schema).expect("a schema is JSON");
     text.push('\n');
     text

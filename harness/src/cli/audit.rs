@@ -47,7 +47,7 @@ pub(super) struct AuditArgs {
     #[arg(long, value_name = "SCENARIO", value_delimiter = ',')]
     only: Vec<String>,
     /// Run up to this many light scenarios side by side on a local cluster. By default, the idle capacity of the machine decides.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=32))]
+    #[arg(long, value_name = "N", value_parser = crate::flags::whole(1..=32_u8))]
     jobs: Option<u8>,
     /// Use the scenarios in this file instead of the built-in ones.
     #[arg(long, value_name = "FILE")]
