@@ -35,6 +35,7 @@ use crate::summary::PhaseSummary;
 use crate::trial_data::TrialData;
 
 pub use late_service::{DeadComparison, LateService};
+pub use memory::MemoryGain;
 
 use records::{EventKind, string_enum};
 
@@ -110,6 +111,8 @@ pub struct Diagnosis {
     pub symptoms: BTreeMap<Symptom, Sighting>,
     /// Whether there was an election under load before the first fault, or in a trial without faults.
     pub has_early_election: bool,
+    /// The growth of the members, by which a trial is compared with its control.
+    pub memory_gain: MemoryGain,
     /// The service that the clients got late in the fault, if the fault lasted long enough.
     pub late_service: Option<LateService>,
     /// The bytes per second that the first slow member normally sends to the others or receives from them, whichever is more.
@@ -147,6 +150,7 @@ impl Diagnosis {
             return Diagnosis {
                 has_early_election: !has_fault && has_election_before(f64::INFINITY),
                 roles,
+                memory_gain: MemoryGain::of(trial),
                 ..Diagnosis::default()
             };
         };
@@ -173,6 +177,7 @@ impl Diagnosis {
             }),
             symptoms,
             roles,
+            memory_gain: MemoryGain::of(trial),
             evidence: scene.is_observed().then(|| activity::table(&scene)),
             log_lines: activity::log_lines(&scene),
             slow_members_unused: !scene.slow.is_empty()

@@ -153,6 +153,9 @@ pub struct TrialRecord {
     /// The role of each member that had one when the load began. Earlier versions did not store them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub roles: BTreeMap<NodeName, Role>,
+    /// The last known roles, if they differ from `roles`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub last_roles: BTreeMap<NodeName, Role>,
     /// When the leader last reported its term, if it ever did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub term_seen: Option<TrialTime>,

@@ -44,8 +44,9 @@ struct Moment {
     members: usize,
     /// The writes that time out.
     failed: u64,
-    /// The roles at the start, and further events with their members. Only the first second's values are used.
+    /// The first and last roles, and further events with their members. Only the first second's values are used.
     roles: &'static [&'static str],
+    last_roles: &'static [&'static str],
     events: &'static [(f64, EventKind, usize)],
 }
 
@@ -70,6 +71,7 @@ fn steady(writes: u64) -> Moment {
         members: 3,
         failed: 0,
         roles: &[],
+        last_roles: &[],
         events: &[],
     }
 }
@@ -161,11 +163,13 @@ fn cell(slow: usize, new_leader: Option<usize>, at: impl Fn(u64) -> Moment) -> C
         events.push((until, EventKind::FaultCleared, 1));
     }
     events.extend(at(0).events);
-    trial.roles(
+    let by_node = |roles: &'static [&str]| {
         (1..)
             .map(node)
-            .zip(at(0).roles.iter().map(|role| role.parse().unwrap())),
-    );
+            .zip(roles.iter().map(|role| role.parse().unwrap()))
+    };
+    trial.roles(by_node(at(0).roles));
+    trial.last_roles(by_node(at(0).last_roles));
     for (at, kind, on) in events
         .into_iter()
         .chain(new_leader.map(|on| (at(0).election_at, EventKind::LeaderChanged, on)))

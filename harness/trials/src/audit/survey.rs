@@ -180,8 +180,6 @@ impl<'a> Survey<'a> {
             }
         }
         let roles = self.healthy.iter().flat_map(|trial| &trial.diagnosis.roles);
-        // A replaced copilot has other traffic than in its baseline, by which `stays-behind` would judge it.
-        let roles = roles.filter(|role| **role != Role::Copilot);
         let roles =
             BTreeSet::from_iter(roles.map(|role| if role.leads() { Role::Leader } else { *role }));
         if !roles.is_empty() && self.profile.stand_ins.is_empty() {

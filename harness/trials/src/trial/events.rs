@@ -188,6 +188,10 @@ impl TrialObserver<'_> {
         }
         let now = self.roles.of(self.names);
         (self.live)(TrialUpdate::Roles(&now));
+        let known = now
+            .iter()
+            .filter_map(|(node, role)| Some((node.clone(), (*role)?)));
+        self.recorder.files().last_roles(known);
         self.member_roles.send_if_modified(|member_roles| {
             let modified = *member_roles != now;
             *member_roles = now;

@@ -1,16 +1,18 @@
 //! Finds memory that keeps growing during a fault.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use records::MemberObservation;
 use sheet::about;
-use vocab::ids::NodeName;
+use vocab::ids::{NodeName, Phase};
 
 use super::Sighting;
 use super::period::{Period, Stretch, length, part};
 use super::scene::Scene;
 use super::symptoms::{is_long_enough, undecided};
 use super::words::{bytes, rate};
+use crate::trial_data::TrialData;
 
 /// Allocators alone can cause growth below these limits, which are a number of bytes and a share of the initial memory.
 const MIN_GROWTH: (f64, f64) = (2e6, 0.1);
@@ -68,8 +70,8 @@ pub(super) struct MemoryGrowth {
 struct Memory<'a>(Vec<&'a MemberObservation>);
 
 impl<'a> Memory<'a> {
-    fn of(scene: &Scene<'a>, node: &NodeName) -> Memory<'a> {
-        let all = scene.trial.observations.iter();
+    fn of(trial: &'a TrialData, node: &NodeName) -> Memory<'a> {
+        let all = trial.observations.iter();
         Memory(
             all.filter(|observation| {
                 observation.node == *node && observation.activity.memory_bytes > 0
@@ -112,10 +114,34 @@ impl<'a> Memory<'a> {
     }
 }
 
+/// The most bytes that any member gained from the start of the baseline until the end of the fault phase, or of the baseline if there is none.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub struct MemoryGain(pub f64);
+
+impl MemoryGain {
+    pub(super) fn of(trial: &TrialData) -> MemoryGain {
+        let Some(baseline) = trial.planned(Phase::Baseline) else {
+            return MemoryGain::default();
+        };
+        let last = trial.planned(Phase::Fault).unwrap_or(baseline);
+        let stretch = baseline.start.seconds()..last.end().seconds();
+        let members = BTreeSet::from_iter(trial.observations.iter().map(|seen| &seen.node));
+        let gains = members
+            .iter()
+            .map(|node| Memory::of(trial, node).growth(&stretch));
+        MemoryGain(gains.fold(0.0, f64::max))
+    }
+
+    /// Whether this is clearly more than the gain of an equally long trial without a fault.
+    pub fn exceeds(self, control: MemoryGain) -> bool {
+        self.0 >= (1.0 + EXPECTED_GROWTH_ERROR) * control.0
+    }
+}
+
 impl MemoryGrowth {
     /// `None` if the member was not observed for long enough.
     pub(super) fn of(scene: &Scene<'_>, node: &NodeName) -> Option<MemoryGrowth> {
-        let memory = Memory::of(scene, node);
+        let memory = Memory::of(scene.trial, node);
         memory.within(&scene.baseline)?;
         let [first, last] = memory
             .within(&scene.episode)
@@ -131,7 +157,7 @@ impl MemoryGrowth {
         let peer = scene
             .peer()
             .filter(|peer| *peer != node)
-            .map(|peer| Memory::of(scene, peer));
+            .map(|peer| Memory::of(scene.trial, peer));
         let by_baseline =
             BASELINE_GROWTH_MARGIN * usual * scale.max(length(&during) / length(&scene.baseline));
         let expected = match peer {
@@ -144,7 +170,11 @@ impl MemoryGrowth {
             None => {
                 let others = scene.healthy.iter().filter(|other| **other != node);
                 others
-                    .map(|other| Memory::of(scene, other).growth(&during).min(HUGE_PAGES))
+                    .map(|other| {
+                        Memory::of(scene.trial, other)
+                            .growth(&during)
+                            .min(HUGE_PAGES)
+                    })
                     .fold(by_baseline, f64::max)
             }
         };
@@ -152,7 +182,7 @@ impl MemoryGrowth {
         let is_promoted =
             !scene.leaders.contains(&node) && scene.trial.leaders_at(during.end).contains(&node);
         let for_leading = scene.leader.filter(|_| is_promoted).map_or(0.0, |leader| {
-            (Memory::of(scene, leader).at(during.start) - memory.at(during.start)).max(0.0)
+            (Memory::of(scene.trial, leader).at(during.start) - memory.at(during.start)).max(0.0)
         });
         // A leak may grow with the writes or with time, as that of requests which never finish does.
         let grew = |from: f64, to: f64| {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use records::EventKind;
-use vocab::ids::Phase;
+use vocab::ids::{NodeName, Phase, Role};
 
 use super::harm::{Harm, Speeds};
 use super::memory::memory_growth;
@@ -129,6 +129,29 @@ fn behind_under_later_fault(scene: &Scene<'_>) -> Option<Sighting> {
     })
 }
 
+/// The bytes per second that a member needs to keep up, which depend on the role that it has by then.
+fn due_at_end(
+    scene: &Scene<'_>,
+    slow: &NodeName,
+    leader: Option<&NodeName>,
+    end: &Period<'_>,
+) -> Option<f64> {
+    let record = &scene.trial.record;
+    if leader == scene.leader && record.last_roles.is_empty() {
+        return Some(scene.due(slow, end));
+    }
+    let role = |node: &NodeName| record.last_roles.get(node).unwrap_or(&Role::Follower);
+    let mut others = scene.healthy.iter().filter(|node| Some(**node) != leader);
+    if let Some(alike) = others.rfind(|node| role(node) == role(slow)) {
+        return Some(end.member(alike).received());
+    }
+    let (predecessor, _) = record
+        .roles
+        .iter()
+        .find(|(_, first)| *first == role(slow))?;
+    Some(scene.normal.member(predecessor).received() * end.writes() / scene.normal.writes())
+}
+
 fn stays_behind(scene: &Scene<'_>, after: &Stretch) -> Sighting {
     let (end, seconds) = (&end_of(scene, after), length(after));
     let leader = scene.trial.leader_at(f64::INFINITY).or(scene.leader);
@@ -141,22 +164,12 @@ fn stays_behind(scene: &Scene<'_>, after: &Stretch) -> Sighting {
     } else if end.writes() < MIN_WRITES_PER_SECOND {
         return undecided("there were too few writes at the end to show whether a member keeps up");
     }
-    let follower = scene.healthy.iter().rfind(|node| Some(**node) != leader);
     for slow in scene.slow.iter().filter(|slow| Some(**slow) != leader) {
-        let due = match follower {
-            _ if leader == scene.leader => scene.due(slow, end),
-            Some(follower) => end.member(follower).received(),
-            None => {
-                return undecided(
-                    "the leader changed, and no healthy follower was left to compare with",
-                );
-            }
-        };
-        if !due.is_normal() {
+        let Some(due) = due_at_end(scene, slow, leader, end).filter(|due| due.is_normal()) else {
             return undecided(
-                "no follower received anything with which the slow member could be compared",
+                "no member with its last role received anything with which the slow member could be compared",
             );
-        }
+        };
         let (pace, unread) = (end.member(slow).received() / due, end.member(slow).unread());
         let last = end.member(slow).0.rchunks(2).next().map(MemberPeriod);
         let (last_pace, last_unread) = last.map_or((pace, unread), |last| {

@@ -99,6 +99,7 @@ impl TrialWriter {
             clients: None,
             timeout: None,
             roles: [].into(),
+            last_roles: std::collections::BTreeMap::new(),
             term_seen: None,
             links: std::collections::BTreeMap::new(),
             fault_phases: Default::default(),
@@ -150,6 +151,14 @@ impl TrialWriter {
     /// Notes the roles of the members at the start of the load.
     pub fn roles(&mut self, roles: impl IntoIterator<Item = (NodeName, Role)>) {
         self.record.roles = roles.into_iter().collect();
+    }
+
+    /// Notes the roles that the members have now.
+    pub fn last_roles(&mut self, roles: impl IntoIterator<Item = (NodeName, Role)>) {
+        self.record.last_roles = roles.into_iter().collect();
+        if self.record.last_roles == self.record.roles {
+            self.record.last_roles.clear();
+        }
     }
 
     /// Records the number of clients and their timeout. They are stored with the start of the load.

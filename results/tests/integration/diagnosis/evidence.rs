@@ -102,6 +102,20 @@ fn a_new_leader_may_grow_to_the_size_of_the_old_one() {
 }
 
 #[test]
+fn a_member_keeps_up_by_the_standard_of_its_last_role() {
+    for (taken_as_follower, verdict) in [(1000, BoundVerdict::Inside), (300, BoundVerdict::Outside)]
+    {
+        let swapped = cell(2, None, |at| Moment {
+            roles: &["pilot", "copilot", "follower"],
+            last_roles: &["pilot", "follower", "copilot"],
+            taken: if at < 20 { 300 } else { taken_as_follower },
+            ..steady(1000)
+        });
+        assert_eq!(judged(Symptom::StaysBehind, &swapped).verdict, verdict);
+    }
+}
+
+#[test]
 fn memory_growth_is_seen_without_a_successful_write() {
     let leak = cell(
         2,

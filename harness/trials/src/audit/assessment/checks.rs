@@ -223,18 +223,27 @@ impl<'a> Assessment<'a> {
         }
     }
 
-    /// Some systems hold elections on a schedule, or slow down under their load alone. A fault is blamed for either only once an
-    /// equally long trial without it has been free of it. Returns why the fault cannot be blamed yet.
+    /// Some systems hold elections on a schedule, or slow down or grow under their load alone. A fault is blamed for that only once
+    /// an equally long trial without it has been free of it. Returns why the fault cannot be blamed yet.
     fn control(&mut self, scenario: &Scenario, tally: &Tally<'_>) -> Option<Coverage> {
-        let normal_rps = tally.typical()?.0.baseline_rps;
+        let (typical, latest) = (tally.typical()?.0, tally.seen.last()?.0);
         let (is_stable, doubt): (&dyn Fn(&Observation) -> bool, _) = match tally.check {
             Check::ELECTION => (
                 &|trial| !trial.diagnosis.has_early_election,
                 "there were elections, but the leadership was not stable for that long without a fault either",
             ),
             Check::Never(Symptom::StaysSlow) => (
-                &|trial| trial.baseline_rps >= STEADY_THROUGHPUT * normal_rps,
+                &|trial| trial.baseline_rps >= STEADY_THROUGHPUT * typical.baseline_rps,
                 "the system stayed slow, but it did not sustain this load for that long without a fault either",
+            ),
+            Check::Never(Symptom::MemoryGrowth) => (
+                &|trial| {
+                    latest
+                        .diagnosis
+                        .memory_gain
+                        .exceeds(trial.diagnosis.memory_gain)
+                },
+                "the memory kept growing, but it grew about as much without a fault",
             ),
             _ => return None,
         };

@@ -50,6 +50,20 @@ fn a_symptom_is_a_suspect_although_the_scenario_does_not_list_it() {
 }
 
 #[test]
+fn a_heap_that_also_grows_without_a_fault_is_no_finding() {
+    for (without_fault, count) in [(5e6, 1), (45e6, 0)] {
+        let (audit, _) = audit(&["backlog"], None, |id, trial| {
+            trial.diagnosis.memory_gain.0 = without_fault;
+            if id == "follower-backlog" {
+                show(trial, Symptom::MemoryGrowth);
+                trial.diagnosis.memory_gain.0 = 50e6;
+            }
+        });
+        assert_eq!(findings(&audit).len(), count);
+    }
+}
+
+#[test]
 fn a_follower_must_not_stop_the_service_even_if_a_dead_one_does() {
     let (audit, _) = audit(&["backlog"], None, |id, trial| match id {
         "follower-backlog" => serve(trial, 0.04),
