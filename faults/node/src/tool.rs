@@ -30,10 +30,16 @@ pub enum Tool {
     MkfsExt4,
     /// Identifies the contents of a block device.
     Blkid,
+    /// Provides the images of a Compose project.
+    Docker,
+    /// Compose as a program of its own, where it is not a plugin of Docker.
+    DockerCompose,
+    /// Unpacks images.
+    Tar,
 }
 
 impl Tool {
-    /// Every external program that this module can call.
+    /// The programs that nodes and their faults may need.
     pub const ALL: [Tool; 7] = [
         Tool::Tc,
         Tool::Ip,
@@ -63,6 +69,9 @@ impl Tool {
             Tool::Nft => ("nft", "nftables"),
             Tool::MkfsExt4 => ("mkfs.ext4", "e2fsprogs"),
             Tool::Blkid => ("blkid", "util-linux"),
+            Tool::Docker => ("docker", "docker.io (Fedora: moby-engine)"),
+            Tool::DockerCompose => ("docker-compose", "docker-compose"),
+            Tool::Tar => ("tar", "tar"),
         }
     }
 

@@ -22,7 +22,7 @@ use crate::namespace::{Namespace, NamespaceId, NetworkId};
 use crate::netns::NetNs;
 use crate::swapdisk;
 use crate::tag;
-use crate::tool::{iptables, tc};
+use crate::tool::{Tool, ToolCall, iptables, tc};
 
 /// How long a namespace may take to disappear after its first process has ended, even on a busy machine.
 const NAMESPACE_EXIT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -53,6 +53,7 @@ pub(super) fn perform(header: &JournalHeader) -> Result<(), Reason> {
         }
         Undo::Unmount { path } => unmount(header, path),
         Undo::RemoveDir { path } => remove_dir(path),
+        Undo::RemoveContainers { label } => remove_containers(label),
         Undo::DeleteQdisc {
             device,
             parent,
@@ -85,6 +86,15 @@ fn delete_clsact(device: &LinkName) -> Result<(), Reason> {
         }
     }
     Ok(links.delete_clsact(device)?)
+}
+
+fn remove_containers(label: &str) -> Result<(), Reason> {
+    let docker = || ToolCall::new(Tool::Docker);
+    let list = docker().words("ps --all --quiet --filter");
+    for id in list.args([format!("label={label}")]).run()?.lines() {
+        docker().words("rm --force --volumes").args([id]).run()?;
+    }
+    Ok(())
 }
 
 fn remove_dir(path: &Path) -> Result<(), Reason> {

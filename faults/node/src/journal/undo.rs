@@ -102,6 +102,11 @@ pub enum Undo {
         /// The mount point, as seen in the entry's mount namespace.
         path: PathBuf,
     },
+    /// Removes Docker's containers that have this label, with their anonymous volumes.
+    RemoveContainers {
+        /// The label, which must carry depbench's tag.
+        label: String,
+    },
     /// Removes a directory and all it holds; the path must have a tagged component.
     RemoveDir {
         /// The directory, which must be at or under a name with depbench's tag.
@@ -141,7 +146,7 @@ impl Undo {
 
     pub(super) fn lifetime(&self) -> Lifetime {
         match self {
-            Undo::RemoveDir { .. } => Lifetime::Disk,
+            Undo::RemoveDir { .. } | Undo::RemoveContainers { .. } => Lifetime::Disk,
             _ => Lifetime::Boot,
         }
     }
@@ -173,6 +178,11 @@ impl Undo {
             Undo::RemoveDelay { name } => refuse_unless(devmapper::is_ours(name), || {
                 format!("device {name} does not start with `{}`", tag::PREFIX)
             }),
+            Undo::RemoveContainers { label } => {
+                refuse_unless(label.starts_with(tag::PREFIX), || {
+                    format!("label {label} does not start with `{}`", tag::PREFIX)
+                })
+            }
             Undo::Resume { .. }
             | Undo::Kill { .. }
             | Undo::DeleteQdisc { .. }
@@ -248,6 +258,7 @@ impl fmt::Display for Undo {
             Undo::DeleteLink { name } => write!(f, "delete link {name}"),
             Undo::SwapOff { device, .. } => write!(f, "stop swapping to {}", device.display()),
             Undo::RemoveDelay { name } => write!(f, "remove delaying device {name}"),
+            Undo::RemoveContainers { label } => write!(f, "remove containers labelled {label}"),
             Undo::Unmount { path } => write!(f, "unmount {}", path.display()),
             Undo::RemoveDir { path } => write!(f, "remove directory {}", path.display()),
         }

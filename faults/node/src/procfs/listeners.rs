@@ -21,8 +21,13 @@ pub struct Listener {
 impl Listener {
     /// Returns the listeners in the network namespace of this process's main thread.
     pub fn all() -> Vec<Listener> {
+        Listener::beside(Path::new("/proc/self"))
+    }
+
+    /// Returns the listeners in the network namespace of the process with this directory in procfs.
+    pub fn beside(process: &Path) -> Vec<Listener> {
         // A kernel without IPv6 lacks the second table.
-        let tables = ["/proc/self/net/tcp", "/proc/self/net/tcp6"].map(File::open);
+        let tables = ["net/tcp", "net/tcp6"].map(|table| File::open(process.join(table)));
         let of_table = |table: File| {
             let rows = BufReader::new(table).lines().skip(1);
             // The kernel lists them before the connections, of which there may be many thousands.
