@@ -18,6 +18,8 @@ live=$(cat /proc/[0-9]*/cmdline 2>/dev/null | tr '\0' '\n' | grep -oE '"run":"[^
     grep depbench /proc/self/mounts | cut -d' ' -f1,2 | sed 's/^/mount /'
     tc qdisc show 2>/dev/null | grep -i depbench | sed 's/^/qdisc /'
     iptables-save 2>/dev/null | grep DEPBENCH | sed 's/^/iptables /'
+    { docker ps --all --format '{{.Image}} {{.Labels}}' && docker volume ls --quiet && docker images --format '{{.Repository}}'; } 2>/dev/null |
+        grep depbench- | sed 's/^/docker /'
     find /var/lib/depbench -type f ! -name gate 2>/dev/null | sed 's/^/state /'
 } | grep -vF "${live:-no run is alive}"
 exit 0

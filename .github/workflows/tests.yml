@@ -54,6 +54,9 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      # The tests of Compose files use the runner's engine, and need a client for it.
+      - run: apt-get update && apt-get install -y --no-install-recommends docker.io
+        if: matrix.group == 'clusters'
       - run: scripts/test.sh ${{ matrix.group }}
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}

@@ -6,6 +6,7 @@ mod calibrate;
 mod check;
 mod compare;
 mod completions;
+mod compose;
 mod error;
 mod exec;
 mod explain;
@@ -117,6 +118,7 @@ pub fn main() -> ExitCode {
         Ok(cli) => execute(cli.verb),
         Err(error) => Err(CliError::Usage(error)),
     };
+    clusters::compose::remove_images();
     outcome.unwrap_or_else(|error| {
         error.print();
         error.exit().into()

@@ -64,6 +64,29 @@ pub struct MemberCommand {
 }
 
 impl MemberCommand {
+    /// All of its command lines, including the empty ones.
+    pub fn programs_mut(&mut self) -> impl Iterator<Item = &mut Vec<String>> {
+        let questions = [
+            self.ready.as_mut(),
+            self.role.as_mut().map(|role| &mut role.question),
+            self.term.as_mut(),
+            self.group.as_mut(),
+        ];
+        let asked = questions
+            .into_iter()
+            .flatten()
+            .map(|question| &mut question.command);
+        [
+            &mut self.argv,
+            &mut self.prepare,
+            &mut self.form,
+            &mut self.stop,
+        ]
+        .into_iter()
+        .chain(asked)
+        .chain(self.metrics.as_mut().map(|metrics| &mut metrics.command))
+    }
+
     /// A program with arguments and nothing added to its environment.
     pub(crate) fn of(argv: Vec<String>) -> MemberCommand {
         MemberCommand {

@@ -182,6 +182,11 @@ pub trait Target: Validate {
     /// Returns the commands for member `index` of `layout`.
     fn member(&self, layout: &Layout, index: usize) -> MemberCommand;
 
+    /// The Compose project whose services are its members.
+    fn compose(&self) -> Option<&ComposeSpec> {
+        None
+    }
+
     /// A folder whose path may appear in the scripts of its members.
     fn folder(&self) -> Option<&str> {
         None

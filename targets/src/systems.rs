@@ -28,7 +28,7 @@ use vocab::problem::{FieldPath, Problems, Validate};
 
 #[cfg(test)]
 pub(crate) use self::command::example;
-pub use self::command::{CommandTarget, FormOutput, MemberFilter, MemberList};
+pub use self::command::{CommandTarget, ComposeSpec, FormOutput, MemberFilter, MemberList};
 pub use self::postgres::{Postgres, SynchronousStandbys};
 pub use self::shipped::{NoSettings, Shipped};
 use crate::{Durability, Target};

@@ -41,6 +41,7 @@ use nix::libc;
 use vocab::terminal::print_error;
 
 pub use faults::CONTROL_UNKNOWN;
+pub(crate) use isolation::link_to_hub;
 pub use logs::{KEPT_BYTES_PER_LOG_END, read_log};
 pub use options::{AgentOptions, DEFAULT_LEASE, DeviceOverrides, Isolation, Privilege, Uplink};
 use setup::AgentSetup;

@@ -45,7 +45,7 @@ pub use diagnostic::Diagnostic;
 pub use document::{Source, SourceSpan};
 pub use load::{
     ExperimentError, LoadOptions, LoadPurpose, cluster_of, from_bytes, from_bytes_as, from_text,
-    load, load_as, load_document, read_document, resume,
+    is_compose_file, load, load_as, load_document, read_document, resume,
 };
 pub use paired::Paired;
 pub use phases::Phases;

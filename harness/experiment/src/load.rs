@@ -99,6 +99,21 @@ pub fn cluster_of(path: &Path) -> Result<serde_json::Value, ExperimentError> {
     .map_err(|problems| ExperimentError::Wrong(Diagnostics::of_all(source, problems)))
 }
 
+/// Whether a file is a Compose file. Those may use YAML that an experiment may not, so only the names of its top-level keys are read.
+pub fn is_compose_file(path: &Path) -> bool {
+    let bytes = path
+        .is_file()
+        .then(|| read_up_to(path, MAX_FILE_BYTES).ok())
+        .flatten();
+    let text = decode(bytes.unwrap_or_default()).unwrap_or_else(|(readable, _)| readable);
+    let keys = Vec::from_iter(
+        text.lines()
+            .filter_map(|line| Some(line.split_once(':')?.0.trim_end().trim_matches(['"', '\'']))),
+    );
+    let has = |names: [&str; 2]| names.iter().any(|name| keys.contains(name));
+    has(["services", "include"]) && !has(["targets", "target"])
+}
+
 /// Reads up to `most + 1` bytes of a file, so that the caller can detect a file that is too large.
 pub(super) fn read_up_to(path: &Path, most: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();

@@ -126,6 +126,7 @@ fn is_read_by_controller(path: &[&str]) -> bool {
             | ["cluster", .., "programs", _]
             | ["cluster", "inventory"]
             | ["cluster", "inventory", "file"]
+            | ["targets", _, "compose", "file"]
     )
 }
 

@@ -2,9 +2,7 @@ use std::num::NonZeroU8;
 use std::path::PathBuf;
 
 use clap::Args;
-use experiment::{
-    LoadOptions, LoadPurpose, Override, from_bytes_as, load_as, load_document, read_document,
-};
+use experiment::{LoadOptions, LoadPurpose, Override, from_bytes_as, load_document, read_document};
 use results::stats::BoundVerdict;
 use serde_json::json;
 use trials::audit::{AuditOptions, AuditPlan, Catalogue, DEFAULT_CATALOGUE, overview};
@@ -22,6 +20,7 @@ use super::{CliError, Exit, heal, output};
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:
   depbench audit --target etcd
+  depbench audit compose.yaml
   depbench audit my.yaml --within 10m
   depbench audit my.yaml --only disk-hangs,follower-cpu-slow
   depbench audit my.yaml --accept known.yaml
@@ -30,7 +29,7 @@ use super::{CliError, Exit, heal, output};
 Exit codes: 0 no new finding, 1 a new finding, 2 no new finding but something was not checked,
 3 a file or the command line is invalid, 4 a system could not be measured")]
 pub(super) struct AuditArgs {
-    /// The experiment file that describes the system. Use --target for a system that depbench knows.
+    /// The experiment file or Compose file that describes the system. Use --target for a system that depbench knows.
     #[arg(required_unless_present_any = ["target", "resume", "overview", "print_catalogue"], conflicts_with = "target")]
     file: Option<PathBuf>,
     /// Audit three members of this target on this machine, without an experiment file. Repeat the option or separate targets with
@@ -143,7 +142,7 @@ impl AuditArgs {
             purpose: LoadPurpose::Use,
         };
         let experiment = match &self.file {
-            Some(file) => load_as(file, &options)?,
+            Some(file) => super::compose::load(file, &options)?,
             None => {
                 let targets = json!(Vec::from_iter(
                     self.target.iter().map(|name| json!({name.trim(): {}}))

@@ -2,7 +2,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use clusters::runtime;
-use experiment::{LoadOptions, LoadPurpose, Override, from_bytes_as, load_as};
+use experiment::{LoadOptions, LoadPurpose, Override, from_bytes_as};
 use results::RunDir;
 use results::explain::{DurabilityCheck, Explanation};
 use trials::explain::ExplainRequest;
@@ -88,7 +88,7 @@ impl ExplainArgs {
         let request = ExplainRequest {
             measured,
             experiment: match &file {
-                Some(file) => load_as(file, &options)?,
+                Some(file) => super::compose::load(file, &options)?,
                 None => from_bytes_as(
                     "--target",
                     experiment_of(&self.target).into_bytes(),

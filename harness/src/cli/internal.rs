@@ -22,6 +22,14 @@ pub(super) enum Internal {
         /// The agent's start-up options, as JSON.
         options: String,
     },
+    /// Starts a service of a Compose project, or runs a command inside it.
+    #[command(hide = true)]
+    Container {
+        /// The directory with the container's plan.
+        dir: std::path::PathBuf,
+        /// The command to run inside it.
+        argv: Vec<String>,
+    },
     /// Prints the fingerprint of this executable, which shows whether an upload is complete.
     #[command(hide = true)]
     Fingerprint,
@@ -68,6 +76,7 @@ impl Internal {
         match self {
             // The agent chooses its own exit code.
             Internal::Agent { options } => return Ok(agent::main(&options)),
+            Internal::Container { dir, argv } => return Ok(clusters::container::main(&dir, &argv)),
             Internal::Fingerprint => fingerprint()?,
             Internal::SoakHold { hold } => soak_hold(&hold)?,
             Internal::LoadWorker => load_worker()?,

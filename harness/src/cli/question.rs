@@ -3,13 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use experiment::{
-    Experiment, ExperimentError, LoadPurpose, Override, Question, cluster_of, from_bytes_as,
-    load_as,
-};
+use experiment::{Experiment, LoadPurpose, Override, Question, cluster_of, from_bytes_as};
 use vocab::ids::ExperimentName;
 use vocab::units::Span;
 
+use super::CliError;
 use super::run::Changes;
 
 /// The name under which messages refer to a question without a file.
@@ -17,7 +15,7 @@ const NO_FILE: &str = "the command line";
 
 #[derive(Debug, Args)]
 pub(super) struct QuestionArgs {
-    /// The experiment file. Without one, the options describe the experiment.
+    /// The experiment file, or a Compose file. Without one, the options describe the experiment.
     #[arg(group = "experiment")]
     file: Option<PathBuf>,
     /// The system to measure: a name from `depbench list`, or a YAML file that describes your own. Separate several with commas.
@@ -93,7 +91,7 @@ impl QuestionArgs {
         self,
         changes: Changes,
         purpose: LoadPurpose,
-    ) -> Result<Experiment, ExperimentError> {
+    ) -> Result<Experiment, CliError> {
         let name = self.name();
         let cluster = self.cluster.as_deref().map(cluster_of).transpose()?;
         let question = Question {
@@ -137,8 +135,12 @@ impl QuestionArgs {
         );
         options.changes.extend(self.within.map(Override::Within));
         match &self.file {
-            Some(file) => load_as(file, &options),
-            None => from_bytes_as(NO_FILE, format!("name: '{name}'").into_bytes(), &options),
+            Some(file) => super::compose::load(file, &options),
+            None => Ok(from_bytes_as(
+                NO_FILE,
+                format!("name: '{name}'").into_bytes(),
+                &options,
+            )?),
         }
     }
 

@@ -8,6 +8,7 @@ mod agent;
 mod artifact;
 mod breakdowns;
 mod candidates;
+mod compose;
 mod crash;
 mod data_directories;
 mod databases;

@@ -77,6 +77,13 @@ impl Preflight {
             if target.needs_own_link() && matches!(cluster.mode(), ClusterMode::Plain) {
                 found.add(cell, format!("target {} needs a network link on each node: use mode `root` or `user`, not `plain`", target.name()));
             }
+            if let Some(obstacle) = target
+                .compose()
+                .and(clusters::compose::ProjectCopy::obstacle(cluster.mode()))
+            {
+                found.add(cell, obstacle.to_owned());
+                continue;
+            }
             let members = target.members(cell.servers());
             // Nodes of one machine have the same programs.
             let asked = match cluster.mode() {

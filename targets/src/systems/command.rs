@@ -1,6 +1,7 @@
 //! A system that the experiment file describes, so that it needs no code here.
 
 mod check;
+mod compose;
 mod driver_name;
 mod form_output;
 mod members;
@@ -17,6 +18,7 @@ use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
 use workloads::{AdapterSpec, DriverKind, DriverSettings, HttpSpec, Workload};
 
+pub use compose::ComposeSpec;
 pub use form_output::FormOutput;
 pub use members::{MemberFilter, MemberList};
 
@@ -86,7 +88,11 @@ pub struct CommandTarget {
     pub prepare: Vec<String>,
     /// The program and its arguments. It must stay in the foreground.
     #[schemars(length(min = 1))]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub start: Vec<String>,
+    /// The Compose project that runs the system, in place of `start`. The other commands then run inside a member's container.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub compose: Option<ComposeSpec>,
     /// Checks whether a member is ready. By default it is ready once its `port` accepts connections.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ready: Option<Question>,
@@ -163,6 +169,7 @@ impl CommandTarget {
             env: BTreeMap::new(),
             prepare: Vec::new(),
             start: Vec::new(),
+            compose: None,
             ready: None,
             start_within: start_within(),
             form: Vec::new(),
@@ -211,7 +218,16 @@ impl CommandTarget {
     }
 
     fn is_alone(&self) -> bool {
-        self.members == Some(NonZeroU32::MIN)
+        self.fixed_size() == Some(1)
+    }
+
+    /// The number of members, unless it follows that of the servers.
+    fn fixed_size(&self) -> Option<usize> {
+        let of_project = self
+            .compose
+            .as_ref()
+            .map(|compose| compose.members.len().max(1));
+        of_project.or(self.members.map(|members| members.get() as usize))
     }
 
     /// Returns a status that is based only on whether the member's port accepts connections.
@@ -317,10 +333,7 @@ impl Target for CommandTarget {
     }
 
     fn members(&self, servers: usize) -> usize {
-        let wanted = self
-            .members
-            .map_or(servers, |members| members.get() as usize);
-        servers.min(wanted)
+        servers.min(self.fixed_size().unwrap_or(servers))
     }
 
     fn size_problem(&self, members: usize) -> Option<String> {
@@ -336,9 +349,7 @@ impl Target for CommandTarget {
         if let Some(too_long) = size::problem(self, members) {
             return Some(too_long);
         }
-        let wanted = self
-            .members
-            .filter(|wanted| wanted.get() as usize > members)?;
+        let wanted = self.fixed_size().filter(|wanted| *wanted > members)?;
         Some(format!(
             "`{}` is configured for {wanted} members, but there are {members} servers",
             self.name
@@ -362,7 +373,11 @@ impl Target for CommandTarget {
         let member = MemberTemplate {
             layout,
             index,
-            port: self.port.get(),
+            port: &|index| {
+                self.compose()
+                    .and_then(|compose| compose.port_of(index))
+                    .unwrap_or(self.port.get())
+            },
             lists: &self.lists,
             folder: self.folder.as_deref(),
         };
@@ -405,6 +420,15 @@ impl Target for CommandTarget {
         self.folder.as_deref()
     }
 
+    fn compose(&self) -> Option<&ComposeSpec> {
+        self.compose.as_ref()
+    }
+
+    /// The first process of a container ignores SIGTERM unless it handles it.
+    fn is_killed_at_end(&self) -> bool {
+        self.compose.is_some()
+    }
+
     fn form_secrets(&self) -> BTreeMap<String, FormOutput> {
         self.form_secrets.clone()
     }
@@ -423,7 +447,10 @@ impl Target for CommandTarget {
     fn constants(&self) -> BTreeMap<String, String> {
         let constants = [
             ("durability", self.durability.to_string()),
-            ("start", self.start.join(" ")),
+            match &self.compose {
+                Some(compose) => ("services", compose.members.join(" ")),
+                None => ("start", self.start.join(" ")),
+            },
         ];
         constants
             .map(|(name, value)| (name.to_owned(), value))
@@ -433,10 +460,10 @@ impl Target for CommandTarget {
     fn programs(&self) -> Vec<&str> {
         let programs = self.programs_by_field().into_iter();
         let programs = programs.filter_map(|(_, argv)| argv.first());
-        // A program with a placeholder in its path does not exist on the node yet.
+        // A program with a placeholder in its path does not exist on the node yet, and neither does one in a container.
         let mut programs: Vec<&str> = programs
             .map(String::as_str)
-            .filter(|program| !program.contains('{'))
+            .filter(|program| !program.contains('{') && self.compose.is_none())
             .collect();
         programs.sort_unstable();
         programs.dedup();

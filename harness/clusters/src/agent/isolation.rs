@@ -36,7 +36,7 @@ pub(super) fn enter(options: &AgentOptions) -> Result<GuardianHandle, String> {
     if let Isolation::Node { privilege, uplink } = &options.isolation {
         let hub = join_hub(*privilege, uplink)?;
         let handle = start_guardian()?;
-        link(&options.purpose.node, uplink, &hub)?;
+        link_to_hub(&options.purpose.node, uplink, &hub)?;
         return Ok(handle);
     }
     heal_dead_runs(options);
@@ -89,7 +89,7 @@ fn join_hub(privilege: Privilege, uplink: &Uplink) -> Result<NetNs, String> {
 }
 
 /// Creates the veth pair between this node and its hub.
-fn link(node: &NodeName, uplink: &Uplink, hub: &NetNs) -> Result<(), String> {
+pub(crate) fn link_to_hub(node: &NodeName, uplink: &Uplink, hub: &NetNs) -> Result<(), String> {
     let near: LinkName = NODE_LINK.parse().expect("a link name");
     let far = hub_link(node).map_err(|error| error.to_string())?;
     pair(&near, &far, uplink, hub).map_err(|error| error.to_string())

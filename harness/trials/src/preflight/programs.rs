@@ -54,6 +54,12 @@ impl Programs {
         spec: &TargetSpec,
     ) -> Result<VersionResult, NodeError> {
         let target = spec.target();
+        if let Some(compose) = target.compose() {
+            let images = clusters::compose::ProjectCopy::images(compose).await;
+            return Ok(images
+                .map(Some)
+                .map_err(|reason| format!("target {}: {reason}", target.name())));
+        }
         let member = Layout {
             members: vec![MemberAddress {
                 node: server.name().clone(),

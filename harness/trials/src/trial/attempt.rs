@@ -176,7 +176,7 @@ async fn attempt(
         .collect();
     let events = trial.cluster.events();
     live(TrialUpdate::Doing("starting servers"));
-    let deployment = Deployment::start(trial.cell, &servers).await?;
+    let deployment = Deployment::start(trial.cluster, trial.cell, &servers).await?;
     let mut roles = Roles::default();
     let ready = deployment.until_ready(&mut roles, Clients::of(&trial.cell.workload));
     // This stays `None` if the members never get ready. That is an error in their set-up, which a retry would only
@@ -196,7 +196,8 @@ async fn attempt(
                 symptoms: symptoms.insert(Symptoms::new(&trial.cell.faults)),
                 live: &mut *live,
             };
-            under_load(trial, context).await
+            let driven = under_load(trial, context).await;
+            deployment.check_services().await.and(driven)
         }
         Err(error) => Err(error),
     };
@@ -283,8 +284,9 @@ async fn fetch_logs(
     is_to_blame: impl Fn(&Node, &str) -> bool,
 ) -> Result<Vec<LogExcerpt>, TrialError> {
     let mut excerpts = Vec::new();
-    let members = deployment.members.iter();
-    let members = members.map(|member| (member.node(), member.process.name()));
+    let members = deployment
+        .processes()
+        .map(|process| (process.node(), process.name()));
     let workers = trial.cluster.clients().map(|client| (client, LOAD_WORKER));
     for (node, program) in members.chain(workers) {
         let growth = recorder.take_log_lengths(node.name());

@@ -1,5 +1,6 @@
 //! Prepares, starts and stops the target on its nodes, and fetches its logs.
 
+mod compose;
 mod form;
 mod group;
 mod logs;
@@ -14,7 +15,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clusters::agent::wire::{ExitCause, ProcessExit};
-use clusters::{Node, NodeError};
+use clusters::compose::ProjectCopy;
+use clusters::{Cluster, Node, NodeError};
 use experiment::Cell;
 use faults::FaultSpec;
 use futures_util::future::join_all;
@@ -45,16 +47,22 @@ const LASTING_CLAIM: Duration = Duration::from_secs(2);
 pub(super) struct Deployment {
     target: Arc<TargetSpec>,
     pub(super) members: Vec<Member>,
+    project: Option<ProjectCopy>,
 }
 
 impl Deployment {
     /// Empties the data directories of the nodes that are needed, and starts a member on each.
-    pub(super) async fn start(cell: &Cell, servers: &[Node]) -> Result<Deployment, TrialError> {
+    pub(super) async fn start(
+        cluster: &Cluster,
+        cell: &Cell,
+        servers: &[Node],
+    ) -> Result<Deployment, TrialError> {
         let mut deployment = Deployment {
             target: Arc::new(cell.target.clone()),
             members: Vec::new(),
+            project: None,
         };
-        match deployment.fill(servers, &cell.faults).await {
+        match deployment.fill(cluster, servers, &cell.faults).await {
             Ok(()) => Ok(deployment),
             Err(error) => {
                 // Otherwise the started members would keep running and disturb the next trial.
@@ -64,7 +72,12 @@ impl Deployment {
         }
     }
 
-    async fn fill(&mut self, servers: &[Node], faults: &[FaultSpec]) -> Result<(), TrialError> {
+    async fn fill(
+        &mut self,
+        cluster: &Cluster,
+        servers: &[Node],
+        faults: &[FaultSpec],
+    ) -> Result<(), TrialError> {
         let spec = Arc::clone(&self.target);
         let target = spec.target();
         let servers = &servers[..target.members(servers.len())];
@@ -85,7 +98,10 @@ impl Deployment {
         for (index, node) in servers.iter().enumerate() {
             node.end_leftovers(Duration::ZERO).await?;
             node.wipe().await?;
-            let address = target.client_address(node.address());
+            let mut address = target.client_address(node.address());
+            if let Some(port) = target.compose().and_then(|compose| compose.port_of(index)) {
+                address.set_port(port);
+            }
             if self.is_taken(node, address).await? {
                 let reason = format!("another server answers at {address}: stop it first");
                 return Err(self.cannot_start(node.name().clone(), reason, None));
@@ -96,6 +112,14 @@ impl Deployment {
             rseq::disable_if_unsafe(faults, node, &mut plan.env).await?;
             plans.push((node, address, plan));
         }
+        self.copy_project(
+            cluster,
+            plans
+                .iter_mut()
+                .map(|(node, _, plan)| (*node, plan))
+                .collect(),
+        )
+        .await?;
         let within = target.start_within().duration();
         let prepared = plans
             .iter()
@@ -157,6 +181,7 @@ impl Deployment {
         roles: &mut Roles,
         clients: Clients,
     ) -> Result<Option<String>, TrialError> {
+        self.start_project().await?;
         self.form().await?;
         self.until_settled(roles).await?;
         let deadline = Instant::now() + self.target.target().start_within().duration();
@@ -241,10 +266,10 @@ impl Deployment {
         }
     }
 
-    /// Returns an error if a member has ended.
+    /// Returns an error if a member has ended, or a service beside the members has failed.
     pub(super) async fn check_alive(&self) -> Result<(), TrialError> {
         match self.first_to_end() {
-            None => Ok(()),
+            None => self.check_services().await,
             Some((member, exit)) => Err(self.ended(member, exit)),
         }
     }
@@ -304,5 +329,8 @@ impl Deployment {
     /// Stops every member. Those on lost nodes have ended already.
     pub(super) async fn stop(&self) {
         join_all(self.members.iter().map(Member::stop)).await;
+        if let Some(project) = &self.project {
+            project.stop().await;
+        }
     }
 }

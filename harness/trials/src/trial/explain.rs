@@ -104,7 +104,7 @@ impl Inquiry<'_> {
         self.cluster.sync_clocks().await?;
         let logs = LogOffsets::begin(self.cluster).await?;
         progress("starting the members");
-        let deployment = Deployment::start(self.cell, &servers).await?;
+        let deployment = Deployment::start(self.cluster, self.cell, &servers).await?;
         let outcome = self
             .examine(&deployment, client_node, found, progress)
             .await;

@@ -55,24 +55,7 @@ impl DataPaths {
     /// Protects all scripts of a member, in its arguments and in its files.
     pub(super) fn protect_member(&self, member: &mut MemberCommand) {
         member.env.extend(self.variables());
-        let questions = [
-            member.ready.as_mut(),
-            member.role.as_mut().map(|role| &mut role.question),
-            member.term.as_mut(),
-            member.group.as_mut(),
-        ];
-        let asked = questions
-            .into_iter()
-            .flatten()
-            .map(|question| &mut question.command);
-        let asked = asked.chain(member.metrics.as_mut().map(|metrics| &mut metrics.command));
-        let programs = [
-            &mut member.argv,
-            &mut member.prepare,
-            &mut member.form,
-            &mut member.stop,
-        ];
-        for argv in programs.into_iter().chain(asked) {
+        for argv in member.programs_mut() {
             self.protect_arguments(argv);
         }
         for content in member.files.values_mut() {

@@ -33,7 +33,7 @@ pub async fn try_out(
     let logs = LogOffsets::begin(cluster).await?;
     let name = spec.target().name();
     let began = Instant::now();
-    let deployment = match Deployment::start(cell, &servers).await {
+    let deployment = match Deployment::start(cluster, cell, &servers).await {
         Ok(deployment) => deployment,
         Err(TrialError::Node(lost)) => return Err(lost),
         Err(error) => return Ok(failed(&error.to_string())),

@@ -36,8 +36,14 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
     for (name, value) in &target.env {
         texts.text(value, &at.key("env").key(name));
     }
-    if target.start.is_empty() {
-        texts.problems.add(at.key("start"), "no program to start");
+    if let Some(compose) = &target.compose {
+        compose.check(target, at, texts.problems);
+    } else if target.start.is_empty() {
+        texts.problems.add_with_help(
+            at.key("start"),
+            "no program to start",
+            "add `start: [PROGRAM, ARGUMENT, …]`, or `compose`",
+        );
     }
     for (field, argv) in target.programs_by_field() {
         let at = match field {

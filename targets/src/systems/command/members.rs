@@ -59,7 +59,8 @@ impl MemberFilter {
 pub(super) struct MemberTemplate<'a> {
     pub(super) layout: &'a Layout,
     pub(super) index: usize,
-    pub(super) port: u16,
+    /// The clients' port of the member at a position.
+    pub(super) port: &'a dyn Fn(usize) -> u16,
     pub(super) folder: Option<&'a str>,
     pub(super) lists: &'a BTreeMap<String, MemberList>,
 }
@@ -133,7 +134,7 @@ impl MemberTemplate<'_> {
                 IpAddr::V6(ip) if found.rest.starts_with(':') => format!("[{ip}]"),
                 ip => ip.to_string(),
             },
-            "port" => self.port.to_string(),
+            "port" => (self.port)(index).to_string(),
             "index" => (index + 1).to_string(),
             "data" => member.data.to_string_lossy().into_owned(),
             "count" => self.layout.members.len().to_string(),
@@ -177,7 +178,7 @@ mod tests {
             folder: None,
             layout: &layout,
             index: 1,
-            port: 4222,
+            port: &|_| 4222,
             lists: &lists,
         });
     }
@@ -234,7 +235,7 @@ mod tests {
             folder: None,
             layout: &layout,
             index: 0,
-            port: 1,
+            port: &|_| 1,
             lists: &BTreeMap::new(),
         };
         assert_eq!(

@@ -100,7 +100,7 @@ impl Node {
     }
 
     /// The end of a log, as far as it can be read.
-    async fn end_of_log(&self, log: &str) -> String {
+    pub(crate) async fn end_of_log(&self, log: &str) -> String {
         let logs = self.list_dir(&self.logs()).await.unwrap_or_default();
         let length = logs.iter().find(|entry| entry.name == log);
         let length = length.and_then(|entry| entry.bytes).unwrap_or_default();

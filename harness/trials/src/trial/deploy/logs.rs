@@ -58,7 +58,7 @@ impl LogOffsets {
     /// Notes the present lengths of all logs.
     pub(in crate::trial) async fn begin(cluster: &Cluster) -> Result<LogOffsets, NodeError> {
         let mut ends = BTreeMap::new();
-        for node in cluster.servers().chain(cluster.clients()) {
+        for node in cluster.nodes() {
             for (log, length) in lengths(node).await? {
                 ends.insert((node.name().clone(), log), length);
             }

@@ -1,0 +1,19 @@
+//! Runs a private copy of a Compose project on a local cluster.
+//!
+//! Compose only resolves the file, and Docker only provides the images' files. The engine runs nothing, so the user's containers,
+//! volumes and networks are out of reach by construction. Members run on their nodes, and every other service gets its own link to
+//! the hub, which has no way out.
+
+mod addresses;
+mod discovery;
+mod images;
+mod plan;
+mod project;
+mod service;
+mod start;
+mod volumes;
+
+pub use discovery::{Discovery, discover};
+pub use images::remove_images;
+pub use project::Project;
+pub use start::{ProjectCopy, StartFailure};

@@ -1,0 +1,236 @@
+//! Reads a Compose file through Compose itself, which knows its variables, includes and short forms.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use node::tool::{Tool, ToolCall};
+use serde::Deserialize;
+use serde_json::{Map, Value, json};
+use targets::ComposeSpec;
+use vocab::problem::FieldPath;
+use vocab::terminal::not_one_of;
+
+use super::service::Service;
+use crate::container::cannot;
+use crate::secrets;
+
+/// The hub has this many subnets beside those of the nodes.
+const MAX_SERVICES: usize = 50;
+
+/// Each file is read once, so that all trials of a run measure the same project.
+static READ: Mutex<BTreeMap<PathBuf, Arc<Project>>> = Mutex::new(BTreeMap::new());
+
+/// A resolved Compose file.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct Project {
+    /// The name that Compose gives it.
+    pub name: String,
+    /// The fields of the target that its owner has added for depbench.
+    #[serde(rename = "x-depbench")]
+    pub additions: Map<String, Value>,
+    pub(super) services: BTreeMap<String, Service>,
+    pub(super) networks: BTreeMap<String, Value>,
+    pub(super) secrets: BTreeMap<String, Content>,
+    pub(super) configs: BTreeMap<String, Content>,
+}
+
+/// Where a secret or a config comes from.
+#[derive(Debug, Deserialize)]
+pub(super) struct Content {
+    pub(super) file: Option<PathBuf>,
+    content: Option<String>,
+    environment: Option<String>,
+}
+
+impl Content {
+    pub(super) fn text(&self) -> Option<String> {
+        self.content
+            .clone()
+            .or_else(|| std::env::var(self.environment.as_ref()?).ok())
+    }
+}
+
+impl Project {
+    /// Reads a file, together with the override file that Compose would add to it.
+    ///
+    /// # Errors
+    /// Fails if Compose is missing or rejects the file.
+    pub fn read(file: &Path) -> Result<Arc<Project>, String> {
+        let mut read = READ.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(project) = read.get(file) {
+            return Ok(Arc::clone(project));
+        }
+        let mut call = compose()?;
+        for file in [Some(file.to_owned()), override_of(file)].iter().flatten() {
+            call = call.args(["--file", &file.to_string_lossy()]);
+        }
+        let printed = call.args(["config", "--format", "json"]).run();
+        let printed = printed.map_err(|error| {
+            format!("Compose cannot read {}: {}", file.display(), error.stderr())
+        })?;
+        let project = Arc::new(Project::parse(&printed)?);
+        project.register_secrets();
+        read.insert(file.to_owned(), Arc::clone(&project));
+        Ok(project)
+    }
+
+    pub(super) fn parse(printed: &str) -> Result<Project, String> {
+        // The output is a Compose file again, so each dollar sign is doubled.
+        serde_json::from_slice(printed.replace("$$", "$").as_bytes())
+            .map_err(cannot("understand what Compose printed"))
+    }
+
+    /// Servers print their settings, and their logs become part of the results.
+    fn register_secrets(&self) {
+        const MAX_SECRET_BYTES: u64 = 64 << 10;
+        let services = self.services.values().map(|service| {
+            json!({"env": service.environment, "start": service.entrypoint, "command": service.command, "run": service.healthcheck.test})
+        });
+        let mut settings = json!({"targets": Vec::from_iter(services)});
+        let found = secrets::extract(
+            secrets::json_fields(&mut settings, FieldPath::default()),
+            BTreeSet::new(),
+        );
+        let declared = self
+            .secrets
+            .values()
+            .filter_map(|secret| match &secret.file {
+                Some(file) if file.is_file() && file.metadata().ok()?.len() <= MAX_SECRET_BYTES => {
+                    std::fs::read_to_string(file).ok()
+                }
+                _ => secret.text(),
+            });
+        let public = format!("{settings} {:?}", self.services.keys());
+        for value in found.into_values().chain(declared) {
+            secrets::register(&value, &public);
+        }
+    }
+
+    /// The names of the services that run, beginning with the members in their order.
+    ///
+    /// # Errors
+    /// Names a service that does not exist, or a setting that cannot be isolated.
+    pub fn selection<'a>(&'a self, spec: &'a ComposeSpec) -> Result<Vec<&'a str>, String> {
+        let all = || self.services.keys().map(String::as_str);
+        let mut named = spec
+            .members
+            .iter()
+            .chain(&spec.without)
+            .chain(&spec.background);
+        if let Some(name) = named.find(|name| !self.services.contains_key(*name)) {
+            return Err(format!(
+                "the Compose file has no service `{name}`; {}",
+                not_one_of(name, all())
+            ));
+        }
+        let others = self.services.iter().filter(|(name, service)| {
+            !spec.members.contains(name) && !spec.without.contains(name) && service.replicas() > 0
+        });
+        let names = Vec::from_iter(
+            spec.members
+                .iter()
+                .chain(others.map(|(name, _)| name))
+                .map(String::as_str),
+        );
+        if !(1..=MAX_SERVICES).contains(&names.len()) {
+            return Err(format!(
+                "a project must have 1 to {MAX_SERVICES} services, but this one has {}",
+                names.len()
+            ));
+        }
+        for name in &names {
+            let service = &self.services[*name];
+            if let Some(setting) = service
+                .unsupported()
+                .or_else(|| super::volumes::uncopyable(service))
+            {
+                return Err(format!(
+                    "the service `{name}` uses {setting}, which a private copy cannot have; remove that, or leave the service out with `without: [{name}]`"
+                ));
+            }
+        }
+        Ok(names)
+    }
+
+    /// The image of a service. One that is built has the name that Compose gives it.
+    pub(super) fn image(&self, service: &str) -> String {
+        self.services[service]
+            .image
+            .clone()
+            .unwrap_or_else(|| format!("{}-{service}", self.name))
+    }
+
+    /// The highest memory limit of these services in bytes, if each of them has one.
+    pub fn memory_limit(&self, services: &[String]) -> Option<u64> {
+        let mut limits = services
+            .iter()
+            .map(|name| self.services.get(name)?.memory_limit());
+        limits.try_fold(0, |most, limit| Some(limit?.max(most)))
+    }
+}
+
+fn compose() -> Result<ToolCall, String> {
+    let candidates = [
+        ToolCall::new(Tool::Docker).args(["compose"]),
+        ToolCall::new(Tool::DockerCompose),
+    ];
+    let is_recent = |call: &ToolCall| {
+        call.clone()
+            .args(["version", "--short"])
+            .run()
+            .is_ok_and(|version| !version.starts_with("1."))
+    };
+    candidates.into_iter().find(is_recent).ok_or_else(|| {
+        "a Compose file needs Compose 2 or newer; install it so that `docker compose` or `docker-compose` runs it".to_owned()
+    })
+}
+
+fn override_of(file: &Path) -> Option<PathBuf> {
+    file.file_stem()
+        .filter(|stem| *stem == "compose" || *stem == "docker-compose")?;
+    ["override.yml", "override.yaml"]
+        .into_iter()
+        .map(|ending| file.with_extension(ending))
+        .find(|file| file.exists())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_cannot_be_isolated_is_refused_by_name() {
+        for (service, named) in [
+            (json!({"network_mode": "host"}), "`network_mode`"),
+            (json!({"privileged": true}), "`privileged`"),
+            (json!({"volumes_from": ["container:x"]}), "`volumes_from`"),
+            (json!({"invented_later": 1}), "`invented_later`"),
+            (json!({"cap_add": ["SYS_ADMIN"]}), "`cap_add: SYS_ADMIN`"),
+            (json!({"deploy": {"replicas": 3}}), "several `replicas`"),
+            (
+                json!({"volumes": [{"type": "bind", "source": "/dev/null", "target": "/x"}]}),
+                "the machine's /dev/null",
+            ),
+            (
+                json!({"volumes": [{"type": "bind", "source": "/", "target": "/x"}]}),
+                "the machine's /",
+            ),
+        ] {
+            let file =
+                json!({"services": {"db": {"ports": [], "privileged": false}, "odd": service}});
+            let (project, mut spec) = (
+                Project::parse(&file.to_string()).unwrap(),
+                ComposeSpec::default(),
+            );
+            let refusal = project.selection(&spec).unwrap_err();
+            assert!(
+                refusal.contains(&format!("`odd` uses {named},")),
+                "{refusal}"
+            );
+            spec.without.push("odd".to_owned());
+            assert_eq!(project.selection(&spec).unwrap(), ["db"]);
+        }
+    }
+}
