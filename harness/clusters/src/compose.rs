@@ -5,6 +5,7 @@
 //! the hub, which has no way out.
 
 mod addresses;
+mod data_folders;
 mod discovery;
 mod images;
 mod plan;

@@ -205,6 +205,12 @@ impl Container {
 
     fn enter(&self, dir: &ContainerDir, argv: &[String]) -> Result<WaitStatus, String> {
         let pid = dir.pid().ok_or("the container has not started")?;
+        // If a process of the node has got that number since, the command would see the machine's files.
+        if fs::read_link(format!("/proc/{pid}/ns/pid")).ok()
+            == fs::read_link("/proc/self/ns/pid").ok()
+        {
+            return Err("the container is not running".to_owned());
+        }
         // The mount namespace is the last, because it has another procfs.
         for kind in ["net", "uts", "ipc", "pid", "mnt"] {
             let namespace = File::open(format!("/proc/{pid}/ns/{kind}"))

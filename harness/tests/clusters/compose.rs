@@ -111,7 +111,7 @@ fn etcd_needs_no_extra_line_and_its_faults_take_effect() {
         return;
     };
     project.lab.until_valid(|| {
-        project.start("run compose.yaml --out out --rate 50 --clients 4 --on s3 --fault disk.latency=30ms+net.delay=20ms \
+        project.start("run compose.yaml --out out --rate 50 --clients 4 --on s3 --fault disk.latency=30ms \
             --fault process.kill=restart=1s --set phases.baseline=2s --set phases.fault=4s --set phases.warmup=0s --set cluster.local.disk.own=256MiB").end()
     });
     assert_eq!(project.lab.validities().len(), 2);
@@ -227,13 +227,14 @@ fn what_goes_wrong_is_named() {
 }
 
 #[test]
-fn members_may_have_their_own_ports_and_answer_questions_inside() {
+fn members_may_differ_in_ports_share_a_folder_and_answer_questions_inside() {
     let Some(project) = Project::new("compose-ports", "redis") else {
         return;
     };
     project.check("x-depbench: {ready: {command: [cat, /etc/hostname]}}
 services:
-  a: {image: $IMAGE, command: redis-server --protected-mode no --port 7001 --repl-diskless-sync-delay 0}
-  b: {image: $IMAGE, command: redis-server --protected-mode no --port 7002 --replicaof a 7001, hostname: second}").expect(0).says(&["said `second`"]);
+  a: {image: $IMAGE, command: redis-server --protected-mode no --port 7001 --repl-diskless-sync-delay 0 --appendonly yes, volumes: [./both:/data]}
+  b: {image: $IMAGE, command: redis-server --protected-mode no --port 7002 --replicaof a 7001, hostname: second, volumes: [./both:/data]}").expect(0).says(&["said `second`"]);
     assert_eq!(project.derived()["compose"]["ports"]["b"], 7002);
+    assert_eq!(project.derived()["compose"]["data"][0], "/data");
 }

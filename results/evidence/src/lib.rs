@@ -77,7 +77,7 @@ pub use cell::{CellEvidence, CellPhase};
 pub use comparison::{Comparison, Selection};
 pub use cpu_usage::BaselineCpu;
 pub use crashes::Crashes;
-pub use diagnosis::{Cause, DeadComparison, Diagnosis, LateService, Sighting, Symptom};
+pub use diagnosis::{Cause, DeadComparison, Diagnosis, LateService, MemoryGain, Sighting, Symptom};
 pub use effects::{Effects, Outage, Recovery};
 pub use estimate::Estimate;
 pub use failures::{FailureCount, Failures};

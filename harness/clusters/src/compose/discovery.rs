@@ -1,9 +1,8 @@
 //! Starts a project once, and finds its members, their protocol and their data.
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -43,17 +42,6 @@ const QUIET_TIME: Duration = Duration::from_secs(2);
 /// How long a service may take to answer, if no service or only others with its image do.
 const PATIENCE: Duration = Duration::from_secs(15);
 
-/// Directories whose files belong to the operating system.
-const SYSTEM_FOLDERS: [&str; 7] = [
-    "/dev",
-    "/etc",
-    "/proc",
-    "/run",
-    "/sys",
-    "/var/run",
-    "/var/cache",
-];
-
 /// What a running copy has shown.
 #[derive(Debug, PartialEq)]
 pub struct Discovery {
@@ -61,7 +49,7 @@ pub struct Discovery {
     pub members: Vec<(String, u16)>,
     /// The protocol of the members, if it is a known one.
     pub driver: Option<DriverKind>,
-    /// The folders outside their volumes that the members have filled.
+    /// The folders that the members write to.
     pub data: BTreeSet<PathBuf>,
 }
 
@@ -130,7 +118,7 @@ pub async fn discover(
         .iter()
         .filter(|service| found.members.iter().any(|(name, _)| *name == service.name))
     {
-        filled_folders(service, Path::new(""), &mut found.data);
+        super::data_folders::add(&copy.hub, service, &mut found.data);
     }
     Ok(found)
 }
@@ -247,38 +235,6 @@ fn choose(servers: &[Server<'_>], named: &[String]) -> Result<Discovery, String>
             .collect(),
         data: BTreeSet::new(),
     })
-}
-
-/// Adds the topmost folders below `parent` that are absent or empty in the image, and in which the service has created something.
-fn filled_folders(service: &Planned, parent: &Path, found: &mut BTreeSet<PathBuf>) {
-    let entries = |dir: PathBuf| fs::read_dir(dir).into_iter().flatten().flatten();
-    for entry in entries(service.dir.changes().join(parent)) {
-        let folder = parent.join(entry.file_name());
-        let inside = Path::new("/").join(&folder);
-        // A JVM maps its counters from there, and would stop whenever the disk does.
-        let is_counters = entry
-            .file_name()
-            .as_encoded_bytes()
-            .starts_with(b"hsperfdata_");
-        if is_counters
-            || !entry.file_type().is_ok_and(|kind| kind.is_dir())
-            || SYSTEM_FOLDERS
-                .iter()
-                .any(|system| inside.starts_with(system))
-        {
-            continue;
-        }
-        let is_general = inside == Path::new("/tmp")
-            || service
-                .mount_points
-                .iter()
-                .any(|point| point.starts_with(&inside));
-        if is_general || entries(service.image.files.join(&folder)).next().is_some() {
-            filled_folders(service, &folder, found);
-        } else if entries(entry.path()).next().is_some() {
-            found.insert(inside);
-        }
-    }
 }
 
 #[cfg(test)]

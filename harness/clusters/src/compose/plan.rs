@@ -13,7 +13,7 @@ use super::addresses::Addresses;
 use super::images::Image;
 use super::service::{Condition, Service};
 use crate::agent::Uplink;
-use crate::container::{Container, ContainerDir, cannot};
+use crate::container::{Container, ContainerDir, Mount, cannot};
 
 /// The subnets of the nodes lie below this one.
 const FIRST_SUBNET: u8 = 200;
@@ -32,7 +32,7 @@ pub(super) struct Planned {
     pub(super) address: IpAddr,
     pub(super) dir: ContainerDir,
     pub(super) image: Arc<Image>,
-    pub(super) mount_points: Vec<PathBuf>,
+    pub(super) mounts: Vec<Mount>,
     pub(super) healthcheck: Option<Vec<String>>,
     /// The services that it waits for, by their positions.
     pub(super) needs: Vec<(usize, Condition)>,
@@ -122,11 +122,7 @@ pub(super) fn write(
             name: name.to_owned(),
             address: address(index),
             dir: own,
-            mount_points: container
-                .mounts
-                .into_iter()
-                .map(|mount| mount.target)
-                .collect(),
+            mounts: container.mounts,
             healthcheck: healthcheck(service, &image).map(|argv| planner.translate(&argv)),
             needs: service
                 .depends_on

@@ -305,7 +305,7 @@ impl ProjectCopy {
 }
 
 /// The directory in procfs of a service's first process.
-fn process_dir(node: &Node, service: &Planned) -> Option<PathBuf> {
+pub(super) fn process_dir(node: &Node, service: &Planned) -> Option<PathBuf> {
     Some(
         format!(
             "/proc/{}/root/proc/{}",
