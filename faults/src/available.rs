@@ -1,8 +1,9 @@
 //! Decides whether a machine can inject a fault, by looking for the first backend whose requirements it meets.
 
+use std::borrow::Cow;
 use std::fmt;
 
-use node::facts::Facts;
+use node::facts::{Capability, Facts};
 use vocab::units::Share;
 
 use crate::backend::{Backend, Site, Topology};
@@ -85,6 +86,19 @@ pub fn available(kind: &FaultType, facts: &Facts, topology: Topology) -> Availab
         reason: obstacles.join("; "),
         nearest: nearest(kind, facts, topology),
     }
+}
+
+/// The capabilities that are open to a fault, depending on [`Flow::is_shared`](crate::Flow::is_shared).
+///
+/// Only delay lines add up in any number. A packet passes at most two qdiscs, and a delay line on the node bypasses both.
+pub fn usable(facts: &Facts, is_shared: bool) -> Cow<'_, Facts> {
+    let mut facts = Cow::Borrowed(facts);
+    if is_shared {
+        let reason = "a qdisc cannot share its packets with another fault";
+        facts.to_mut().netem = Capability::No(reason.to_owned());
+        facts.to_mut().tbf = Capability::No(reason.to_owned());
+    }
+    facts
 }
 
 /// The most similar fault that this machine can inject.

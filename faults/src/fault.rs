@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use crate::available::{Availability, available};
+use crate::available::{Availability, available, usable};
 use crate::backend::Backend;
 use crate::context::FaultContext;
 use crate::error::FaultError;
@@ -63,7 +63,8 @@ impl Fault {
     /// Fails if the fault is unavailable, there is no live server, or the parameters do not suit this node.
     pub fn prepare(kind: &FaultType, context: &FaultContext) -> Result<Fault, FaultError> {
         let parameters = kind.parameters();
-        let backend = match available(kind, &context.facts, context.topology) {
+        let facts = usable(&context.facts, context.flow.is_shared);
+        let backend = match available(kind, &facts, context.topology) {
             Availability::Yes { backend, .. } => parameters.backend_on(context, backend),
             Availability::No { reason, .. } => {
                 return Err(FaultError::unavailable(kind.name(), reason));

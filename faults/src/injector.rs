@@ -13,6 +13,7 @@ pub(crate) mod flooded_budget;
 pub(crate) mod link_probe;
 pub(crate) mod new_processes;
 mod outside_writes;
+mod passage;
 mod placement;
 pub(crate) mod qdisc;
 mod redirect;

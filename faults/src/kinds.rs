@@ -90,11 +90,24 @@ impl FaultType {
         self.parameters().counts_demand()
     }
 
+    /// The direction of the packets that the fault queues, or `None` if it has no packet queue.
+    pub fn queued_direction(&self) -> Option<Direction> {
+        Some(self.parameters().packet_fault()?.impairment().direction())
+    }
+
     /// Returns whether the two faults change the same setting, so that a node can have only one of them at a time.
     pub fn excludes(&self, other: &FaultType) -> bool {
         let theirs = other.parameters().mechanism();
         match self.parameters().mechanism() {
-            Mechanism::Own => self.name() == other.name(),
+            Mechanism::Own => {
+                let directions = (self.queued_direction(), other.queued_direction());
+                let are_opposite = matches!(
+                    directions,
+                    (Some(Direction::In), Some(Direction::Out))
+                        | (Some(Direction::Out), Some(Direction::In))
+                );
+                self.name() == other.name() && !are_opposite
+            }
             shared => std::mem::discriminant(&shared) == std::mem::discriminant(&theirs),
         }
     }

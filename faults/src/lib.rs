@@ -44,7 +44,7 @@ mod tolerance;
 mod verify;
 mod words;
 
-pub use available::{Availability, Candidate, available, candidates};
+pub use available::{Availability, Candidate, available, candidates, usable};
 pub use backend::{Backend, Site, Topology};
 pub use catalog::{CheckRow, check_table};
 pub use context::{FaultContext, FaultLink};

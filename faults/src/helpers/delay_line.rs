@@ -9,7 +9,8 @@ mod waiting;
 use std::io;
 use std::time::{Duration, Instant};
 
-pub use job::{LineJob, LineOrder, LineState, Medium, PacketCounts};
+pub(crate) use job::{Ingress, LineOrder, NextLine};
+pub use job::{LineJob, LineState, Medium, PacketCounts};
 
 use super::parent_link::{ParentLink, Wake, minimize_timer_slack};
 use super::{HelperError, Priority};
@@ -72,9 +73,13 @@ fn run<P: Packets>(
         match parent_link.wait(line.waiting.next_due(), Some(line.packets.fd())) {
             Ok(Wake::End) => break Ok(()),
             Ok(Wake::Asked(asked)) => {
-                let order = serde_json::from_str(&asked).ok();
-                if let Some(Err(error)) = order.map(|order| line.change(order)) {
-                    break Err(HelperError::system("make room for packets")(error));
+                let done = match serde_json::from_str(&asked) {
+                    Ok(LineOrder::Change(fault)) => line.change(fault),
+                    Ok(LineOrder::Onward(lines)) => line.packets.lead_to(lines),
+                    Err(_) => Ok(()),
+                };
+                if let Err(error) = done {
+                    break Err(HelperError::system("change the delay line")(error));
                 }
                 parent_link.answer(&state(&line));
             }
@@ -121,8 +126,8 @@ impl<P: Packets> DelayedPackets<P> {
     }
 
     /// Applies new parameters to future packets. Queued packets keep their release times.
-    fn change(&mut self, order: LineOrder) -> io::Result<()> {
-        self.fault = order.fault;
+    fn change(&mut self, fault: PacketFault) -> io::Result<()> {
+        self.fault = fault;
         self.counts = PacketCounts {
             overflowed: self.counts.overflowed,
             ..PacketCounts::default()

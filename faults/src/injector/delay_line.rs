@@ -1,16 +1,16 @@
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
-
-use node::links::LinkName;
 
 use super::divert::Diversion;
 use super::link_probe::LinkProbe;
+use super::passage::{Line, Passage, lock};
 use super::placement::detour_name;
 use super::redirect::redirect;
 use crate::applied::AppliedChanges;
 use crate::backend::Site;
 use crate::context::{FaultContext, FaultLink};
 use crate::error::FaultError;
-use crate::helpers::delay_line::{LineJob, LineOrder, LineState, Medium};
+use crate::helpers::delay_line::{Ingress, LineJob, LineOrder, LineState, Medium, NextLine};
 use crate::kind::{FaultKind, Injector};
 use crate::net::flow::{Flow, TrafficDirection};
 use crate::net::impairment::AffectedPackets;
@@ -31,6 +31,7 @@ pub(crate) struct DelayLine {
     flow: Flow,
     probe: LinkProbe,
     program: HelperProgram,
+    passage: Passage,
     running: Option<RunningLine>,
     /// The change that started the delay line's process.
     line: AppliedChanges,
@@ -39,18 +40,11 @@ pub(crate) struct DelayLine {
 }
 
 struct RunningLine {
-    helper: HelperProcess,
+    helper: Arc<Mutex<HelperProcess>>,
     entrance: Ingress,
     since: Instant,
     /// The byte count at the last mark.
     counted: u64,
-}
-
-/// Where packets enter the line.
-#[derive(Clone)]
-enum Ingress {
-    Queue(u16),
-    Tap(LinkName),
 }
 
 /// The maximum packet size in bytes. The measured traffic may exceed the rate by one such packet.
@@ -66,6 +60,7 @@ impl DelayLine {
         let link = context.link(fault.name())?;
         Ok(DelayLine {
             probe: LinkProbe::of_impairment(&link, &context.flow, site, fault.impairment()),
+            passage: Passage::of(&link.device, way)?,
             fault,
             site,
             way,
@@ -125,24 +120,41 @@ impl Injector for DelayLine {
             Some(queue) => Ingress::Queue(queue),
             None => Ingress::Tap(tap),
         };
+        let helper = Arc::new(Mutex::new(helper));
         self.running = Some(RunningLine {
-            helper,
+            helper: Arc::clone(&helper),
             entrance: entrance.clone(),
             since: Instant::now(),
             counted: 0,
         });
-        match &entrance {
-            Ingress::Queue(queue) => Diversion {
-                fault: self.fault.name(),
-                site: self.site,
-                way: self.way,
-                device: &device,
-                flow: &self.flow,
-                queue: *queue,
+        let mut occupants = self.passage.enter();
+        let rank = match &entrance {
+            Ingress::Queue(queue) => {
+                let diversion = Diversion {
+                    site: self.site,
+                    way: self.way,
+                    device: &device,
+                    flow: &self.flow,
+                    queue: *queue,
+                };
+                diversion.apply(&mut self.detour, &mut occupants)?;
+                0
             }
-            .apply(&mut self.detour)?,
-            Ingress::Tap(tap) => redirect(&device, &self.flow, tap, &mut self.detour)?,
-        }
+            Ingress::Tap(tap) => {
+                redirect(&device, &self.flow, tap, &mut self.detour, &mut occupants)?.raw()
+            }
+        };
+        let address = NextLine {
+            entrance: entrance.clone(),
+            flow: self.flow.clone(),
+            way: self.way,
+        };
+        occupants.add(Line {
+            rank,
+            address,
+            helper,
+        })?;
+        drop(occupants);
         Ok(self.detail(&entrance, &state))
     }
 
@@ -154,9 +166,8 @@ impl Injector for DelayLine {
         let Some(running) = self.running.as_mut().filter(|_| has_same_path) else {
             return Ok(None);
         };
-        let state: LineState = running.helper.send_order(&LineOrder {
-            fault: fault.clone(),
-        })?;
+        let state: LineState =
+            lock(&running.helper).send_order(&LineOrder::Change(fault.clone()))?;
         let entrance = running.entrance.clone();
         self.probe =
             LinkProbe::of_impairment(&self.link, &self.flow, self.site, fault.impairment());
@@ -167,7 +178,7 @@ impl Injector for DelayLine {
     fn mark(&mut self) {
         if let Some(running) = &mut self.running {
             running.since = Instant::now();
-            let state: Result<LineState, _> = running.helper.state();
+            let state: Result<LineState, _> = lock(&running.helper).state();
             // If the delay line has died, the next probe reports it.
             running.counted = state.map_or(running.counted, |state| state.counts.bytes);
         }
@@ -195,7 +206,7 @@ impl Injector for DelayLine {
             counts,
             worst_lateness,
             ..
-        } = running.helper.state()?;
+        } = lock(&running.helper).state()?;
         readings.extend([
             probes.packets.reading(counts.packets as f64),
             probes.dropped.reading((counts.overflowed + lost) as f64),
@@ -226,18 +237,20 @@ impl Injector for DelayLine {
     }
 
     fn clear(&mut self) -> Result<(), FaultError> {
-        // With a tap device, remove the redirection first. Redirecting to a deleted device would drop the node's
-        // packets.
-        let redirected = if self.uses_tap() {
-            self.detour.undo()
-        } else {
-            Ok(())
-        };
-        // The line releases its queued packets as it exits. New packets bypass the kernel queue until the rules are
-        // removed, so none is reordered.
-        drop(self.running.take());
-        let (line, diverted) = (self.line.undo(), self.detour.undo());
-        redirected.and(diverted).and(line)
+        let uses_tap = self.uses_tap();
+        self.passage.leave(|occupants| {
+            if let Some(running) = &self.running {
+                occupants.remove(&running.entrance);
+            }
+            // With a tap device, remove the redirection first. Redirecting to a deleted device would drop the node's
+            // packets.
+            let redirected = if uses_tap { self.detour.undo() } else { Ok(()) };
+            // The line releases its queued packets as it exits. New packets bypass the kernel queue until the rules are
+            // removed, so none is reordered.
+            drop(self.running.take());
+            let (line, diverted) = (self.line.undo(), self.detour.undo());
+            redirected.and(diverted).and(line)
+        })
     }
 }
 

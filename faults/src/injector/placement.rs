@@ -7,6 +7,7 @@ use node::journal::Undo;
 use node::links::{LinkName, Links};
 use node::tool::tc::{self, Attach, FilterAction, Parent, Preference, Qdisc, QdiscHandle};
 
+use super::passage::Occupants;
 use super::redirect::redirect;
 use crate::applied::AppliedChanges;
 use crate::error::FaultError;
@@ -75,9 +76,10 @@ pub(super) fn place(
     flow: &Flow,
     qdisc: &Qdisc,
     applied: &mut AppliedChanges,
+    occupants: &mut Occupants,
 ) -> Result<QdiscLocation, FaultError> {
     if has_configured_root(&tc::show(device).run()?) {
-        return detour(device, flow, qdisc, applied);
+        return detour(device, flow, qdisc, applied, occupants);
     }
     let mut add = |handle, qdisc: &Qdisc| {
         let undo = Undo::DeleteQdisc {
@@ -109,6 +111,7 @@ fn detour(
     flow: &Flow,
     qdisc: &Qdisc,
     applied: &mut AppliedChanges,
+    occupants: &mut Occupants,
 ) -> Result<QdiscLocation, FaultError> {
     let over = detour_name();
     let links = Links::open()?;
@@ -116,7 +119,7 @@ fn detour(
     applied.make(undo, || Ok(links.create_ifb(&over)?))?;
     links.set_up(&over)?;
     tc::add(&over, Parent::Root, HANDLE, qdisc).run()?;
-    redirect(device, flow, &over, applied)?;
+    redirect(device, flow, &over, applied, occupants)?;
     Ok(QdiscLocation::Detour(over))
 }
 

@@ -5,13 +5,14 @@ use vocab::units::Share;
 
 use super::delay_line::MAX_PACKET_BYTES;
 use super::link_probe::LinkProbe;
+use super::passage::Passage;
 use super::placement::{HANDLE, QdiscLocation, place};
 use crate::applied::AppliedChanges;
 use crate::backend::{Backend, Site};
 use crate::context::{FaultContext, FaultLink};
 use crate::error::FaultError;
 use crate::kind::{FaultKind, Injector};
-use crate::net::flow::Flow;
+use crate::net::flow::{Flow, TrafficDirection};
 use crate::net::impairment::AffectedPackets;
 use crate::net::interface::mtu;
 use crate::net::packet_fault::PacketFault;
@@ -29,6 +30,7 @@ pub(crate) struct QdiscImpairment {
     link: FaultLink,
     flow: Flow,
     probe: LinkProbe,
+    passage: Passage,
     applied: AppliedChanges,
     placed: Option<QdiscLocation>,
     start: Instant,
@@ -49,6 +51,7 @@ impl QdiscImpairment {
         let impairment = fault.impairment();
         Ok(QdiscImpairment {
             qdisc: netem(&fault),
+            passage: Passage::of(&link.device, TrafficDirection::Out)?,
             probe: LinkProbe::of_impairment(&link, &context.flow, Site::Node, impairment),
             fault,
             backend,
@@ -124,7 +127,13 @@ impl Injector for QdiscImpairment {
     fn inject(&mut self) -> Result<String, FaultError> {
         self.qdisc = qdisc(&self.fault, self.backend, &self.link)?;
         let device = &self.link.device;
-        let placed = place(device, &self.flow, &self.qdisc, &mut self.applied)?;
+        let placed = place(
+            device,
+            &self.flow,
+            &self.qdisc,
+            &mut self.applied,
+            &mut self.passage.enter(),
+        )?;
         let detail = self.detail(&placed);
         self.placed = Some(placed);
         Ok(detail)
@@ -181,7 +190,7 @@ impl Injector for QdiscImpairment {
         if let Some(placed) = self.placed.take() {
             self.release(&placed);
         }
-        self.applied.undo()
+        self.passage.leave(|_| self.applied.undo())
     }
 }
 

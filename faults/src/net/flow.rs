@@ -33,6 +33,9 @@ pub struct Flow {
     /// port, so that a new connection can clean up after a broken one.
     #[serde(default)]
     pub control: Vec<TcpFlow>,
+    /// Whether another fault may queue the same outgoing packets, which rules out the kernel's qdiscs.
+    #[serde(default)]
+    pub is_shared: bool,
 }
 
 /// The hosts at the other end of a flow.
@@ -57,6 +60,15 @@ pub struct TcpFlow {
 }
 
 impl Flow {
+    /// Returns whether the flow includes the traffic with `peer`, apart from the control connections.
+    pub(crate) fn covers(&self, peer: IpAddr) -> bool {
+        !self.exempt.contains(&peer)
+            && match &self.peers {
+                RemoteHosts::Everyone => true,
+                RemoteHosts::Only(peers) => peers.contains(&peer),
+            }
+    }
+
     /// Returns whether the flow includes all packets, so that no filter is needed.
     pub fn is_everything(&self) -> bool {
         self.peers == RemoteHosts::Everyone && self.exempt.is_empty() && self.control.is_empty()

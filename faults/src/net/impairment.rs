@@ -27,7 +27,7 @@ pub(crate) trait Impairment {
 
     /// Returns the information that `decide` needs about each packet.
     fn content(&self) -> PacketAttributes {
-        PacketAttributes::Nothing
+        PacketAttributes::Header
     }
 
     /// Returns the set of packets that are affected.

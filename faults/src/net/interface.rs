@@ -1,4 +1,4 @@
-//! Queries links in the calling thread's network namespace.
+//! Queries and configures links in the calling thread's network namespace.
 
 use std::io;
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
@@ -7,14 +7,20 @@ use node::links::LinkName;
 
 /// Returns the link's MTU in bytes, which excludes the link-layer header.
 pub(crate) fn mtu(name: &LinkName) -> io::Result<u32> {
-    let answer = ask(name, libc::SIOCGIFMTU)?;
+    let answer = ask(request(name), libc::SIOCGIFMTU)?;
     // SAFETY: the call has filled in this field.
     let mtu = unsafe { answer.ifr_ifru.ifru_mtu };
     u32::try_from(mtu).map_err(io::Error::other)
 }
 
+pub(crate) fn set_mtu(name: &LinkName, bytes: u16) -> io::Result<()> {
+    let mut request = request(name);
+    request.ifr_ifru.ifru_mtu = bytes.into();
+    ask(request, libc::SIOCSIFMTU).map(drop)
+}
+
 pub(crate) fn hardware_address(name: &LinkName) -> io::Result<[u8; 6]> {
-    let answer = ask(name, libc::SIOCGIFHWADDR)?;
+    let answer = ask(request(name), libc::SIOCGIFHWADDR)?;
     // SAFETY: the call has filled in this field, with an address of 6 bytes.
     let bytes = unsafe { answer.ifr_ifru.ifru_hwaddr.sa_data };
     Ok(std::array::from_fn(|index| bytes[index] as u8))
@@ -30,8 +36,7 @@ pub(crate) fn request(name: &LinkName) -> libc::ifreq {
     request
 }
 
-fn ask(name: &LinkName, code: libc::Ioctl) -> io::Result<libc::ifreq> {
-    let mut request = request(name);
+fn ask(mut request: libc::ifreq, code: libc::Ioctl) -> io::Result<libc::ifreq> {
     // SAFETY: a plain call; the descriptor is new and owned by nobody else.
     let socket = unsafe {
         let socket = libc::socket(libc::AF_INET, libc::SOCK_DGRAM | libc::SOCK_CLOEXEC, 0);

@@ -7,4 +7,4 @@ mod queue;
 mod wire;
 
 pub(crate) use queue::{Nfqueue, Packet, PacketBuffer, PacketId, Verdicts, dropped};
-pub(crate) use wire::PacketAttributes;
+pub(crate) use wire::{PacketAttributes, Route};

@@ -46,10 +46,20 @@ impl RawIp {
     }
 }
 
-fn destination(packet: &[u8]) -> Option<IpAddr> {
+/// Reads the sender's address from an IP header.
+pub(crate) fn source(packet: &[u8]) -> Option<IpAddr> {
+    address(packet, 12, 8)
+}
+
+/// Reads the receiver's address from an IP header.
+pub(crate) fn destination(packet: &[u8]) -> Option<IpAddr> {
+    address(packet, 16, 24)
+}
+
+fn address(packet: &[u8], offset_4: usize, offset_6: usize) -> Option<IpAddr> {
     match packet.first()? >> 4 {
-        4 => Some(IpAddr::from(*packet.get(16..)?.first_chunk::<4>()?)),
-        6 => Some(IpAddr::from(*packet.get(24..)?.first_chunk::<16>()?)),
+        4 => Some(IpAddr::from(*packet.get(offset_4..)?.first_chunk::<4>()?)),
+        6 => Some(IpAddr::from(*packet.get(offset_6..)?.first_chunk::<16>()?)),
         _ => None,
     }
 }

@@ -170,8 +170,6 @@ fn two_delays_on_one_link_add_up() {
         second.inject().unwrap();
         let both = network.round_trip(node_address(1).into());
         assert!(both >= 79.9, "{both}");
-        let mut third = prepare("{net.delay: {delay: 1ms}}");
-        assert_not_injected(&mut third, "no room for a third");
         first.clear().unwrap();
         let single_delay = network.round_trip(node_address(1).into());
         assert!(single_delay >= 49.9, "{single_delay}");

@@ -4,12 +4,12 @@ use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::time::Duration;
 
-use depbench_faults::{Fault, FaultContext, RemoteHosts, TcpFlow, Topology};
+use depbench_faults::{Fault, FaultContext, Flow, RemoteHosts, TcpFlow, Topology};
 use node::facts::Capability;
 use node::netns::NetNs;
 
 use crate::common::network::{
-    Network, assert_no_chains, clear, hub_address, inject, node_address, node_address_6, probe,
+    Network, assert_no_chains, clear, hub_address, inject, node_address, node_address_6, probe, tc,
     within,
 };
 use crate::common::{Rig, is_root_with, judged, kind, value};
@@ -111,6 +111,93 @@ fn two_faults_that_begin_together_add_up() {
         assert!(network.round_trip(node_address(1).into()) >= 20.0);
         assert!(value(&probe(site, &mut faults[0]), "round_trip") >= 20.0);
         faults.iter_mut().for_each(|fault| clear(site, fault));
+    });
+}
+
+/// The packets that have entered the outgoing and the incoming queue of a fault.
+fn queued(site: &NetNs, fault: &mut Fault) -> [f64; 2] {
+    let readings = within(site, || fault.probe_passively(Duration::ZERO).unwrap());
+    ["delayed_packets", "delayed_packets_in"].map(|probe| value(&readings, probe))
+}
+
+/// Sends 300 KB from each node to the other, which takes at least five packets of any size.
+fn exchange(network: &Network) {
+    let listener = within(&network.nodes[1], || {
+        TcpListener::bind((node_address(1), 0)).unwrap()
+    });
+    let client = within(&network.nodes[0], || {
+        TcpStream::connect(listener.local_addr().unwrap()).unwrap()
+    });
+    let server = listener.accept().unwrap().0;
+    for (mut from, mut to) in [(&client, &server), (&server, &client)] {
+        std::thread::scope(|scope| {
+            scope.spawn(move || from.write_all(&vec![7; 300_000]).unwrap());
+            to.read_exact(&mut vec![0; 300_000]).unwrap();
+        });
+    }
+}
+
+#[test]
+fn any_number_of_faults_share_a_link_and_end_in_any_order() {
+    at_each_site(1, |network, site, context| {
+        network.set_mtu(9000);
+        let qdiscs = tc(site, "qdisc show");
+        let texts = [
+            "{net.delay: {delay: 2ms, direction: both}}",
+            "{net.loss: {share: 0.1%, direction: both}}",
+            "{net.rate: {rate: 50MB/s, direction: both}}",
+            "{net.delay: {delay: 1ms, direction: both}}",
+        ];
+        let mut faults = Vec::from(texts.map(|text| inject(site, text, &context).0));
+        for next_to_end in [1, 0, 1, 0] {
+            let before = Vec::from_iter(faults.iter_mut().map(|fault| queued(site, fault)));
+            exchange(network);
+            for (fault, before) in faults.iter_mut().zip(before) {
+                let now = queued(site, fault);
+                assert!(
+                    now[0] >= before[0] + 5.0 && now[1] >= before[1] + 5.0,
+                    "{}: {before:?} {now:?}",
+                    fault.kind()
+                );
+                let readings = within(site, || fault.probe_passively(Duration::ZERO).unwrap());
+                assert!(value(&readings, "dropped_packets") < 1.0, "{readings:?}");
+            }
+            clear(site, &mut faults.remove(next_to_end));
+        }
+        assert_eq!(tc(site, "qdisc show"), qdiscs);
+    });
+}
+
+#[test]
+fn each_fault_on_a_link_gets_only_its_own_packets() {
+    at_each_site(1, |network, site, mut context| {
+        let only = |peer: std::net::Ipv4Addr| Flow {
+            peers: RemoteHosts::Only(vec![peer.into()]),
+            ..Flow::default()
+        };
+        let sparing = Flow {
+            exempt: vec![node_address(0).into()],
+            ..Flow::default()
+        };
+        let flows = [
+            sparing,
+            Flow::default(),
+            only(hub_address(1)),
+            only(node_address(0)),
+        ];
+        let mut faults = flows.map(|flow| {
+            context.flow = flow;
+            inject(site, "{net.delay: {delay: 1ms, direction: both}}", &context).0
+        });
+        // These are 15 packets each way. IPv6 adds a few of its own.
+        network.round_trip(node_address(1).into());
+        for (fault, is_hit) in faults.iter_mut().zip([false, true, false, true]) {
+            assert_eq!(
+                queued(site, fault).map(|packets| packets >= 15.0),
+                [is_hit; 2]
+            );
+            clear(site, fault);
+        }
     });
 }
 

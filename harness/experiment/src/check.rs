@@ -166,7 +166,9 @@ fn names(spec: &Spec, problems: &mut Problems) {
             );
         }
         let same = |other: &&FaultSpec| {
-            other.kind.excludes(&fault.kind) && other.on == fault.on && overlap(spec, other, fault)
+            other.kind.excludes(&fault.kind)
+                && other.on == fault.on
+                && overlap(&spec.phases, other, fault)
         };
         if let Some(other) = spec.faults[..index].iter().find(same) {
             let (one, one_kind) = (&other.name, other.kind.name());

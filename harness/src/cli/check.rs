@@ -115,10 +115,10 @@ async fn describe(
     let limitations = cluster.limitations().iter();
     lines.extend(limitations.map(|limitation| format!("  note: {limitation}")));
     let used = |name| {
-        let faults = cells.iter().flat_map(|cell| &cell.faults);
-        faults
-            .map(|fault| &fault.kind)
-            .find(|kind| kind.name() == name)
+        cells.iter().find_map(|cell| {
+            let fault = cell.faults.iter().find(|fault| fault.kind.name() == name)?;
+            Some((&fault.kind, cell.shares_packets(fault)))
+        })
     };
     // Nodes on the same machine have the same capabilities.
     let mut alike: BTreeMap<String, Vec<&str>> = BTreeMap::new();
@@ -127,9 +127,11 @@ async fn describe(
         let mut table = check_table(&facts, cluster.topology());
         table.retain(|row| all_faults || used(row.fault).is_some());
         for row in &mut table {
-            // The backend of a network fault depends on its direction.
-            if let Some(kind) = used(row.fault).filter(|kind| kind.is_network_related()) {
-                *row = CheckRow::of(kind, &facts, cluster.topology());
+            // The backend of a network fault depends on its direction, and on the other faults.
+            if let Some((kind, is_shared)) =
+                used(row.fault).filter(|(kind, _)| kind.is_network_related())
+            {
+                *row = CheckRow::of(kind, &faults::usable(&facts, is_shared), cluster.topology());
             }
         }
         if table.is_empty() {

@@ -162,7 +162,8 @@ impl Preflight {
             if on_the_way && !cluster.knows_control(server) {
                 reasons.push(CONTROL_UNKNOWN.to_owned());
             }
-            let availability = available(&fault.kind, facts, cluster.topology());
+            let facts = faults::usable(facts, cell.shares_packets(fault));
+            let availability = available(&fault.kind, &facts, cluster.topology());
             if let Availability::No { .. } = availability {
                 reasons.push(availability.to_string());
             }

@@ -3,7 +3,9 @@ use std::time::Duration;
 use node::links::LinkName;
 use serde::{Deserialize, Serialize};
 
+use crate::net::flow::{Flow, TrafficDirection};
 use crate::net::packet_fault::PacketFault;
+use crate::net::raw_ip::{destination, source};
 use crate::priority::Priority;
 
 /// The configuration of a delay line.
@@ -20,10 +22,37 @@ pub struct LineJob {
 
 /// A command that reconfigures a running delay line. Any other input line requests its state.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct LineOrder {
+pub(crate) enum LineOrder {
     /// The fault to apply from now on, which has the same type but new parameters.
-    pub fault: PacketFault,
+    Change(PacketFault),
+    /// The lines that follow this one. A released packet goes to the first that wants it.
+    Onward(Vec<NextLine>),
+}
+
+/// A later delay line in the same direction of the same link.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct NextLine {
+    pub(crate) entrance: Ingress,
+    pub(crate) flow: Flow,
+    pub(crate) way: TrafficDirection,
+}
+
+impl NextLine {
+    /// Returns whether its fault affects the packet with this IP header.
+    pub(super) fn wants(&self, header: &[u8]) -> bool {
+        let peer = match self.way {
+            TrafficDirection::Out => destination(header),
+            TrafficDirection::In => source(header),
+        };
+        peer.is_some_and(|peer| self.flow.covers(peer))
+    }
+}
+
+/// Where packets enter a line.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) enum Ingress {
+    Queue(u16),
+    Tap(LinkName),
 }
 
 /// The mechanism by which a delay line receives and releases packets.

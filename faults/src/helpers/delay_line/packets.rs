@@ -1,6 +1,7 @@
 use std::io;
 use std::os::fd::BorrowedFd;
 
+use super::job::NextLine;
 use crate::net::impairment::PacketFate;
 
 /// The source and sink of a delay line's packets.
@@ -13,6 +14,9 @@ pub(super) trait Packets {
 
     /// Sets the queue's capacity to `length` packets.
     fn make_room(&mut self, length: u32) -> io::Result<()>;
+
+    /// Sets the lines to which forwarded packets go.
+    fn lead_to(&mut self, lines: Vec<NextLine>) -> io::Result<()>;
 
     /// Returns the next packet and its length in bytes, or `None` if no packet is ready. It does not block.
     fn next(&mut self) -> io::Result<Option<(Self::Packet, u32)>>;

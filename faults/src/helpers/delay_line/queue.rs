@@ -1,10 +1,12 @@
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd};
 
-use super::job::LineJob;
+use super::job::{Ingress, LineJob, NextLine};
 use super::packets::{Packets, damage};
 use crate::net::impairment::PacketFate;
-use crate::net::nfqueue::{Nfqueue, Packet, PacketAttributes, PacketBuffer, PacketId, Verdicts};
+use crate::net::nfqueue::{
+    Nfqueue, Packet, PacketAttributes, PacketBuffer, PacketId, Route, Verdicts,
+};
 use crate::net::raw_ip::RawIp;
 
 /// Packets of a kernel queue.
@@ -14,7 +16,8 @@ pub(super) struct QueuePackets {
     buffer: PacketBuffer,
     verdicts: Verdicts,
     /// The newest accepted packet. While packets leave in order, one batch verdict releases all packets up to it.
-    last: Option<PacketId>,
+    last: Option<(PacketId, Route)>,
+    onward: Vec<NextLine>,
     leave_in_order: bool,
     /// The socket through which duplicates are sent.
     raw: Option<RawIp>,
@@ -31,6 +34,7 @@ impl QueuePackets {
             content,
             buffer: PacketBuffer::new(),
             last: None,
+            onward: Vec::new(),
             leave_in_order: impairment.keeps_order(),
             raw: impairment.copies().then(RawIp::open).transpose()?,
         })
@@ -41,7 +45,7 @@ impl QueuePackets {
         // Send the individual verdicts first, because the batch verdict accepts all earlier packets.
         self.queue.judge(&mut self.verdicts)?;
         match self.last.take() {
-            Some(last) => self.queue.release(last),
+            Some((last, route)) => self.queue.release(last, route),
             None => Ok(()),
         }
     }
@@ -62,6 +66,11 @@ impl Packets for QueuePackets {
         self.queue.resize(length, self.content)
     }
 
+    fn lead_to(&mut self, lines: Vec<NextLine>) -> io::Result<()> {
+        self.onward = lines;
+        Ok(())
+    }
+
     fn next(&mut self) -> io::Result<Option<(Packet, u32)>> {
         let next = self.queue.next(&mut self.buffer)?;
         Ok(next.map(|packet| {
@@ -76,16 +85,25 @@ impl Packets for QueuePackets {
     }
 
     fn pass(&mut self, packet: Packet, outcome: PacketFate) -> io::Result<()> {
+        let next = self.onward.iter().find(|line| line.wants(&packet.bytes));
+        let route = match next.map(|line| &line.entrance) {
+            Some(Ingress::Queue(number)) => Route::Queue(*number),
+            Some(Ingress::Tap(_)) | None => Route::Onward,
+        };
+        // A batch has one verdict for all its packets.
+        if self.last.is_some_and(|(_, earlier)| earlier != route) {
+            self.release()?;
+        }
         match outcome {
             PacketFate::Damaged(choice) => {
                 let mut bytes = packet.bytes;
                 damage(&mut bytes, choice);
-                self.verdicts.replace(packet.id, &bytes);
+                self.verdicts.replace(packet.id, route, &bytes);
                 return Ok(());
             }
             PacketFate::Twice => {
                 // Release this packet and its predecessors before sending the duplicate.
-                self.last = Some(packet.id);
+                self.last = Some((packet.id, route));
                 self.release()?;
                 // A duplicate that cannot be routed, such as a link-local multicast packet, is skipped.
                 let _ = self.raw.as_ref().map(|raw| raw.send(&packet.bytes));
@@ -94,9 +112,9 @@ impl Packets for QueuePackets {
             PacketFate::Plain | PacketFate::Lost | PacketFate::NoRoom => {}
         }
         if self.leave_in_order {
-            self.last = Some(packet.id);
+            self.last = Some((packet.id, route));
         } else {
-            self.verdicts.accept(packet.id);
+            self.verdicts.accept(packet.id, route);
         }
         Ok(())
     }

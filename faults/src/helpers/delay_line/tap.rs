@@ -6,10 +6,10 @@ use std::os::unix::fs::OpenOptionsExt;
 
 use node::links::{LinkName, Links};
 
-use super::job::LineJob;
+use super::job::{Ingress, LineJob, NextLine};
 use super::packets::{Packets, damage};
 use crate::net::impairment::PacketFate;
-use crate::net::interface::{check, hardware_address, request};
+use crate::net::interface::{check, hardware_address, request, set_mtu};
 use crate::net::nfqueue::PacketAttributes;
 
 /// Reads redirected packets from a tap device and sends them through another link, bypassing its qdisc and filters.
@@ -17,6 +17,8 @@ use crate::net::nfqueue::PacketAttributes;
 pub(super) struct TapPackets {
     tap: File,
     out: OwnedFd,
+    /// The later lines, each with a socket that sends to its tap device.
+    onward: Vec<(NextLine, OwnedFd)>,
     /// The tap device's hardware address, which distinguishes the kernel's own packets on it from redirected ones.
     own: [u8; 6],
     buffer: Box<[u8]>,
@@ -27,6 +29,8 @@ pub(super) struct TapPackets {
 const OFFLOAD_HEADER: usize = 10;
 const ETHERNET_HEADER: usize = 14;
 const MAX_FRAME_BYTES: usize = 68 << 10;
+/// The largest MTU of a tap device. An earlier line could not send it a larger packet.
+const MAX_MTU: u16 = 65_521;
 /// The queue lengths to try for the tap device. That queue only buffers packets until this process runs, because
 /// delayed packets wait in user space.
 const QUEUE_LENGTHS: [u32; 3] = [50_000, 10_000, 4_000];
@@ -38,6 +42,7 @@ impl TapPackets {
         // Packets may be handled in batches only if the impairment treats them all alike.
         let batches = job.fault.impairment().content() == PacketAttributes::Batches;
         let tap = make(name, batches)?;
+        set_mtu(name, MAX_MTU)?;
         let own = hardware_address(name)?;
         let links = Links::open().map_err(io::Error::other)?;
         // Some kernels reject long queues. If a burst overflows a shorter one, the kernel's drop counter shows it.
@@ -50,7 +55,8 @@ impl TapPackets {
             .map_err(io::Error::other)?;
         Ok(TapPackets {
             tap,
-            out: bypass_socket(out)?,
+            out: frame_socket(out, &[libc::PACKET_QDISC_BYPASS, WITH_OFFLOAD_HEADER])?,
+            onward: Vec::new(),
             own,
             buffer: vec![0; MAX_FRAME_BYTES].into(),
             lost: 0,
@@ -58,10 +64,15 @@ impl TapPackets {
     }
 
     fn send(&mut self, packet: &[u8]) {
+        let header = packet
+            .get(OFFLOAD_HEADER + ETHERNET_HEADER..)
+            .unwrap_or_default();
+        let next = self.onward.iter().find(|(line, _)| line.wants(header));
+        let socket = next.map_or(&self.out, |(_, socket)| socket);
         // SAFETY: the pointer and the length are those of one slice, which outlives the call.
         let sent = unsafe {
             let (start, length) = (packet.as_ptr().cast(), packet.len());
-            libc::send(self.out.as_raw_fd(), start, length, libc::MSG_DONTWAIT)
+            libc::send(socket.as_raw_fd(), start, length, libc::MSG_DONTWAIT)
         };
         self.lost += u64::from(sent < 0);
     }
@@ -76,6 +87,24 @@ impl Packets for TapPackets {
 
     fn make_room(&mut self, _length: u32) -> io::Result<()> {
         // Packets are queued in this process, so the device needs no more room.
+        Ok(())
+    }
+
+    fn lead_to(&mut self, lines: Vec<NextLine>) -> io::Result<()> {
+        let links = Links::open().map_err(io::Error::other)?;
+        let mut known = std::mem::take(&mut self.onward);
+        for line in lines {
+            // Closing a packet socket takes milliseconds, in which no packet is released.
+            if let Some(position) = known.iter().position(|(other, _)| *other == line) {
+                self.onward.push(known.swap_remove(position));
+            } else if let Ingress::Tap(tap) = &line.entrance
+                && let Ok(index) = links.index(tap)
+            {
+                // Only the path through the qdisc splits large segments for a line that needs single packets.
+                self.onward
+                    .push((line, frame_socket(index, &[WITH_OFFLOAD_HEADER])?));
+            }
+        }
         Ok(())
     }
 
@@ -143,15 +172,15 @@ fn make(name: &LinkName, batches: bool) -> io::Result<File> {
     Ok(tap)
 }
 
-/// A socket that sends frames through link `index`, past its qdisc.
-fn bypass_socket(index: u32) -> io::Result<OwnedFd> {
+/// A socket that sends frames through link `index`, with these options switched on.
+fn frame_socket(index: u32, options: &[libc::c_int]) -> io::Result<OwnedFd> {
     // SAFETY: a plain call; the descriptor is new and owned by nobody else.
     let socket = unsafe {
         let socket = libc::socket(libc::AF_PACKET, libc::SOCK_RAW | libc::SOCK_CLOEXEC, 0);
         check(socket)?;
         OwnedFd::from_raw_fd(socket)
     };
-    for option in [libc::PACKET_QDISC_BYPASS, WITH_OFFLOAD_HEADER] {
+    for &option in options {
         let on: libc::c_int = 1;
         // SAFETY: the option's value is an integer that outlives the call.
         check(unsafe {

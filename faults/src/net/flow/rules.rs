@@ -6,6 +6,7 @@ use std::path::Path;
 
 use node::tool::iptables::{ChainName, IpVersion};
 use node::tool::tc::{Filter, FilterAction, Match, Preference};
+use serde::{Deserialize, Serialize};
 
 use super::{Flow, RemoteHosts, TcpFlow};
 
@@ -28,7 +29,7 @@ enum RuleMatch {
 }
 
 /// Whether packets leave the node or arrive there.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum TrafficDirection {
     Out,
     In,
@@ -187,6 +188,7 @@ mod tests {
                 local: "10.0.0.2:22".parse().unwrap(),
                 remote: "10.0.0.3:51000".parse().unwrap(),
             }],
+            is_shared: false,
         }
     }
 

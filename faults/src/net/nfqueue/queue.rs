@@ -7,7 +7,7 @@ use nix::sys::socket::{
     setsockopt, socket, sockopt,
 };
 
-use super::wire::{KernelMessage, NfqueueMessage, PacketAttributes, answers};
+use super::wire::{KernelMessage, NfqueueMessage, PacketAttributes, Route, answers};
 
 /// The requested size of the socket buffer. A pending notification takes less than 1 KiB, and a full buffer drops
 /// packets.
@@ -28,7 +28,7 @@ pub(crate) struct PacketId(u32);
 pub(crate) struct Packet {
     /// The ID by which verdicts refer to the packet.
     pub(crate) id: PacketId,
-    /// The length in bytes, or 0 if it was not requested.
+    /// The length in bytes.
     pub(crate) length: u32,
     /// The part of the packet that the kernel copied.
     pub(crate) bytes: Vec<u8>,
@@ -50,8 +50,8 @@ impl Verdicts {
     }
 
     /// Tells the kernel to forward the packet.
-    pub(crate) fn accept(&mut self, id: PacketId) {
-        self.add(id, libc::NF_ACCEPT, None);
+    pub(crate) fn accept(&mut self, id: PacketId, route: Route) {
+        self.add(id, route.verdict(), None);
     }
 
     /// Tells the kernel to discard the packet.
@@ -60,8 +60,8 @@ impl Verdicts {
     }
 
     /// Tells the kernel to forward the packet with new content.
-    pub(crate) fn replace(&mut self, id: PacketId, bytes: &[u8]) {
-        self.add(id, libc::NF_ACCEPT, Some(bytes));
+    pub(crate) fn replace(&mut self, id: PacketId, route: Route, bytes: &[u8]) {
+        self.add(id, route.verdict(), Some(bytes));
     }
 
     fn add(&mut self, id: PacketId, verdict: i32, bytes: Option<&[u8]>) {
@@ -145,8 +145,8 @@ impl Nfqueue {
     ///
     /// # Errors
     /// The socket failed.
-    pub(crate) fn release(&self, last: PacketId) -> io::Result<()> {
-        let verdict = NfqueueMessage::accept_up_to(self.number, last.0);
+    pub(crate) fn release(&self, last: PacketId, route: Route) -> io::Result<()> {
+        let verdict = NfqueueMessage::accept_up_to(self.number, last.0, route);
         self.send(verdict.bytes())
     }
 

@@ -11,6 +11,29 @@ const VERDICT_BATCH: u16 = SUBSYSTEM << 8 | libc::NFQNL_MSG_VERDICT_BATCH as u16
 
 const NETFILTER_HEADER: usize = 4;
 
+/// The bytes of a packet that hold its addresses in either version of IP.
+const IP_HEADER: u32 = 40;
+
+/// Where a released packet goes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Route {
+    /// It continues after the table that queued it.
+    Onward,
+    /// It enters another queue, or continues if nobody holds that queue.
+    Queue(u16),
+}
+
+impl Route {
+    pub(super) fn verdict(self) -> i32 {
+        match self {
+            Route::Onward => libc::NF_ACCEPT,
+            Route::Queue(number) => {
+                (i32::from(number) << 16) | libc::NF_VERDICT_FLAG_QUEUE_BYPASS | libc::NF_QUEUE
+            }
+        }
+    }
+}
+
 /// A message to the kernel under construction.
 pub(super) struct NfqueueMessage(Message);
 
@@ -27,22 +50,23 @@ impl NfqueueMessage {
     /// Builds a request that sets the copy mode, the queue length, and whether segmentation is left to the hardware.
     pub(super) fn parameters(queue: u16, length: u32, content: PacketAttributes) -> NfqueueMessage {
         let mask = libc::NFQA_CFG_F_GSO as u32;
-        let (mode, range, flags) = match content {
-            PacketAttributes::Batches => (libc::NFQNL_COPY_META, 0, mask),
-            PacketAttributes::Nothing => (libc::NFQNL_COPY_META, 0, 0),
-            // The kernel reports the length only if it exceeds the copied part.
-            PacketAttributes::Length => (libc::NFQNL_COPY_PACKET, 1_u32, 0),
-            PacketAttributes::Whole => (libc::NFQNL_COPY_PACKET, 0xffff, 0),
+        let (range, flags) = match content {
+            PacketAttributes::Batches => (IP_HEADER, mask),
+            PacketAttributes::Header => (IP_HEADER, 0),
+            PacketAttributes::Whole => (0xffff, 0),
         };
         let [a, b, c, d] = range.to_be_bytes();
         NfqueueMessage::config(queue)
-            .attribute(libc::NFQA_CFG_PARAMS, &[a, b, c, d, mode as u8])
+            .attribute(
+                libc::NFQA_CFG_PARAMS,
+                &[a, b, c, d, libc::NFQNL_COPY_PACKET as u8],
+            )
             .attribute(libc::NFQA_CFG_QUEUE_MAXLEN, &length.to_be_bytes())
             .attribute(libc::NFQA_CFG_FLAGS, &flags.to_be_bytes())
             .attribute(libc::NFQA_CFG_MASK, &mask.to_be_bytes())
     }
 
-    /// Builds an `NF_ACCEPT` or `NF_DROP` verdict for one packet, optionally with new content.
+    /// Builds a verdict for one packet, optionally with new content.
     pub(super) fn verdict(
         queue: u16,
         id: u32,
@@ -58,10 +82,10 @@ impl NfqueueMessage {
     }
 
     /// Lets every packet of the queue pass up to `last`, which is the newest of them.
-    pub(super) fn accept_up_to(queue: u16, last: u32) -> NfqueueMessage {
+    pub(super) fn accept_up_to(queue: u16, last: u32, route: Route) -> NfqueueMessage {
         NfqueueMessage::new(VERDICT_BATCH, libc::NLM_F_REQUEST, queue).attribute(
             libc::NFQA_VERDICT_HDR,
-            &verdict_header(libc::NF_ACCEPT, last),
+            &verdict_header(route.verdict(), last),
         )
     }
 
@@ -97,12 +121,10 @@ fn verdict_header(verdict: i32, id: u32) -> [u8; 8] {
 /// The information that the kernel reports for each packet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PacketAttributes {
-    /// The kernel only announces the packet. Packets that the hardware would segment count as one.
+    /// Like `Header`, but packets that the hardware would segment count as one.
     Batches,
-    /// The kernel only announces the packet, without its content.
-    Nothing,
-    /// The kernel reports the packet's length.
-    Length,
+    /// The kernel reports the packet's length and its IP header.
+    Header,
     /// The kernel copies the whole packet, with its checksums filled in.
     Whole,
 }
@@ -214,7 +236,7 @@ mod tests {
 
     #[test]
     fn a_verdict_names_queue_and_newest_packet() {
-        let verdict = NfqueueMessage::accept_up_to(0x0102, 0x0304_0506);
+        let verdict = NfqueueMessage::accept_up_to(0x0102, 0x0304_0506, Route::Onward);
         assert_eq!(verdict.bytes().len(), 32);
         assert_eq!(verdict.bytes()[18..20], [1, 2]);
         assert_eq!(verdict.bytes()[24..32], [0, 0, 0, 1, 3, 4, 5, 6]);

@@ -10,7 +10,6 @@ use crate::net::direction::Direction;
 use crate::net::impairment::{
     AffectedPackets, Decision, Impairment, PacketFate, PacketHistory, RateLimit,
 };
-use crate::net::nfqueue::PacketAttributes;
 
 /// Parameters of `net.rate`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -79,10 +78,6 @@ impl Impairment for NetRate {
             is_hit: !wait.is_zero(),
             ..Decision::plain(due)
         }
-    }
-
-    fn content(&self) -> PacketAttributes {
-        PacketAttributes::Length
     }
 
     fn extent(&self) -> AffectedPackets {

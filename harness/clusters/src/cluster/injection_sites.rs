@@ -14,6 +14,7 @@ pub struct InjectionSites {
     nodes: NodeSet,
     mode: ClusterMode,
     topology: Topology,
+    is_shared: bool,
 }
 
 impl Cluster {
@@ -23,11 +24,18 @@ impl Cluster {
             nodes: self.node_set.clone(),
             mode: self.mode(),
             topology: self.topology(),
+            is_shared: false,
         }
     }
 }
 
 impl InjectionSites {
+    /// Sets [`faults::Flow::is_shared`] for all orders, which may change their site.
+    #[must_use]
+    pub fn sharing_packets(self, is_shared: bool) -> InjectionSites {
+        InjectionSites { is_shared, ..self }
+    }
+
     /// The servers, in the order of their numbers.
     pub fn servers(&self) -> impl Iterator<Item = &Node> {
         self.nodes.of(NodeKind::Server)
@@ -50,7 +58,7 @@ impl InjectionSites {
             .await
             .map_err(|error| error.to_string())?;
         let facts = self.mode.restrict(facts);
-        let site = match kind.site(&facts, self.topology) {
+        let site = match kind.site(&faults::usable(&facts, self.is_shared), self.topology) {
             Site::Node => node,
             Site::Hub => self
                 .nodes
@@ -60,9 +68,10 @@ impl InjectionSites {
         };
         let address = |name: &NodeName| Some(self.node(name).ok()?.address());
         let clients: Vec<IpAddr> = self.nodes.of(NodeKind::Client).map(Node::address).collect();
-        let flow = place
+        let mut flow = place
             .flow(address, &clients)
             .map_err(|error| error.to_string())?;
+        flow.is_shared = self.is_shared;
         let order = FaultOrder {
             fault: fault.clone(),
             kind: kind.clone(),

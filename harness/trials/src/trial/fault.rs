@@ -266,7 +266,11 @@ impl FaultRunner<'_> {
         victims: &[NodeName],
     ) -> Result<(), String> {
         let kind = &self.spec.kind;
+        let was_masked = self.has_company_on_the_network();
         let after = self.read(kind, victims, ProbeMoment::After).await?;
+        if was_masked || self.has_company_on_the_network() {
+            return Ok(());
+        }
         for victim in victims {
             if let Some(left) = faults::residue(kind, of(before, victim), of(&after, victim)) {
                 self.report(victim, FaultEventKind::Left(left));

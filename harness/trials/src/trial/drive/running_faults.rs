@@ -69,7 +69,10 @@ impl FaultSchedule {
             start: self.zero,
             receiver: OnceCell::new(),
             seed: trial.seed,
-            sites: trial.cluster.injection_sites(),
+            sites: trial
+                .cluster
+                .injection_sites()
+                .sharing_packets(trial.cell.shares_packets(spec)),
             member_roles: self.member_roles.clone(),
             fault_events: fault_events.clone(),
             active: active.clone(),

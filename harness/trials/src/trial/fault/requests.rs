@@ -73,6 +73,14 @@ impl FaultRunner<'_> {
         Ok(())
     }
 
+    /// Returns whether this is a network fault while another one is active, whose effect its echoes may show too.
+    pub(super) fn has_company_on_the_network(&self) -> bool {
+        let is_other =
+            |order: &FaultOrder| order.fault != self.spec.name && order.kind.is_network_related();
+        self.spec.kind.is_network_related()
+            && lock(&self.active).iter().any(|(_, order)| is_other(order))
+    }
+
     /// Returns whether a request has failed because its member exited, and the trial goes on without it.
     pub(super) async fn has_lost(&self, victim: &NodeName) -> bool {
         match self.deployment.member(victim) {
