@@ -45,7 +45,7 @@
         - name: Remove the mount
           ansible.builtin.lineinfile:
             path: /etc/fstab
-            regexp: "^{{ device | regex_escape }}\\s"
+            regexp: '^[^#\s]+\s+{{ mount | regex_escape }}\s'
             state: absent
 
         # The role makes it where there is none.

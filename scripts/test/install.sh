@@ -79,6 +79,7 @@ install_for() {
     fi
     if [[ $* =~ ssh ]]; then
         packages+=([sshd]=openssh-server [ssh]=openssh-client [sudo]=sudo [doas]=opendoas [ansible-playbook]=ansible-core)
+        packages+=([mkfs.btrfs]=btrfs-progs)
     fi
     if [[ $* =~ ssh|servers|clusters|measured ]]; then
         packages+=(

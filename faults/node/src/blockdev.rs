@@ -1,5 +1,8 @@
 //! Finds the block device that holds a directory.
 
+mod btrfs;
+mod file_system;
+
 use std::fmt;
 use std::fs;
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
@@ -9,6 +12,7 @@ use nix::sys::stat::{major, minor};
 use serde::{Deserialize, Serialize};
 
 use crate::error::{SystemError, cannot};
+pub use file_system::FileSystem;
 
 /// The major and minor number of a block device, by which cgroup I/O limits identify it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -104,7 +108,8 @@ impl WholeDisk {
     /// Fails if `dir` does not exist, or its file system is in memory, on several disks or on a network.
     pub fn under(dir: &Path) -> Result<WholeDisk, DiskNotFound> {
         let found = fs::metadata(dir).map_err(cannot(format!("look at {}", dir.display())))?;
-        WholeDisk::with(DeviceNumber::of(found.dev())).ok_or_else(|| DiskNotFound::NotOnOne {
+        let number = btrfs::single_device(dir).unwrap_or(DeviceNumber::of(found.dev()));
+        WholeDisk::with(number).ok_or_else(|| DiskNotFound::NotOnOne {
             dir: dir.to_owned(),
         })
     }

@@ -34,3 +34,11 @@ pub(crate) fn mount_ext4(device: &Path, at: &Path) -> Result<(), SystemError> {
 pub(crate) fn unmount(at: &Path) -> Result<(), SystemError> {
     umount2(at, MntFlags::empty()).map_err(cannot(format!("unmount {}", at.display())))
 }
+
+/// Undoes the octal escapes of blanks in mountinfo.
+pub(crate) fn unescape(text: &str) -> String {
+    text.replace("\\040", " ")
+        .replace("\\011", "\t")
+        .replace("\\012", "\n")
+        .replace("\\134", "\\")
+}

@@ -3,6 +3,7 @@
 mod accounts;
 mod clocks;
 mod config;
+mod disks;
 mod every_fault;
 mod features;
 mod heal;

@@ -90,6 +90,7 @@ fn variables_become_fields() {
         Some(Path::new("/usr/local/bin/depbench"))
     );
     assert_eq!(first.login.state_dir.as_deref(), Some(Path::new("/data")));
+    assert_eq!(first.login.require_mount, Some(true));
 
     let both = node(spec, "s3");
     assert_eq!(both.destination(), "s3");

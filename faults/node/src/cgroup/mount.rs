@@ -2,6 +2,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use super::CgroupController;
+use crate::mount::unescape;
 
 /// The version of a hierarchy and, for v1, its controllers.
 #[derive(Debug, PartialEq, Eq)]
@@ -49,14 +50,6 @@ impl CgroupMount {
         };
         Some(CgroupMount { version, root, at })
     }
-}
-
-/// Undoes the octal escapes of blanks in mountinfo.
-fn unescape(text: &str) -> String {
-    text.replace("\\040", " ")
-        .replace("\\011", "\t")
-        .replace("\\012", "\n")
-        .replace("\\134", "\\")
 }
 
 #[cfg(test)]

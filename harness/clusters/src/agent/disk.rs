@@ -1,7 +1,9 @@
-//! Creates the disk of a node, which takes seconds.
+//! Creates the disk of a node, which takes seconds, or checks that the machine has mounted it.
+
+use std::path::Path;
 
 use faults::LatencyNeeds;
-use node::blockdev::DeviceNumber;
+use node::blockdev::{DeviceNumber, FileSystem};
 use node::devmapper::{self, DelayHandle};
 use node::extradisk::{ExtraDisk, SpareDevice};
 use node::loopdisk::{LoopDisk, LoopDiskSpec};
@@ -67,6 +69,18 @@ pub(super) fn begin(disk: &DataLocation, layer: Layer, setup: &AgentSetup) -> Op
                 }
             }
         })),
+    }
+}
+
+/// Fails unless a file system is mounted at `dir`. Its device is not checked, because names can change at boot.
+pub(super) fn check_mounted(dir: &Path) -> Result<(), String> {
+    match FileSystem::of(dir) {
+        Some(found) if dir.canonicalize().is_ok_and(|dir| dir == found.mount_point) => Ok(()),
+        found => Err(format!(
+            "no disk is mounted at {}, so the data would go to {}: mount the data disk there, or run the playbook again",
+            dir.display(),
+            found.map_or("another disk".to_owned(), |found| found.to_string())
+        )),
     }
 }
 

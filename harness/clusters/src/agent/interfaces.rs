@@ -103,7 +103,14 @@ pub(super) fn check(isolation: &Isolation) -> Result<(), String> {
             ));
         }
     }
-    let DeviceOverrides { interface, device } = overrides(isolation);
+    let DeviceOverrides {
+        interface,
+        device,
+        mount,
+    } = overrides(isolation);
+    mount
+        .as_deref()
+        .map_or(Ok(()), super::disk::check_mounted)?;
     if let Some(interface) = interface {
         let known: BTreeSet<String> = links()?
             .into_iter()

@@ -64,6 +64,9 @@ pub struct DeviceOverrides {
     pub interface: Option<String>,
     /// The block device below the servers' data.
     pub device: Option<PathBuf>,
+    /// The directory at which a disk for that data must be mounted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mount: Option<PathBuf>,
 }
 
 /// The source of the privilege to create namespaces.

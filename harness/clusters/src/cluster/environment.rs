@@ -30,14 +30,18 @@ pub(super) fn node(
     prepared: &Prepared,
 ) -> NodeEnvironment {
     let period = wished.period();
+    let below = prepared
+        .file_system
+        .as_deref()
+        .unwrap_or("the machine's disk");
     let disk = match &prepared.disk {
         DataLocation::Own(size) => {
-            format!("own disk of {size}: ext4 on a loop device with direct I/O")
+            format!("own disk of {size}: ext4 on a loop device with direct I/O, stored on {below}")
         }
         DataLocation::Device(format) => {
             format!("{}, formatted for the run: ext4", format.device.display())
         }
-        DataLocation::Shared => "a directory on the machine's disk".to_owned(),
+        DataLocation::Shared => format!("a directory on {below}"),
     };
     NodeEnvironment {
         node: node.name().clone(),

@@ -39,6 +39,7 @@ const ARGUMENTS: [&str; 3] = [
 const BECOME: &str = "ansible_become";
 const BECOME_METHOD: &str = "ansible_become_method";
 const BECOME_USER: &str = "ansible_become_user";
+const DISK_DEVICE: &str = "depbench_disk_device";
 const CONNECTION: &str = "ansible_connection";
 
 /// The optional steps of this project's playbook. Each entry has a field of `login`, the variable that enables the step,
@@ -52,7 +53,7 @@ const INSTALLED: [[&str; 4]; 2] = [
     ],
     [
         "state_dir",
-        "depbench_disk_device",
+        DISK_DEVICE,
         "depbench_disk_mount",
         "/srv/depbench",
     ],
@@ -154,6 +155,12 @@ impl<'a> InventoryMachine<'a> {
                 let at = self.values.get(at).cloned();
                 let at = at.unwrap_or_else(|| quoted(span, otherwise));
                 login.push(MapEntry::new(field, at));
+                if when == DISK_DEVICE {
+                    login.push(MapEntry::new(
+                        "require_mount",
+                        YamlNode::scalar(span, Scalar::plain("true")),
+                    ));
+                }
             }
         }
         let mut fields = self.fields(&NODE_FIELDS);

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use faults::spec::DelayedBy;
 use faults::{DiskDelay, HelperProgram, LatencyDevice, LatencyLayer, LatencyNeeds};
-use node::blockdev::DeviceStat;
+use node::blockdev::{DeviceStat, FileSystem};
 use node::cgroup::{
     Admission, CgroupController, CgroupMode, Child, CpuBandwidth, CpuSet, DiskBudget, DiskRates,
     Hierarchies, NodeCgroup, NodeSpec, Scope,
@@ -207,6 +207,7 @@ impl PendingResources {
         let links = self.prepare.machine.link_latency;
         let links = links.map(|latency| size::delay_links(latency, setup));
         let prepared = Prepared {
+            file_system: FileSystem::of(dir).map(|found| found.to_string()),
             disk_budget,
             budget: match self.groups {
                 Some(_) => self.prepare.budget,

@@ -348,6 +348,8 @@ pub struct Prepared {
     pub budget: Budget,
     /// The disk in force.
     pub disk: DataLocation,
+    /// The device and the type of the file system that holds the node's directory, if they are known.
+    pub file_system: Option<String>,
     /// The layer in force.
     pub layer: Layer,
     /// The budget for the disk that is in force.

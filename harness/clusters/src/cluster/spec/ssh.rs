@@ -154,6 +154,9 @@ pub struct SshLogin {
     /// directory for other users.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state_dir: Option<PathBuf>,
+    /// Whether a server is refused unless a file system is mounted at `state_dir`. The default is `false`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub require_mount: Option<bool>,
 }
 
 /// How to become root on a machine. It must work without a password.
@@ -225,6 +228,7 @@ impl SshLogin {
             r#become: self.r#become.or(general.r#become),
             program: self.program.clone().or_else(|| general.program.clone()),
             state_dir: self.state_dir.clone().or_else(|| general.state_dir.clone()),
+            require_mount: self.require_mount.or(general.require_mount),
         }
     }
 }

@@ -63,6 +63,8 @@ impl Ssh {
                 overrides: DeviceOverrides {
                     interface: host.node.interface.clone(),
                     device: host.node.device.clone(),
+                    mount: (kind == NodeKind::Server && host.login.require_mount == Some(true))
+                        .then(|| host.state_dir().into()),
                 },
             };
             let node = name.clone();
