@@ -6,7 +6,6 @@ use clusters::spec::ClusterSpec;
 use clusters::{Cluster, NodeError, Settings, SetupStep, run_of};
 use experiment::{Cell, Experiment, LoadPurpose};
 use faults::{Availability, CheckRow, check_table};
-use targets::TargetSpec;
 use trials::preflight::{Preflight, layer_for};
 use trials::trial;
 use trials::trial::TrialUpdate;
@@ -17,10 +16,10 @@ use super::{CliError, Exit, output, plan};
 
 /// Checks that an experiment file is valid and that its nodes can run it.
 ///
-/// Starts the cluster, checks what each node supports, and stops it again. Targets that are described in the file (`command`) are
-/// started once, to see whether they become ready and which member is the leader. One client then tests that a write can be
-/// read back and, with `durability: fsync`, that writes wait while the followers are briefly paused. The experiment's own load and
-/// faults are not run.
+/// Starts the cluster, checks what each node supports, and stops it again. Each system is started once, to see whether it becomes
+/// ready and which member is the leader. One client then tests that a write can be read back and, with `durability: fsync`, that
+/// writes wait while the followers are briefly paused. Finally, the faults of each cell are prepared together. The experiment's own
+/// load is not run, so only a run shows whether a fault has an effect.
 #[derive(Debug, Args)]
 #[command(group = QuestionArgs::group(), after_help = "Example:\n  depbench check experiments/quickstart.yaml")]
 pub(super) struct CheckArgs {
@@ -155,13 +154,13 @@ async fn describe(
     let obstacles = preflight.obstacles.iter();
     let mut problems = Vec::from_iter(obstacles.map(|line| format!("not possible: {line}")));
     if problems.is_empty() {
-        for cell in described(cells) {
+        for alike in by_system(cells) {
             let mut tell = |update: TrialUpdate<'_>| {
                 if let TrialUpdate::Note(note) = update {
                     output::print_error(&format!("{note}\n"));
                 }
             };
-            let tried = trial::try_out(cluster, cell, &mut tell).await?;
+            let tried = trial::try_out(cluster, alike[0], &alike, &mut tell).await?;
             if tried.works {
                 lines.extend(tried.seen);
             } else {
@@ -175,17 +174,19 @@ async fn describe(
     })
 }
 
-/// Returns the first cell of each target that is defined by a description.
-fn described<'c>(cells: &[&'c Cell]) -> Vec<&'c Cell> {
-    let mut described: Vec<&Cell> = Vec::new();
+/// Groups the cells that start the same members.
+fn by_system<'c>(cells: &[&'c Cell]) -> Vec<Vec<&'c Cell>> {
+    let mut systems: Vec<Vec<&Cell>> = Vec::new();
     for cell in cells {
-        let is_described =
-            matches!(cell.target, TargetSpec::Command(_)) || cell.target.shipped().is_some();
-        if is_described && described.iter().all(|other| other.target != cell.target) {
-            described.push(cell);
+        let mut known = systems.iter_mut();
+        match known
+            .find(|alike| alike[0].target == cell.target && alike[0].servers() == cell.servers())
+        {
+            Some(alike) => alike.push(cell),
+            None => systems.push(vec![cell]),
         }
     }
-    described
+    systems
 }
 
 /// Returns a row for each backend of a fault, which says whether it is selected, possible or unavailable, and why.

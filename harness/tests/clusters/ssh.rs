@@ -1,6 +1,7 @@
 //! Experiments on machines that are reached over SSH: namespaces with an sshd each.
 
 mod accounts;
+mod approval;
 mod clocks;
 mod config;
 mod disks;

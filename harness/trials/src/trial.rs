@@ -19,7 +19,8 @@
 //! - `shell`: keeps the paths of data directories from being read as code by scripts;
 //! - `recorder`: the files of the trial, in the trial's time;
 //! - `clocks`: the offsets of other machines' clocks;
-//! - `tryout`: starts a target and proves its set-up, to see whether its description is right;
+//! - `tryout`: starts a target and proves its set-up, to see whether it can run; `rehearsal` prepares its faults;
+//! - `connections`: names the connections between machines that cannot be made;
 //! - `explain`: starts a target with one client, and adds delays to learn what a request waits for;
 //! - `waits`: for which members a member has waited, and the alerts of its detectors;
 //! - `linearizability`: checks the recorded operations; `counterexample` puts a violation into words.
@@ -28,6 +29,7 @@ mod announce;
 mod attempt;
 mod breakdown;
 mod clocks;
+mod connections;
 mod counterexample;
 mod deploy;
 mod drive;
@@ -42,6 +44,7 @@ mod merge;
 mod objection;
 mod own_metrics;
 mod recorder;
+mod rehearsal;
 mod roles;
 mod service;
 mod setup;

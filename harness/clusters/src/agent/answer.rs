@@ -206,6 +206,11 @@ impl Agent {
                 });
                 None
             }
+            AgentRequest::Connect { address } => {
+                self.respond_later(id, interfaces::connect(address));
+                None
+            }
+            AgentRequest::PrepareFault { order } => self.prepare_fault(id, order).map(|()| None)?,
             AgentRequest::Inject { order, lease } => {
                 self.inject(id, order, lease)?;
                 None

@@ -90,6 +90,14 @@ impl Faults {
 }
 
 impl Agent {
+    /// Answers when a fault is ready to be injected.
+    pub(super) fn prepare_fault(&mut self, id: RequestId, order: FaultOrder) -> Result<(), String> {
+        let context = self.context(&order)?;
+        let slot = Arc::clone(&self.faults.entry(&order).slot);
+        self.respond_later(id, on_a_thread(move || slot.prepare(&order, &context)));
+        Ok(())
+    }
+
     /// Injects a fault and answers when it is in force.
     pub(super) fn inject(
         &mut self,

@@ -1,14 +1,15 @@
-//! Detects the network interface and the disk that a node uses, unless the inventory names them.
+//! Detects the network interface and the disk that a node uses, unless the inventory names them, and tests them.
 
 use std::collections::BTreeSet;
-use std::net::{IpAddr, TcpListener};
+use std::net::{IpAddr, SocketAddr, TcpListener};
+use std::time::Duration;
 
 use faults::FaultLink;
 use nix::ifaddrs::{InterfaceAddress, getifaddrs};
 use node::blockdev::WholeDisk;
 
 use super::options::{DeviceOverrides, Isolation};
-use super::wire::FaultOrder;
+use super::wire::{AgentResponse, FaultOrder};
 
 /// The name of a node's network interface inside its namespace.
 pub(super) const NODE_LINK: &str = "eth0";
@@ -125,5 +126,17 @@ pub(super) fn check(isolation: &Isolation) -> Result<(), String> {
     match device.map(|device| WholeDisk::named(&device)) {
         Some(Err(error)) => Err(error.to_string()),
         Some(Ok(_)) | None => Ok(()),
+    }
+}
+
+/// Long enough for the kernel to repeat a lost first packet twice.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// Tests whether this node can open a connection to `address`.
+pub(super) async fn connect(address: SocketAddr) -> Result<AgentResponse, String> {
+    match tokio::time::timeout(CONNECT_TIMEOUT, tokio::net::TcpStream::connect(address)).await {
+        Ok(Ok(_)) => Ok(AgentResponse::Done),
+        Ok(Err(error)) => Err(error.kind().to_string()),
+        Err(_) => Err(format!("no answer within {CONNECT_TIMEOUT:?}")),
     }
 }

@@ -202,6 +202,7 @@ async fn attempt(
         Err(error) => Err(error),
     };
     clear_all(active).await;
+    let driven = super::connections::diagnose(trial.cluster, &deployment, driven).await;
     let clocks_kept = clocks.keep(trial.cluster, recorder.files().dir()).await;
     if driven.is_ok() && trial.cell.target.target().is_traced() {
         waits::fetch(&deployment, recorder).await?;

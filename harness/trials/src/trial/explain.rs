@@ -143,9 +143,8 @@ impl Inquiry<'_> {
     ) -> Result<(), TrialError> {
         let (cluster, cell) = (self.cluster, self.cell);
         let mut roles = Roles::default();
-        deployment
-            .until_ready(&mut roles, Clients::of(&Workload::default()))
-            .await?;
+        let ready = deployment.until_ready(&mut roles, Clients::of(&Workload::default()));
+        super::connections::diagnose(cluster, deployment, ready.await).await?;
         if self.operations.contains(&OpKind::Write) {
             let setup = Setup {
                 cluster,

@@ -41,6 +41,14 @@ impl FaultSlot {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    pub(super) fn prepare(
+        &self,
+        order: &FaultOrder,
+        context: &FaultContext,
+    ) -> Result<AgentResponse, String> {
+        prepared(&mut self.state(), order, context).map(|_| AgentResponse::Done)
+    }
+
     /// Injects the fault. If it is in force with other parameters, these are changed.
     pub(super) fn inject(
         &self,

@@ -141,6 +141,16 @@ pub enum AgentRequest {
         /// The timeout for the member's reply.
         within: Span,
     },
+    /// Open a TCP connection from this node, and close it again. The request is refused if that fails.
+    Connect {
+        /// An address at which a member of the cluster listens.
+        address: SocketAddr,
+    },
+    /// Prepare a fault without injecting it.
+    PrepareFault {
+        /// The fault and its parameters.
+        order: FaultOrder,
+    },
     /// Make a node slow.
     Inject {
         /// The fault and its parameters.

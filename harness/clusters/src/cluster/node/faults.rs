@@ -18,6 +18,15 @@ pub struct InjectionTimes {
 }
 
 impl Node {
+    /// Prepares a fault without injecting it.
+    ///
+    /// # Errors
+    /// Fails if the fault does not suit this node.
+    pub async fn prepare_fault(&self, order: FaultOrder) -> Result<(), NodeError> {
+        self.done(AgentRequest::PrepareFault { order }, SLOW_REQUEST_TIMEOUT)
+            .await
+    }
+
     /// Injects a fault through this node's agent, which clears it by itself when `lease` expires.
     ///
     /// # Errors

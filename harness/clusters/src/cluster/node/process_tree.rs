@@ -30,6 +30,20 @@ impl Node {
         }
     }
 
+    /// Connects from this node to one of a member's [`Node::listeners`], and returns the reason if that fails.
+    ///
+    /// # Errors
+    /// Fails if the agent is lost.
+    pub async fn cannot_connect(&self, address: SocketAddr) -> Result<Option<String>, NodeError> {
+        match self
+            .done(AgentRequest::Connect { address }, REQUEST_TIMEOUT)
+            .await
+        {
+            Err(NodeError::Refused { reason, .. }) => Ok(Some(reason)),
+            connected => connected.map(|()| None),
+        }
+    }
+
     /// Makes the agent watch the processes below a server whose clients connect to `address`.
     ///
     /// # Errors
