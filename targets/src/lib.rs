@@ -266,10 +266,11 @@ pub trait Target: Validate {
         Vec::new()
     }
 
-    /// A command that prints the version of the program, if it is not depbench itself. By default, the checksums of
-    /// [`Target::build_files`] are used instead.
+    /// A command that prints the version of the program, if it is not depbench itself. By default, one checksum of all
+    /// [`Target::build_files`] is used instead.
     fn version_command(&self) -> Option<Vec<String>> {
         let files = self.build_files();
-        (!files.is_empty()).then(|| [vec!["sha256sum".to_owned()], files].concat())
+        let checksum = ["sh", "-c", r#"cat -- "$@" | sha256sum | cut -c 1-64"#, "sh"];
+        (!files.is_empty()).then(|| [checksum.map(str::to_owned).to_vec(), files].concat())
     }
 }

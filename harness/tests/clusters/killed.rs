@@ -49,7 +49,7 @@ fn the_controller_is_killed() {
 #[test]
 fn agents_are_killed() {
     let lab = Lab::new("agent");
-    let mut run = lab.start(&experiment(3));
+    let mut run = lab.start(&experiment(1));
     let slow = run.until_slow();
     let live = Live::find(lab.state(), lab.name());
     // Kill the faulty node's agent first, and then that of the node on which all others depend.
@@ -60,29 +60,30 @@ fn agents_are_killed() {
     let live = Live::find(lab.state(), lab.name());
     kill_at_once(&[live.agent(central)]);
 
-    // The run goes on with new nodes.
+    // The trial is repeated only once.
     let ended = run.end();
     lab.assert_clean();
     live.assert_all_gone();
-    ended.expect(2).says(&[&format!("rebuilt node {central}")]);
-    let validities = lab.validities();
-    let trials = lab.results().trials().unwrap();
-    for ((node, trial), validity) in [&slow, central].iter().zip(&trials).zip(&validities) {
-        // The exit status is included only if it is known immediately, because the guardian may still be cleaning up.
-        let expected = format!("node {node} lost its agent: it ended");
-        let reason = validity.reason().unwrap_or_default();
-        assert!(reason.contains(&expected), "{reason} {ended}");
-        let mut lost = trial.events().unwrap();
-        lost.retain(|event| event.kind == EventKind::AgentLost);
-        assert_eq!(lost.len(), 1);
-        assert_eq!(lost[0].node.as_ref().unwrap().as_str(), *node);
-        let measured = trial.intervals().unwrap();
-        assert!(
-            measured.iter().any(|row| row.ok > 0),
-            "what was measured is kept"
-        );
-    }
-    assert_eq!(validities[2..], [Validity::Valid], "{ended}");
+    ended.says(&["is measured again"]);
+    // The exit status is included only if it is known immediately, because the guardian may still be cleaning up.
+    let first = fs::read_to_string(lab.out().join("lost/1/trial.json")).unwrap();
+    assert!(
+        first.contains(&format!("node {slow} lost its agent: it ended")),
+        "{first}"
+    );
+    let trial = &lab.results().trials().unwrap()[0];
+    let mut lost = trial.events().unwrap();
+    lost.retain(|event| event.kind == EventKind::AgentLost);
+    assert_eq!(lost.len(), 1);
+    assert_eq!(lost[0].node.as_ref().unwrap().as_str(), central);
+    let measured = trial.intervals().unwrap();
+    assert!(
+        measured.iter().any(|row| row.ok > 0),
+        "what was measured is kept"
+    );
+
+    lab.assert_sound(&lab.resume().end(), 1);
+    assert!(lab.out().join("lost/2/trial.json").exists());
 }
 
 #[test]
@@ -90,14 +91,14 @@ fn a_node_that_is_lost_with_the_hub_is_rebuilt_after_it() {
     let Some(lab) = Lab::as_root("both") else {
         return;
     };
-    let mut run = lab.start(&experiment(2));
+    let mut run = lab.start(&experiment(1));
     run.until_slow();
     let live = Live::find(lab.state(), lab.name());
     kill_at_once(&[live.agent("c1"), live.agent("hub")]);
     let ended = run.end();
     lab.assert_clean();
-    ended.expect(2).says(&["rebuilt node hub"]);
-    assert_eq!(lab.validities()[1..], [Validity::Valid], "{ended}");
+    ended.expect(0).says(&["rebuilt node hub"]);
+    assert_eq!(lab.validities(), [Validity::Valid], "{ended}");
 }
 
 #[test]

@@ -8,9 +8,10 @@
 //! - `step`: what a strategy can ask for;
 //! - `searches`: the strategy that searches for loads and severities;
 //! - `trials`: the strategies for the planned trials and for those that `measure` adds, of single cells or of compared pairs;
-//! - `starved`: the strategy that repeats the trials of a starved machine;
+//! - `starved`, `lost`: the strategies that repeat the trials of a starved machine, and those in which a node failed;
 //! - `standing`: judges the trials so far, and derives how many each cell must have.
 
+pub(crate) mod lost;
 mod outcomes;
 mod searches;
 pub(crate) mod standing;
@@ -19,13 +20,14 @@ mod step;
 mod trials;
 
 use experiment::{Cell, Experiment};
-use results::{Analysis, Search, SearchPoint};
+use results::{Analysis, Search, SearchPoint, TrialRecord};
 use vocab::ids::{CellId, TrialId};
 
+use lost::LostTrials;
 pub use outcomes::Outcomes;
 use searches::Searches;
 use starved::StarvedTrials;
-pub use step::{Batch, Group, PlannedPoint, SearchId, Step};
+pub use step::{Batch, Group, PlannedPoint, SearchId, Setback, Step};
 pub use trials::open_planned_trials;
 use trials::{AddedTrials, PlannedTrials};
 
@@ -63,8 +65,11 @@ pub trait Executor {
     /// Runs and stores every trial of a batch, which follows `done` complete trials.
     fn run(&mut self, batch: &Batch, done: usize) -> impl Future<Output = Result<(), Self::Error>>;
 
-    /// Takes starved trials out of the results, so that they can be run again.
-    fn set_aside(&mut self, trials: &[TrialId]) -> Result<(), Self::Error>;
+    /// Reads the records of the complete trials.
+    fn records(&mut self) -> Result<Vec<TrialRecord>, Self::Error>;
+
+    /// Takes trials out of the results, so that they can be run again.
+    fn set_aside(&mut self, trials: &[TrialId], setback: Setback) -> Result<(), Self::Error>;
 
     /// Computes the statistics of the stored trials, and may reuse those of an `earlier` analysis.
     fn analyse(&mut self, earlier: Option<Analysis>) -> Result<Analysis, Self::Error>;
@@ -98,6 +103,7 @@ impl Strategy for ExperimentStrategy<'_> {
     fn next(&self, outcomes: &Outcomes) -> Option<Step> {
         self.searches
             .next(outcomes)
+            .or_else(|| self.adds_trials.then(|| LostTrials.next(outcomes))?)
             .or_else(|| PlannedTrials(self.experiment).next(outcomes))
             .or_else(|| StarvedTrials(self.experiment).next(outcomes))
             .or_else(|| {
@@ -146,10 +152,11 @@ pub async fn drive<E: Executor>(
                 outcomes
                     .complete
                     .extend(batch.groups.into_iter().flatten().map(|trial| trial.id));
+                outcomes.lost = lost::repeatable_trials(experiment, &executor.records()?.iter());
                 outcomes.standing = None;
             }
-            Step::SetAside(trials) => {
-                executor.set_aside(&trials)?;
+            Step::SetAside(trials, setback) => {
+                executor.set_aside(&trials, setback)?;
                 outcomes.complete.retain(|id| !trials.contains(id));
                 outcomes.set_aside.extend(trials);
                 outcomes.standing = None;

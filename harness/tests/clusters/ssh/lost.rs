@@ -9,7 +9,7 @@ use results::RunDir;
 
 use super::hosts::{Hosts, change};
 use super::{reasons, slow};
-use crate::support::program::Program;
+use crate::support::program::{Ended, Program};
 use crate::support::wait_until;
 
 /// This is far enough below the lease of 15 s to be survived on a busy machine.
@@ -30,19 +30,30 @@ fn slow_host(run: &mut Program) -> usize {
     run.until_slow()[1..].parse().unwrap()
 }
 
+/// Asserts that the first trial lost a host and is repeated. Ends the run.
+fn assert_repeated(mut run: Program, out: &Path, slow: usize) -> Ended {
+    let events = out.join("trials/depfast-raft,fault=600s/1/events.csv");
+    run.wait_until("the first trial has its fault again", || {
+        out.join("lost/1").exists()
+            && fs::read_to_string(&events).is_ok_and(|events| events.contains("fault-effective"))
+    });
+    let ended = run.interrupt();
+    ended
+        .expect(130)
+        .says(&["is measured again, because a node failed"]);
+    let lost = fs::read_to_string(out.join("lost/1/trial.json")).unwrap();
+    assert!(
+        lost.contains(&format!("node h{slow} lost its agent")),
+        "{lost}"
+    );
+    ended
+}
+
 /// Asserts that the node was lost in the first trial and has a new agent in the second. Returns the run's output, and what the
 /// second trial's events record about the node.
 fn assert_lost_once(run: Program, out: &Path, slow: usize) -> (String, String) {
-    let ended = run.end();
-    ended.expect(2);
-    let reasons = reasons(out);
-    let [Some(first), None] = &reasons[..] else {
-        panic!("{reasons:?} {ended}");
-    };
-    assert!(
-        first.contains(&format!("node h{slow} lost its agent")),
-        "{first}"
-    );
+    let ended = assert_repeated(run, out, slow);
+    assert_eq!(reasons(out)[1], None, "{ended}");
     let events = fs::read_to_string(out.join("trials/depfast-raft,fault=3s/1/events.csv")).unwrap();
     let rebuilt = format!("node-rebuilt,h{slow},");
     let rebuilt = events.lines().find(|line| line.contains(&rebuilt));
@@ -151,13 +162,10 @@ fn a_host_that_does_not_rejoin_in_time_can_be_healed_later() {
     assert_eq!(hosts.left(), Vec::<PathBuf>::new(), "{healed}");
 
     let out = file.with_extension("out");
-    let resumed = hosts.depbench(&["run", "--resume", out.to_str().unwrap()]);
-    resumed.expect(2);
-    let reasons = reasons(&out);
-    assert!(
-        matches!(&reasons[..], [Some(lost), None] if lost.contains(&host)),
-        "{reasons:?}"
-    );
+    let resumed = hosts.start(&["run", "--resume", out.to_str().unwrap()]);
+    assert_repeated(resumed, &out, slow)
+        .says(&["2 trials"])
+        .never_says(&["1 of them still to do"]);
 }
 
 #[test]

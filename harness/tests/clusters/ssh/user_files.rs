@@ -19,6 +19,7 @@ const TARGET: &str = r#"targets:
       port: 6379
       durability: memory
       start: [sh, -c, "exec sh {folder}/start.sh {address}"]
+      version: [echo, "{folder}/start.sh"]
 "#;
 
 fn hosts() -> Option<Hosts> {
@@ -40,9 +41,12 @@ fn received(hosts: &Hosts, host: usize) -> Vec<String> {
 fn only_named_files_are_sent_and_only_once() {
     let Some(hosts) = hosts() else { return };
     let file = hosts.experiment("files", TARGET);
-    hosts.file("start.sh", START);
+    let version = format!("target own: {}", hosts.file("start.sh", START).display());
     hosts.file("private.key", "secret");
-    hosts.check(&file).expect(0).says(&["start.sh to h1"]);
+    hosts
+        .check(&file)
+        .expect(0)
+        .says(&["start.sh to h1", &version]);
     assert_eq!(received(&hosts, 1), [START]);
     assert!(received(&hosts, 2).is_empty());
     hosts.check(&file).expect(0).never_says(&["uploading"]);

@@ -8,9 +8,12 @@ use futures_util::FutureExt;
 use rand::prelude::*;
 use results::stats::{CellAnalysis, TrialAnalysis};
 use results::{
-    Analysis, InvalidCause, PhaseSpan, Search, SearchPoint, TrialSetup, TrialState, Validity,
+    Analysis, InvalidCause, PhaseSpan, Search, SearchPoint, TrialRecord, TrialSetup, TrialState,
+    Validity,
 };
-use trials::engine::{self, Batch, Executor, ExperimentStrategy, Outcomes, PlannedPoint, SearchId};
+use trials::engine::{
+    self, Batch, Executor, ExperimentStrategy, Outcomes, PlannedPoint, SearchId, Setback,
+};
 use trials::plan::PlannedTrial;
 use vocab::ids::{CellId, Phase, TrialId};
 use vocab::time::Wall;
@@ -65,7 +68,7 @@ impl<'a> SimulatedExecutor<'a> {
     /// Runs or resumes the experiment, and judges it.
     pub(crate) fn finish(&mut self) -> Result<Outcomes, Interrupted> {
         let experiment = self.experiment;
-        let records = Vec::from_iter(self.trials.values().map(|trial| trial.record.clone()));
+        let records = self.records()?;
         let (mut outcomes, discarded) = Outcomes::resumed(experiment, &records);
         self.trials.retain(|id, _| !discarded.contains(id));
         let strategy = ExperimentStrategy::new(experiment);
@@ -208,7 +211,15 @@ impl Executor for SimulatedExecutor<'_> {
         Ok(())
     }
 
-    fn set_aside(&mut self, trials: &[TrialId]) -> Result<(), Interrupted> {
+    fn records(&mut self) -> Result<Vec<TrialRecord>, Interrupted> {
+        Ok(self
+            .trials
+            .values()
+            .map(|trial| trial.record.clone())
+            .collect())
+    }
+
+    fn set_aside(&mut self, trials: &[TrialId], _: Setback) -> Result<(), Interrupted> {
         for id in trials {
             self.trials.remove(id).unwrap();
         }

@@ -3,7 +3,7 @@
 use model::{Machine, Simulation, Store};
 use rand::prelude::*;
 use results::stats::{BoundVerdict, TrialAnalysis};
-use results::{Assertion, Metric, Ops};
+use results::{Assertion, InvalidCause, Metric, Ops, TrialState, Validity};
 use std::time::Duration;
 use trials::plan::Plan;
 
@@ -82,6 +82,37 @@ fn a_run_that_is_resumed_at_any_trial_ends_like_an_uninterrupted_one() {
                 assert!(executor.log == log, "{context}");
             }
         }
+    }
+}
+
+#[test]
+fn a_trial_that_lost_a_node_is_repeated_once_in_each_run_with_its_counterpart() {
+    // The last column has the number of trials after the run, and after resuming it.
+    for (text, lost, expected) in [
+        ("trials: 2", &[0][..], [3, 3]),
+        ("trials: 2", &[0, 2], [3, 4]),
+        ("trials: 2\ncompare: {}", &[1], [6, 6]),
+    ] {
+        let adjust = |index, trial: &mut TrialAnalysis, _: &mut StdRng| {
+            if let TrialState::Complete { validity, .. } = &mut trial.record.state
+                && lost.contains(&index)
+            {
+                *validity = Validity::invalid(InvalidCause::NodeFailed, "lost");
+            }
+        };
+        let experiment = experiment(text);
+        let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::None, 0.0));
+        executor.adjust = &adjust;
+        for count in expected {
+            executor.finish().unwrap();
+            assert_eq!(executor.log.len(), count, "{text}");
+        }
+        assert!(
+            executor
+                .trials
+                .values()
+                .all(|trial| trial.record.invalid_cause().is_none())
+        );
     }
 }
 

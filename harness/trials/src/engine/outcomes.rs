@@ -9,7 +9,7 @@ use vocab::ids::{CellId, TrialId};
 use workloads::Workload;
 
 use super::standing::{self, Standing};
-use super::{Executor, SearchId};
+use super::{Executor, SearchId, lost};
 
 /// The results of all steps so far.
 #[derive(Debug, Default)]
@@ -24,6 +24,8 @@ pub struct Outcomes {
     pub loads: BTreeMap<CellId, Option<Arc<Workload>>>,
     /// The trials that ran to their end, whether or not they are valid.
     pub complete: BTreeSet<TrialId>,
+    /// The complete trials that are worth repeating, because a node failed.
+    pub(super) lost: BTreeSet<TrialId>,
     /// The trials that were set aside since the run was started or resumed.
     pub(super) set_aside: BTreeSet<TrialId>,
     /// This is `None` until the latest trials are judged.
@@ -44,7 +46,11 @@ impl Outcomes {
                 .any(|record| record.setup.id == *id && record.crash.is_none())
         });
         complete.retain(|id| !discarded.contains(id));
+        let kept = records
+            .iter()
+            .filter(|record| complete.contains(&record.setup.id));
         let outcomes = Outcomes {
+            lost: lost::repeatable_trials(experiment, &kept),
             complete,
             ..Outcomes::default()
         };

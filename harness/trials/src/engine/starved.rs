@@ -4,10 +4,11 @@
 //! spell of a host often outlasts a trial. The choice does not depend on throughput or latency, so it favours no verdict.
 
 use experiment::Experiment;
-use results::{Analysis, Goal, HistoryVerdict};
+use results::{Analysis, Goal};
 use vocab::ids::TrialId;
 
-use super::{Outcomes, Step, Strategy};
+use super::lost::shows_a_defect;
+use super::{Outcomes, Setback, Step, Strategy};
 
 /// Repeats each starved trial once. A resumed run tries again, since the machine may have recovered.
 pub(super) struct StarvedTrials<'a>(pub(super) &'a Experiment);
@@ -16,7 +17,7 @@ impl Strategy for StarvedTrials<'_> {
     fn next(&self, outcomes: &Outcomes) -> Option<Step> {
         let mut trials = repeatable_trials(self.0, outcomes.analysis()?);
         trials.retain(|id| !outcomes.set_aside.contains(id));
-        (!trials.is_empty()).then_some(Step::SetAside(trials))
+        (!trials.is_empty()).then_some(Step::SetAside(trials, Setback::Starved))
     }
 }
 
@@ -33,8 +34,7 @@ pub(crate) fn repeatable_trials(experiment: &Experiment, analysis: &Analysis) ->
     trials
         .filter(|trial| trial.starvation.is_some())
         .map(|trial| &trial.record)
-        .filter(|record| record.is_complete() && record.crash.is_none())
-        .filter(|record| !matches!(record.history, Some(HistoryVerdict::Violated { .. })))
+        .filter(|record| record.is_complete() && !shows_a_defect(record))
         .map(|record| record.setup.id.clone())
         .collect()
 }

@@ -23,10 +23,19 @@ pub enum Step {
     SetLoad(CellId, Option<Arc<Workload>>),
     /// Run trials.
     Trials(Batch),
-    /// Take these starved trials out of the results.
-    SetAside(Vec<TrialId>),
+    /// Take these trials out of the results.
+    SetAside(Vec<TrialId>, Setback),
     /// Analyse and judge the trials so far. That reads all their files, so it happens only on request.
     Judge,
+}
+
+/// Why trials are measured again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Setback {
+    /// A machine was starved.
+    Starved,
+    /// A node or its agent failed.
+    LostNode,
 }
 
 /// Trials that an executor may run at the same time, such as the two sides of a comparison or the light scenarios of an audit.

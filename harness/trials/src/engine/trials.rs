@@ -1,9 +1,11 @@
 //! The strategies for whole trials. Both take them from the randomised blocks of the plan, in which the two sides of a comparison
 //! form one group.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use experiment::Experiment;
+use vocab::ids::TrialId;
 
 use super::{Batch, Group, Outcomes, Step, Strategy};
 use crate::plan::Plan;
@@ -13,7 +15,7 @@ pub(super) struct PlannedTrials<'a>(pub(super) &'a Experiment);
 
 impl Strategy for PlannedTrials<'_> {
     fn next(&self, outcomes: &Outcomes) -> Option<Step> {
-        batch(open_planned_trials(self.0, outcomes), || {
+        batch(open(planned(self.0), &outcomes.complete, outcomes), || {
             Plan::longest(self.0)
         })
     }
@@ -35,20 +37,35 @@ impl Strategy for AddedTrials<'_> {
         let wanted = blocks
             .flatten()
             .filter(|group| group[0].id.number <= standing.wanted[&group[0].id.cell]);
-        batch(open(wanted, outcomes), || Some(standing.time_left))
+        batch(open(wanted, &outcomes.complete, outcomes), || {
+            Some(standing.time_left)
+        })
     }
 }
 
-/// The planned trials that are still to be run.
+/// The planned trials that are still to be run, or to be repeated because a node failed.
 pub fn open_planned_trials(experiment: &Experiment, outcomes: &Outcomes) -> Vec<Group> {
-    let blocks = Plan::blocks(experiment).take(experiment.spec.trials.get() as usize);
-    open(blocks.flatten(), outcomes)
+    open(
+        planned(experiment),
+        &(&outcomes.complete - &outcomes.lost),
+        outcomes,
+    )
+}
+
+fn planned(experiment: &Experiment) -> impl Iterator<Item = Group> {
+    Plan::blocks(experiment)
+        .take(experiment.spec.trials.get() as usize)
+        .flatten()
 }
 
 /// The trials of these groups that are not complete, with their loads. A group is left out if one of its cells has no load.
-fn open(groups: impl Iterator<Item = Group>, outcomes: &Outcomes) -> Vec<Group> {
+fn open(
+    groups: impl Iterator<Item = Group>,
+    complete: &BTreeSet<TrialId>,
+    outcomes: &Outcomes,
+) -> Vec<Group> {
     let open = groups.filter_map(|mut group| {
-        group.retain(|trial| !outcomes.complete.contains(&trial.id));
+        group.retain(|trial| !complete.contains(&trial.id));
         for trial in &mut group {
             if let Some(found) = outcomes.loads.get(&trial.id.cell) {
                 trial.workload = Some(found.clone()?);

@@ -233,10 +233,12 @@ fn path_hint(node: &Node, program: &str) -> Option<String> {
 
 /// The first line that the program prints, unless it fails.
 async fn version(mut job: Job, command: &str, log: &str) -> Result<VersionResult, NodeError> {
+    // An uploaded program that prints its own path would have another version in each run and on each node.
+    let uploads = job.process().node().with_own_paths(CONTROLLER_ROOT);
     let mut first = None;
     let end = async {
         while let Some(line) = job.next_line().await {
-            first.get_or_insert_with(|| mask(&line));
+            first.get_or_insert_with(|| mask(&line.replace(&uploads, "")));
         }
         job.process().wait().await
     };

@@ -106,10 +106,16 @@ impl RunReport {
             .is_some_and(|planned| complete >= planned)
     }
 
-    /// Returns whether resuming the run would repeat trials that were starved.
+    /// Returns whether resuming the run would repeat trials that were starved or lost a node.
     pub fn has_trials_to_repeat(&self) -> bool {
         self.experiment.as_ref().is_ok_and(|experiment| {
+            let trials = self.analysis.cells.iter().flat_map(|cell| &cell.trials);
             !starved::repeatable_trials(experiment, &self.analysis).is_empty()
+                || !crate::engine::lost::repeatable_trials(
+                    experiment,
+                    &trials.map(|trial| &trial.record),
+                )
+                .is_empty()
         })
     }
 

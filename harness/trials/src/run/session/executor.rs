@@ -1,14 +1,16 @@
 //! Carries out the steps of the trial engine on real clusters.
 
+use std::fs;
+
 use clusters::ClusterError;
 use clusters::runtime::StopSignals;
 use experiment::Cell;
-use results::{Analysis, RunDir, Search, SearchPoint};
+use results::{Analysis, RunDir, Search, SearchPoint, TrialDir, TrialRecord};
 use vocab::ids::{CellId, TrialId};
 
 use super::live_cluster::Place;
 use super::{RunSession, unless_stopped};
-use crate::engine::{Batch, Executor, Group, PlannedPoint, SearchId};
+use crate::engine::{Batch, Executor, Group, PlannedPoint, SearchId, Setback, lost};
 use crate::plan::PlannedTrial;
 use crate::preflight::Preflight;
 use crate::run::progress::ProgressDisplay;
@@ -41,6 +43,7 @@ impl Executor for ClusterExecutor<'_, '_> {
     async fn measure_point(&mut self, point: &PlannedPoint) -> Result<SearchPoint, RunError> {
         let PlannedPoint { search, trial, .. } = point;
         let own = self.search_dir(search, &point.of).await?;
+        let mut may_repeat = true;
         loop {
             // The points' names begin with their number, so they are listed in their order.
             let mut complete = own
@@ -48,6 +51,14 @@ impl Executor for ClusterExecutor<'_, '_> {
                 .into_iter()
                 .filter(|stored| stored.record().is_complete());
             if let Some(stored) = complete.nth(trial.order - 1) {
+                // Later points were chosen from this one's outcome, so only the last can be replaced.
+                if lost::is_lost(stored.record())
+                    && complete.next().is_none()
+                    && std::mem::take(&mut may_repeat)
+                {
+                    self.set_aside_lost(&stored)?;
+                    continue;
+                }
                 let run = self.session.results()?;
                 cell_settings::check_point(
                     &run,
@@ -132,12 +143,24 @@ impl Executor for ClusterExecutor<'_, '_> {
         Ok(())
     }
 
-    fn set_aside(&mut self, trials: &[TrialId]) -> Result<(), RunError> {
-        for id in trials {
-            self.session.results()?.set_aside_trial(id)?;
-            self.progress.say(&format!(
-                "trial {id} is set aside to be measured again, because a machine was starved"
-            ));
+    fn records(&mut self) -> Result<Vec<TrialRecord>, RunError> {
+        Ok(self.session.results()?.completed_trials()?)
+    }
+
+    fn set_aside(&mut self, trials: &[TrialId], setback: Setback) -> Result<(), RunError> {
+        let run = self.session.results()?;
+        for stored in run.trials()? {
+            let id = &stored.record().setup.id;
+            match setback {
+                _ if !trials.contains(id) => {}
+                Setback::LostNode => self.set_aside_lost(&stored)?,
+                Setback::Starved => {
+                    run.set_aside_trial(id)?;
+                    self.progress.say(&format!(
+                        "trial {id} is set aside to be measured again, because a machine was starved"
+                    ));
+                }
+            }
         }
         Ok(())
     }
@@ -148,6 +171,23 @@ impl Executor for ClusterExecutor<'_, '_> {
 }
 
 impl ClusterExecutor<'_, '_> {
+    /// Moves a trial to the run's `lost/N`, where its logs can still be read.
+    fn set_aside_lost(&mut self, trial: &TrialDir) -> Result<(), RunError> {
+        let folder = self.session.results()?.path().join("lost");
+        let mut number = 1_u32;
+        while folder.join(number.to_string()).exists() {
+            number += 1;
+        }
+        fs::create_dir_all(&folder)
+            .and_then(|()| fs::rename(trial.path(), folder.join(number.to_string())))
+            .map_err(RunError::system("cannot set a trial aside"))?;
+        self.progress.warn(&format!(
+            "trial {} is measured again, because a node failed; its files are now in lost/{number}",
+            trial.record().setup.id
+        ));
+        Ok(())
+    }
+
     async fn bring_up(&mut self, cell: &Cell) -> Result<(), RunError> {
         self.session
             .bring_up(&cell.cluster, Place::MAIN, self.progress, self.stop)
