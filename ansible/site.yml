@@ -21,6 +21,14 @@
   hosts: servers:clients
   become: true
   gather_subset: ["!all"]
+  pre_tasks:
+    - name: The distribution is supported
+      ansible.builtin.assert:
+        that: ansible_facts['os_family'] == 'Debian'
+        quiet: true
+        fail_msg: >-
+          {{ inventory_hostname }} runs {{ ansible_facts['distribution'] }}, but this playbook supports only Debian and Ubuntu:
+          prepare the machine by hand, as ansible/README.md describes
   roles:
     - depbench_node
     - depbench_program

@@ -58,6 +58,11 @@ boot() { # number
                 mount -t overlay overlay -o "lowerdir=/$part,upperdir=$2/up/$part,workdir=$2/work/$part" "/$part"
             done
             mount -t tmpfs tmpfs /run && mkdir -p /run/sshd
+            # The playbook leaves the kernel of a container alone, and could not change these settings anyway.
+            mkdir /run/systemd && echo container-other >/run/systemd/container
+            for part in /sys/kernel/mm /sys/devices/system/cpu; do
+                [ ! -d $part ] || mount --bind -o ro $part $part
+            done
             mount --bind "$2/root" /root
             mkdir -p /var/lib/depbench && mount --bind "$2/state" /var/lib/depbench
             cp "$2/hostkey" /run/hostkey && chmod 600 /run/hostkey

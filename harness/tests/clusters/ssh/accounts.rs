@@ -55,10 +55,15 @@ fn prepared_with_ansible() {
     let Some(hosts) = Hosts::bare(2) else { return };
     for host in [1, 2] {
         hosts.on(host, ACCOUNT);
+        // Whatever the playbook does, it must not reach this machine's settings.
+        hosts.on(
+            host,
+            "test ! -w /sys/kernel/mm && test ! -w /sys/devices/system/cpu",
+        );
         // This machine may have been prepared itself.
         hosts.on(
             host,
-            "rm -f /usr/local/bin/depbench /etc/sudoers.d/depbench",
+            "rm -f /usr/local/bin/depbench /etc/sudoers.d/depbench /etc/tmpfiles.d/depbench.conf",
         );
         if Path::new("/var/lib/apt/periodic").exists() {
             hosts.on(host, LISTS_ARE_NEW);
@@ -74,10 +79,6 @@ fn prepared_with_ansible() {
   vars:
     ansible_user: root
     ansible_ssh_common_args: -F {config}
-    depbench_node_time_package: ''
-    depbench_node_module_packages: []
-    depbench_node_hugepages: ''
-    depbench_node_governor: ''
     depbench_program_user: bench
     depbench_program_source: {PROGRAM}
     registry_token: {SECRET}
@@ -106,6 +107,7 @@ fn prepared_with_ansible() {
         1,
         "test -x /usr/local/bin/depbench && test -e /etc/sudoers.d/depbench",
     );
+    hosts.on(1, "test ! -e /etc/tmpfiles.d/depbench.conf");
 
     // The account may run this program as root, and nothing else.
     let id = ["-F", config, "-l", "bench", "h1", "sudo -n id"];
