@@ -75,7 +75,7 @@ impl Injector for DiskLimitInjector {
 
     fn probe(&mut self, _patience: Duration) -> Result<Vec<Reading>, FaultError> {
         let mut readings = self.window.measure();
-        if self.tighter.is_some() || !self.applied.is_empty() {
+        if (self.tighter.is_some() || !self.applied.is_empty()) && self.window.can_prove_a_leak() {
             readings.push(self.window.allowed(self.limit));
         }
         if self.backend == Backend::BLKIO_THROTTLE {

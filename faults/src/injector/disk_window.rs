@@ -1,6 +1,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use nix::sys::statfs::{BTRFS_SUPER_MAGIC, statfs};
 use node::blockdev::{DeviceNumber, DeviceStat};
 use node::cgroup::{Child, DiskLimit, NodeCgroup, Scope};
 
@@ -84,6 +85,12 @@ impl DiskWindow {
             DISK_WRITE_RATE.reading(write_rate),
             DISK_OPERATIONS.reading(reads.max(writes)),
         ]
+    }
+
+    /// Returns whether a rate above the limit would prove a leak. On btrfs neither counter is tight: each small sync of
+    /// this process costs the disk an unknown amount of metadata, many times its own size.
+    pub(super) fn can_prove_a_leak(&self) -> bool {
+        !statfs(&self.dir).is_ok_and(|found| found.filesystem_type() == BTRFS_SUPER_MAGIC)
     }
 
     /// Returns the highest rate that the limit permits over this window. It allows for the kernel's bursts, and for one

@@ -85,6 +85,13 @@ pub(super) fn limit_effect(
         (None, None) => Effect::unproven(
             "the kernel does not count the server's disk operations, and no synced write was timed",
         ),
+        _ if allowed.is_none() && most.is_some_and(|most| over(&(most, limit))) => {
+            Effect::unproven(format!(
+                "the server asked for {} with a limit of {}, and this file system hides how much of that is still waiting",
+                describe(most.unwrap_or_default()),
+                describe(limit)
+            ))
+        }
         _ => Effect::Confirmed,
     }
 }
@@ -128,6 +135,7 @@ mod tests {
     fn a_limit_below_the_earlier_demand_need_not_be_used_up() {
         let table = "
             4658e3 0.4 0 | 88e3 0.4 0 | the fault took effect
+            4658e3 0.4 0 | 3e5  900 0 | not be fully verified
             88e3   0.4 0 | 88e3 0.4 0 | never reached its limit
             4658e3 0.4 0 | 5e3  0.4 0 | never reached its limit
         ";

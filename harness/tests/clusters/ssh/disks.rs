@@ -42,6 +42,7 @@ fn a_data_disk_must_be_mounted_and_may_have_btrfs() {
         events.contains(&format!("on disk {} ", name.trim_start_matches("/dev/"))),
         "{ended}{events}"
     );
+    ended.never_says(&["requested severity"]);
     let mut nodes = run.environment().nodes.iter();
     let h1 = nodes.find(|node| node.node.as_str() == "h1").unwrap();
     assert_eq!(h1.disk, format!("a directory on {name} (btrfs)"));
