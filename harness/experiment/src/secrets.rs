@@ -64,6 +64,8 @@ impl SecretSource {
         };
         let text = str::from_utf8(&bytes)
             .unwrap_or_default()
+            // Some editors begin a file with a byte order mark.
+            .trim_start_matches('\u{feff}')
             .trim_end_matches(['\r', '\n']);
         if text.is_empty() || text.contains('\0') || bytes.len() as u64 > MAX_SECRET_BYTES {
             return Err(format!(
