@@ -61,6 +61,10 @@ pub struct MemberCommand {
     pub group: Option<Question>,
     /// The metrics that the member exposes.
     pub metrics: Option<crate::OwnMetrics>,
+    /// How clients log in to the member.
+    pub login: workloads::Login,
+    /// How clients encrypt their connections to the member.
+    pub tls: Option<crate::TlsSpec>,
 }
 
 impl MemberCommand {

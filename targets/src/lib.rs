@@ -20,6 +20,7 @@ mod role_question;
 mod status;
 mod supervisor;
 mod systems;
+mod tls;
 
 pub use durability::{Durability, WriteGuarantee, unequal_durability};
 pub use endpoints::{Endpoints, spread_clients, unshared_connections};
@@ -34,6 +35,7 @@ pub use role_question::{RoleAnswers, RoleQuestion};
 pub use status::{FULL_DISK_REMEDY, Status, StatusError, Waits, waits};
 pub use supervisor::{MemberTask, SupervisorError};
 pub use systems::*;
+pub use tls::TlsSpec;
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
@@ -43,7 +45,7 @@ use vocab::ids::Role;
 use vocab::problem::Validate;
 use vocab::units::Span;
 use workloads::depfast_cpp::CppBuild;
-use workloads::{DriverKind, DriverSettings, Workload};
+use workloads::{Destination, DriverKind, DriverSettings, Workload};
 
 const REDIS_PORT: u16 = 6379;
 
@@ -231,8 +233,8 @@ pub trait Target: Validate {
 
     /// Asks one member for its status: with Redis's INFO, unless the system speaks another protocol. The caller must
     /// apply a timeout.
-    fn status(&self, client_address: SocketAddr) -> StatusFuture<'_> {
-        Box::pin(status::from_info(client_address))
+    fn status(&self, member: Destination) -> StatusFuture<'_> {
+        Box::pin(status::from_info(member))
     }
 
     /// Whether its members are killed at the end of a trial, because asking them to end only costs time.

@@ -4,11 +4,11 @@ use std::net::SocketAddr;
 
 use resp::info_field;
 use serde::{Deserialize, Serialize};
-use workloads::{DriverKind, etcd, mongodb, postgres};
+use workloads::{Destination, DriverKind, etcd, mongodb, postgres, redis_text};
 
 use crate::StatusError;
 use crate::protocols::ProtocolQueries;
-use crate::status::{MAX_INFO, ask};
+use crate::status::MAX_INFO;
 
 /// A member's own view of its group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,45 +37,44 @@ impl Membership {
 /// Fails if the member cannot be queried.
 pub async fn membership(
     driver: DriverKind,
-    address: SocketAddr,
+    member: Destination,
 ) -> Result<Option<Membership>, StatusError> {
     match ProtocolQueries::of(driver).membership {
-        Some(ask) => ask(address).await,
+        Some(ask) => ask(member).await,
         None => Ok(None),
     }
 }
 
-pub(crate) async fn from_redis(address: SocketAddr) -> Result<Option<Membership>, StatusError> {
-    let info = ask(address, &["INFO"], MAX_INFO).await?;
+pub(crate) async fn from_redis(member: Destination) -> Result<Option<Membership>, StatusError> {
+    let info = redis_text(member.clone(), &["INFO"], MAX_INFO).await?;
     // The built-in systems speak the protocol of Redis Cluster too, but have no replication ID.
     if info_field(&info, "cluster_enabled") == Some("1")
         && info_field(&info, "master_replid").is_some()
     {
-        let nodes = ask(address, &["CLUSTER", "NODES"], MAX_INFO).await?;
+        let nodes = redis_text(member, &["CLUSTER", "NODES"], MAX_INFO).await?;
         return Ok(from_cluster_nodes(&nodes));
     }
-    Ok(from_info(&info, address))
+    Ok(from_info(&info, member.address))
 }
 
-pub(crate) async fn from_etcd(address: SocketAddr) -> Result<Option<Membership>, StatusError> {
-    let status = etcd::member_status(address).await;
-    let cluster = status.map_err(StatusError::Unreachable)?.cluster;
+pub(crate) async fn from_etcd(member: Destination) -> Result<Option<Membership>, StatusError> {
+    let cluster = etcd::member_status(member).await?.cluster;
     Ok(Some(Membership {
         is_final: true,
         ..Membership::of(format!("the cluster {cluster:x}"))
     }))
 }
 
-pub(crate) async fn from_mongodb(address: SocketAddr) -> Result<Option<Membership>, StatusError> {
-    let primary = mongodb::known_primary(address).await?;
+pub(crate) async fn from_mongodb(member: Destination) -> Result<Option<Membership>, StatusError> {
+    let primary = mongodb::known_primary(member.clone()).await?;
     Ok(Some(led_by(
         primary.as_deref().unwrap_or_default(),
-        address,
+        member.address,
     )))
 }
 
-pub(crate) async fn from_postgres(address: SocketAddr) -> Result<Option<Membership>, StatusError> {
-    let system = postgres::system_identifier(address).await?;
+pub(crate) async fn from_postgres(member: Destination) -> Result<Option<Membership>, StatusError> {
+    let system = postgres::system_identifier(member).await?;
     Ok(Some(Membership {
         is_final: true,
         ..Membership::of(format!("the database system {system}"))

@@ -4,6 +4,7 @@
 //! which points to its leader would seem to lead. This also keeps credentials from leaving the host that they were meant for.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -11,12 +12,10 @@ use hyper::header::{CONTENT_ENCODING, HeaderName, HeaderValue, LOCATION};
 use hyper::{Request, Response, StatusCode, Uri};
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
 use serde::{Deserialize, Serialize};
+use workloads::Connector;
 use workloads::http_connection::{HttpError, connect, read_body};
 
 use crate::StatusError;
-
-/// The only supported URL scheme. There is no TLS.
-pub(crate) const SCHEME: &str = "http://";
 
 const MAX_PAGE_MIB: usize = 4;
 const MAX_REDIRECTS: usize = 5;
@@ -33,6 +32,8 @@ pub struct PageRequest {
     pub headers: BTreeMap<String, String>,
     /// Whether the first response is the page, even if it is an error or a redirect.
     pub accepts_any_status: bool,
+    /// The TLS settings for `https://`, and the login for a URL that has none.
+    pub connector: Connector,
 }
 
 /// A complete response.
@@ -53,16 +54,32 @@ impl PageRequest {
         self.send("GET", "").await
     }
 
+    /// Returns the encoded login that the request sends.
+    pub fn basic_token(&self) -> Option<String> {
+        login_in(&parse(&self.url)?).or_else(|| self.connector.login().basic_token())
+    }
+
+    /// Returns whether the URL names this address as its host.
+    pub fn is_at(&self, address: IpAddr) -> bool {
+        parse(&self.url).is_some_and(|uri| bare_host(&uri).parse() == Ok(address))
+    }
+
     /// Like `get`, but with any method, and a body that is JSON or empty.
     pub(crate) async fn send(&self, method: &str, body: &str) -> Result<Page, StatusError> {
         let mut uri = parse(&self.url).ok_or_else(|| unexpected("the URL is not valid"))?;
-        let login = basic_authorization(&uri);
+        let login = self.basic_token().map(|token| format!("Basic {token}"));
         for _ in 0..=MAX_REDIRECTS {
             let request = self.request(method, &uri, login.as_deref(), body)?;
-            let (head, body) = exchange(&uri, request).await?.into_parts();
+            let (head, body) = exchange(&uri, &self.connector, request).await?.into_parts();
             if self.accepts_any_status || head.status.is_success() {
                 let status = head.status.as_u16();
                 return Ok(Page { status, body });
+            }
+            if head.status == StatusCode::UNAUTHORIZED && !self.connector.login().is_empty() {
+                return Err(StatusError::Denied(format!(
+                    "the server refused the login: status {}",
+                    head.status
+                )));
             }
             let location = head.headers.get(LOCATION).and_then(|to| to.to_str().ok());
             let Some(location) =
@@ -72,7 +89,7 @@ impl PageRequest {
             };
             uri = resolve(&uri, location).ok_or_else(|| {
                 unexpected(format!(
-                    "status {} leads to {location}, but redirects are followed only to {SCHEME} on the same host",
+                    "status {} leads to {location}, but redirects are followed only with the same scheme and on the same host",
                     head.status
                 ))
             })?;
@@ -131,9 +148,16 @@ pub(crate) fn header_problem(name: &str, value: &str) -> Option<&'static str> {
     }
 }
 
-async fn exchange(uri: &Uri, request: Request<String>) -> Result<Response<String>, StatusError> {
-    let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
-    let mut sender = connect((host, uri.port_u16().unwrap_or(80))).await?;
+async fn exchange(
+    uri: &Uri,
+    connector: &Connector,
+    request: Request<String>,
+) -> Result<Response<String>, StatusError> {
+    let (tls, usual_port) = match uri.scheme_str() {
+        Some("https") => (Some(connector), 443),
+        _ => (None, 80),
+    };
+    let mut sender = connect(bare_host(uri), uri.port_u16().unwrap_or(usual_port), tls).await?;
     let response = sender.send_request(request).await;
     let (head, body) = response
         .map_err(|error| HttpError::of(&error))?
@@ -152,23 +176,31 @@ async fn exchange(uri: &Uri, request: Request<String>) -> Result<Response<String
     ))
 }
 
+pub(crate) fn is_supported(url: &str) -> bool {
+    url.starts_with("http://") || url.starts_with("https://")
+}
+
+fn bare_host(uri: &Uri) -> &str {
+    uri.host().unwrap_or_default().trim_matches(['[', ']'])
+}
+
 fn parse(url: &str) -> Option<Uri> {
     let encoded = utf8_percent_encode(url, UNSAFE_IN_URL).to_string();
-    encoded.parse().ok().filter(|_| url.starts_with(SCHEME))
+    encoded.parse().ok().filter(|_| is_supported(url))
 }
 
 /// Where a redirect leads, unless that is another host or protocol.
 fn resolve(from: &Uri, location: &str) -> Option<Uri> {
-    let (host, path) = (host_and_port(from), from.path());
+    let (scheme, host, path) = (from.scheme_str()?, host_and_port(from), from.path());
     let has_scheme = location.split(['/', '?']).next()?.contains(':');
     let url = match location.as_bytes() {
         _ if has_scheme => location.to_owned(),
-        [b'/', b'/', ..] => format!("http:{location}"),
-        [b'/', ..] => format!("{SCHEME}{host}{location}"),
-        [b'?', ..] => format!("{SCHEME}{host}{path}{location}"),
-        _ => format!("{SCHEME}{host}{}/{location}", path.rsplit_once('/')?.0),
+        [b'/', b'/', ..] => format!("{scheme}:{location}"),
+        [b'/', ..] => format!("{scheme}://{host}{location}"),
+        [b'?', ..] => format!("{scheme}://{host}{path}{location}"),
+        _ => format!("{scheme}://{host}{}/{location}", path.rsplit_once('/')?.0),
     };
-    parse(&url).filter(|to| to.host() == from.host())
+    parse(&url).filter(|to| to.host() == from.host() && to.scheme() == from.scheme())
 }
 
 fn host_and_port(uri: &Uri) -> &str {
@@ -176,12 +208,9 @@ fn host_and_port(uri: &Uri) -> &str {
     authority.rsplit('@').next().unwrap_or_default()
 }
 
-fn basic_authorization(uri: &Uri) -> Option<String> {
+fn login_in(uri: &Uri) -> Option<String> {
     let (login, _) = uri.authority()?.as_str().rsplit_once('@')?;
-    Some(format!(
-        "Basic {}",
-        STANDARD.encode(Vec::from_iter(percent_decode_str(login)))
-    ))
+    Some(STANDARD.encode(Vec::from_iter(percent_decode_str(login))))
 }
 
 fn refusal(status: StatusCode, body: &str) -> StatusError {
@@ -198,8 +227,9 @@ impl From<HttpError> for StatusError {
                 "the page is longer than {MAX_PAGE_MIB} MiB; ask for one that has only what is needed"
             )),
             HttpError::Malformed(reason) => {
-                unexpected(format!("it is not unencrypted HTTP/1: {reason}"))
+                unexpected(format!("it is not HTTP/1, or needs TLS: {reason}"))
             }
+            HttpError::Denied(denial) => StatusError::Denied(denial.to_string()),
             HttpError::Connection(reason) => {
                 StatusError::Unreachable(format!("the page is incomplete: {reason}"))
             }
@@ -233,6 +263,7 @@ mod tests {
             ),
             headers: [("X-Token".to_owned(), "t".to_owned())].into(),
             accepts_any_status,
+            connector: Connector::default(),
         };
         let serve = async move {
             let mut received = Vec::new();

@@ -1,9 +1,8 @@
 //! The status and membership queries of each driver's protocol.
 
-use std::net::SocketAddr;
 use std::pin::Pin;
 
-use workloads::{DriverKind, postgres, rethinkdb};
+use workloads::{Destination, DriverKind, postgres, rethinkdb};
 
 use crate::{Membership, StatusError, StatusFuture, membership, status};
 
@@ -12,9 +11,9 @@ type MembershipFuture = Pin<Box<dyn Future<Output = Result<Option<Membership>, S
 /// The queries that a protocol supports.
 pub(crate) struct ProtocolQueries {
     /// Asks a member for its role.
-    pub(crate) status: Option<fn(SocketAddr) -> StatusFuture<'static>>,
+    pub(crate) status: Option<fn(Destination) -> StatusFuture<'static>>,
     /// Asks a member for its group.
-    pub(crate) membership: Option<fn(SocketAddr) -> MembershipFuture>,
+    pub(crate) membership: Option<fn(Destination) -> MembershipFuture>,
 }
 
 impl ProtocolQueries {

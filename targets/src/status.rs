@@ -2,13 +2,12 @@ use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use resp::{Reply, encode, info_field, parse_reply};
+use resp::info_field;
 use serde::{Deserialize, Serialize};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use vocab::ids::Role;
 use workloads::zookeeper::ServerMode;
-use workloads::{etcd, mongodb, zookeeper};
+use workloads::{Denial, Destination, etcd, mongodb, redis_text, zookeeper};
 
 /// The status that a member reports.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,6 +35,9 @@ pub enum StatusError {
     /// The response is not valid for this target.
     #[error("unexpected answer: {0}")]
     Unexpected(String),
+    /// The login or a certificate was not accepted.
+    #[error("{0}")]
+    Denied(String),
     /// The member did not respond in time.
     #[error("no answer within {0:?}")]
     TimedOut(Duration),
@@ -43,6 +45,9 @@ pub enum StatusError {
 
 impl From<io::Error> for StatusError {
     fn from(error: io::Error) -> StatusError {
+        if let Some(denial) = Denial::find(&error) {
+            return StatusError::Denied(denial.to_string());
+        }
         match error.kind() {
             ErrorKind::InvalidData => StatusError::Unexpected(error.to_string()),
             _ => StatusError::Unreachable(error.to_string()),
@@ -84,14 +89,14 @@ pub struct Waits {
 /// Fails if the member cannot be queried or does not support these commands.
 pub async fn waits(address: SocketAddr) -> Result<Waits, StatusError> {
     Ok(Waits {
-        trace: ask(address, &["DF.TRACE"], MAX_ANSWER).await?,
-        alerts: ask(address, &["DF.ALERTS"], MAX_ANSWER).await?,
+        trace: redis_text(address.into(), &["DF.TRACE"], MAX_ANSWER).await?,
+        alerts: redis_text(address.into(), &["DF.ALERTS"], MAX_ANSWER).await?,
     })
 }
 
 /// Asks a member that speaks the Redis protocol.
-pub(crate) async fn from_info(address: SocketAddr) -> Result<Status, StatusError> {
-    parse_info(&ask(address, &["INFO"], MAX_INFO).await?)
+pub(crate) async fn from_info(member: Destination) -> Result<Status, StatusError> {
+    parse_info(&redis_text(member, &["INFO"], MAX_INFO).await?)
 }
 
 /// Connects to a member.
@@ -100,45 +105,9 @@ pub(crate) async fn connect(address: SocketAddr) -> Result<TcpStream, StatusErro
     stream.map_err(|error| StatusError::Unreachable(error.to_string()))
 }
 
-/// Sends a command whose answer is a text.
-pub(crate) async fn ask(
-    address: SocketAddr,
-    command: &[&str],
-    longest: usize,
-) -> Result<String, StatusError> {
-    let unreachable = |error: std::io::Error| StatusError::Unreachable(error.to_string());
-    let mut stream = connect(address).await?;
-    let mut request = Vec::new();
-    encode::array(&mut request, command.len());
-    for word in command {
-        encode::bulk(&mut request, word.as_bytes());
-    }
-    stream.write_all(&request).await.map_err(unreachable)?;
-    let mut answer = Vec::new();
-    while answer.len() < longest {
-        if stream.read_buf(&mut answer).await.map_err(unreachable)? == 0 {
-            return Err(StatusError::Unreachable("the connection was closed".into()));
-        }
-        match parse_reply(&answer) {
-            Ok(None) => {}
-            Ok(Some((Reply::Bulk(text), _))) => {
-                return Ok(String::from_utf8_lossy(text).into_owned());
-            }
-            Ok(Some((other, _))) => {
-                return Err(StatusError::Unexpected(workloads::reply_text(&other)));
-            }
-            Err(error) => return Err(StatusError::Unexpected(error.to_string())),
-        }
-    }
-    Err(StatusError::Unexpected(format!(
-        "more than {longest} bytes"
-    )))
-}
-
 /// Asks an etcd member.
-pub(crate) async fn from_etcd(address: SocketAddr) -> Result<Status, StatusError> {
-    let status = etcd::member_status(address).await;
-    let status = status.map_err(StatusError::Unreachable)?;
+pub(crate) async fn from_etcd(member: Destination) -> Result<Status, StatusError> {
+    let status = etcd::member_status(member).await?;
     let role = status.leader.map(|_| {
         if status.is_leader() {
             Role::Leader
@@ -155,8 +124,8 @@ pub(crate) async fn from_etcd(address: SocketAddr) -> Result<Status, StatusError
 }
 
 /// Asks a member of ZooKeeper.
-pub(crate) async fn from_zookeeper(address: SocketAddr) -> Result<Status, StatusError> {
-    let status = zookeeper::member_status(address).await;
+pub(crate) async fn from_zookeeper(member: Destination) -> Result<Status, StatusError> {
+    let status = zookeeper::member_status(member).await;
     let status = status?;
     let role = status.mode.map(|mode| match mode {
         ServerMode::Leader | ServerMode::Standalone => Role::Leader,
@@ -170,8 +139,8 @@ pub(crate) async fn from_zookeeper(address: SocketAddr) -> Result<Status, Status
     })
 }
 
-pub(crate) async fn from_mongodb(address: SocketAddr) -> Result<Status, StatusError> {
-    let (role, term) = mongodb::role_and_term(address).await?;
+pub(crate) async fn from_mongodb(member: Destination) -> Result<Status, StatusError> {
+    let (role, term) = mongodb::role_and_term(member).await?;
     Ok(Status {
         role,
         term,

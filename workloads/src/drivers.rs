@@ -2,6 +2,7 @@
 
 #[macro_use]
 mod kinds;
+mod logins;
 mod settings;
 
 mod adapter;
@@ -35,9 +36,9 @@ drivers! {
     "zookeeper" => Zookeeper(zookeeper::ZookeeperDriver),
     /// A replica set of MongoDB. Writes to the collection `depbench.kv`.
     "mongodb" => Mongodb(mongodb::MongodbDriver),
-    /// MySQL, MariaDB or TiDB, as the user `depbench` without a password. Creates the table `depbench.kv`.
+    /// MySQL, MariaDB or TiDB, by default as the user `depbench`. Creates the table `kv`, by default in the database `depbench`.
     "mysql" => Mysql(mysql::MysqlDriver),
-    /// PostgreSQL, as the user `depbench` without a password. Creates the table `kv` in the database `depbench`.
+    /// PostgreSQL, by default as the user `depbench`. Creates the table `kv`, by default in the database with the user's name.
     "postgres" => Postgres(postgres::PostgresDriver),
     /// NATS JetStream with a key-value bucket `depbench`.
     "nats" => Nats(nats::NatsDriver),

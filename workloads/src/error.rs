@@ -1,6 +1,8 @@
 use std::io;
 use std::net::SocketAddr;
 
+use crate::connector::Denial;
+
 /// An error that prevented a load from running.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
@@ -11,6 +13,14 @@ pub enum LoadError {
         servers: Vec<SocketAddr>,
         /// The error from the last server, if there was one.
         failure: Option<String>,
+    },
+    /// The credentials do not fit one of the servers.
+    #[error("cannot connect to {server}: {denial}")]
+    Denied {
+        /// The server that was tried.
+        server: SocketAddr,
+        /// What does not fit.
+        denial: Denial,
     },
     /// The load needs the leader, but none was found.
     #[error("none of the servers says that it leads: {answers}")]

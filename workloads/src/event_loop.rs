@@ -11,3 +11,4 @@ pub(crate) mod pilots;
 pub(crate) mod poller;
 mod socket;
 mod think_times;
+mod tls_socket;

@@ -1,13 +1,12 @@
 //! Sequential requests outside the load, for querying a status, creating a table or reading values back.
 
 use std::io;
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 use tokio::runtime::Runtime;
 
+use crate::connector::{Destination, Stream};
 use crate::pipelined::WireProtocol;
 
 /// The limit in bytes. A longer message is assumed to belong to another protocol.
@@ -16,32 +15,67 @@ const MAX_MESSAGE_BYTES: usize = 64 << 20;
 /// A connection on which each request waits for its answer. Callers must apply a timeout.
 #[derive(Debug)]
 pub(crate) struct Exchange {
-    stream: TcpStream,
+    stream: Stream,
     received: Vec<u8>,
 }
 
 impl Exchange {
-    pub(crate) async fn connect(server: SocketAddr) -> io::Result<Exchange> {
-        let stream = TcpStream::connect(server).await?;
-        stream.set_nodelay(true)?;
-        let received = Vec::new();
-        Ok(Exchange { stream, received })
+    /// Connects for a protocol in which TLS, if there is any, comes first. It does not log in.
+    pub(crate) async fn connect(server: Destination) -> io::Result<Exchange> {
+        Ok(Exchange::over(Stream::open(&server, None).await?))
     }
 
-    /// Connects, and goes through the handshake of a protocol.
-    pub(crate) async fn open<P: WireProtocol>(server: SocketAddr) -> io::Result<(Exchange, P)> {
-        let (mut exchange, mut protocol) = (Exchange::connect(server).await?, P::default());
+    pub(crate) fn over(stream: Stream) -> Exchange {
+        let received = Vec::new();
+        Exchange { stream, received }
+    }
+
+    /// Connects, and starts TLS, if there is any, in the way of a protocol.
+    pub(crate) async fn before_login<P: WireProtocol>(
+        server: Destination,
+    ) -> io::Result<(Exchange, P)> {
+        let Destination { address, connector } = server;
+        let mut exchange = Exchange::over(Stream::plain(address).await?);
+        let mut protocol = P::new(&connector, None);
+        if connector.encrypts() {
+            let mut out = Vec::new();
+            while !protocol.request_tls(&mut out) {
+                exchange.advance(&mut protocol, &mut out).await?;
+            }
+            exchange.send(&out).await?;
+            exchange = Exchange::over(connector.encrypt(exchange.stream, None, None).await?);
+        }
+        Ok((exchange, protocol))
+    }
+
+    /// Connects, and goes through the handshake of a protocol, which includes the login.
+    pub(crate) async fn open<P: WireProtocol>(server: Destination) -> io::Result<(Exchange, P)> {
+        let (mut exchange, mut protocol) = Exchange::before_login::<P>(server).await?;
         let mut out = Vec::new();
         protocol.greet(&mut out);
         while !protocol.is_open() {
-            let read = |bytes: &[u8]| {
-                let message = protocol.read(bytes, None).map_err(invalid)?;
-                Ok(message.map(|message| ((), message.length)))
-            };
-            exchange.ask(&std::mem::take(&mut out), read).await?;
             protocol.respond(&mut out);
+            exchange.advance(&mut protocol, &mut out).await?;
         }
         Ok((exchange, protocol))
+    }
+
+    /// Sends and empties `out`, and passes the next message of a handshake to the protocol.
+    async fn advance(
+        &mut self,
+        protocol: &mut impl WireProtocol,
+        out: &mut Vec<u8>,
+    ) -> io::Result<()> {
+        let read = |bytes: &[u8]| {
+            let message = protocol.read(bytes, None).map_err(invalid)?;
+            Ok(message.map(|message| ((), message.length)))
+        };
+        self.ask(&std::mem::take(out), read).await
+    }
+
+    async fn send(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.stream.write_all(bytes).await?;
+        self.stream.flush().await
     }
 
     /// Sends `request`, and reads until `parse` returns a complete message and its length.
@@ -50,7 +84,11 @@ impl Exchange {
         request: &[u8],
         mut parse: impl FnMut(&[u8]) -> io::Result<Option<(T, usize)>>,
     ) -> io::Result<T> {
-        self.stream.write_all(request).await?;
+        if let Err(broken) = self.send(request).await {
+            // A server that refuses a certificate says so before it closes the connection.
+            let said = self.stream.read_buf(&mut self.received).await;
+            return Err(said.err().unwrap_or(broken));
+        }
         loop {
             if !self.received.is_empty()
                 && let Some((found, length)) = parse(&self.received)?

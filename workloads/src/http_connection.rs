@@ -7,17 +7,20 @@ use http_body_util::{BodyExt, LengthLimitError, Limited};
 use hyper::body::{Bytes, Incoming};
 use hyper::client::conn::http1::{Builder, SendRequest};
 use hyper_util::rt::TokioIo;
-use tokio::net::{TcpStream, ToSocketAddrs};
+
+use crate::connector::{Connector, Denial, Stream};
 
 /// Why no complete response arrived.
 #[derive(Debug)]
 pub enum HttpError {
     /// The body exceeds the caller's limit.
     TooLong,
-    /// The response is not unencrypted HTTP/1, for this reason.
+    /// The response is not HTTP/1, for this reason.
     Malformed(String),
     /// The connection failed, for this reason.
     Connection(String),
+    /// A certificate was not accepted.
+    Denied(Denial),
 }
 
 impl HttpError {
@@ -25,6 +28,8 @@ impl HttpError {
     pub fn of(error: &(dyn Error + 'static)) -> HttpError {
         if error.is::<LengthLimitError>() {
             HttpError::TooLong
+        } else if let Some(denial) = Denial::find(error) {
+            HttpError::Denied(denial)
         } else if error.downcast_ref().is_some_and(hyper::Error::is_parse) {
             HttpError::Malformed(error.to_string())
         } else {
@@ -33,13 +38,23 @@ impl HttpError {
     }
 }
 
-/// Opens a connection. The caller must apply a timeout.
+/// Opens a connection to the host of a URL, with TLS if a connector is given. The caller must apply a timeout.
 ///
 /// # Errors
 /// Fails if the server cannot be reached.
-pub async fn connect(server: impl ToSocketAddrs) -> io::Result<SendRequest<String>> {
-    let stream = TcpStream::connect(server).await?;
-    stream.set_nodelay(true)?;
+pub async fn connect(
+    host: &str,
+    port: u16,
+    tls: Option<&Connector>,
+) -> io::Result<SendRequest<String>> {
+    let mut stream = Stream::plain((host, port)).await?;
+    if let Some(connector) = tls {
+        stream = connector.encrypt(stream, Some(host), None).await?;
+    }
+    start(stream).await
+}
+
+pub(crate) async fn start(stream: Stream) -> io::Result<SendRequest<String>> {
     // Small servers often look for `Content-Length` in exactly this spelling.
     let handshake = Builder::new()
         .title_case_headers(true)

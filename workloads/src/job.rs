@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::Phase;
 use vocab::units::Span;
 
-use crate::credentials::Credentials;
 use crate::drivers::depfast_cpp::CppBuild;
 use crate::drivers::{DriverKind, DriverSettings};
 use crate::spec::Workload;
@@ -47,9 +46,6 @@ pub struct LoadJob {
     /// A file into which the controller writes the address of each new leader, for protocols that do not tell who leads.
     #[serde(default)]
     pub leader_file: Option<PathBuf>,
-    /// The credentials of etcd clients; the sampled keys are read back without them.
-    #[serde(default)]
-    pub credentials: Credentials,
     /// The build that provides the client of [`DriverKind::Deptran`].
     #[serde(default)]
     pub build: Option<CppBuild>,
@@ -99,7 +95,6 @@ impl LoadJob {
             servers,
             workload,
             to_leader: false,
-            credentials: Credentials::default(),
             build: None,
             leader_file: None,
             settings: Default::default(),

@@ -11,6 +11,7 @@ use tokio::runtime::Runtime;
 use tokio::time::timeout;
 
 use self::announced::LeaderFile;
+use crate::connector::{Connector, Destination};
 use crate::error::LoadError;
 use crate::job::LoadJob;
 
@@ -39,7 +40,7 @@ impl LeaderWatch {
     /// Starts a watch if all connections of `job` should go to the leader.
     pub(crate) fn if_wanted(
         job: &LoadJob,
-        leads: impl AsyncFnMut(SocketAddr) -> io::Result<bool> + Send + 'static,
+        leads: impl AsyncFnMut(Destination) -> io::Result<bool> + Send + 'static,
     ) -> Result<Option<LeaderWatch>, LoadError> {
         job.to_leader
             .then(|| LeaderWatch::start(job, leads))
@@ -49,11 +50,12 @@ impl LeaderWatch {
     /// Finds the leader. `leads` asks one member whether it is the leader.
     pub(crate) fn start(
         job: &LoadJob,
-        leads: impl AsyncFnMut(SocketAddr) -> io::Result<bool> + Send + 'static,
+        leads: impl AsyncFnMut(Destination) -> io::Result<bool> + Send + 'static,
     ) -> Result<LeaderWatch, LoadError> {
         let mut members = WatchedMembers {
             servers: job.servers.clone(),
             announcements: LeaderFile::of(job)?,
+            connector: job.settings.connector.clone(),
             leads,
             runtime: tokio::runtime::Builder::new_current_thread()
                 .enable_all()
@@ -99,11 +101,12 @@ impl LeaderWatch {
 struct WatchedMembers<F> {
     servers: Vec<SocketAddr>,
     announcements: Option<LeaderFile>,
+    connector: Connector,
     leads: F,
     runtime: Runtime,
 }
 
-impl<F: AsyncFnMut(SocketAddr) -> io::Result<bool>> WatchedMembers<F> {
+impl<F: AsyncFnMut(Destination) -> io::Result<bool>> WatchedMembers<F> {
     fn first_leader(&mut self) -> Result<usize, LoadError> {
         let give_up = Instant::now() + START_TIMEOUT;
         loop {
@@ -148,7 +151,8 @@ impl<F: AsyncFnMut(SocketAddr) -> io::Result<bool>> WatchedMembers<F> {
         let (count, mut answers) = (self.servers.len(), Vec::new());
         for index in (first..first + count).map(|index| index % count) {
             let server = self.servers[index];
-            let answer = async { timeout(ANSWER_TIMEOUT, (self.leads)(server)).await };
+            let destination = self.connector.to(server);
+            let answer = async { timeout(ANSWER_TIMEOUT, (self.leads)(destination)).await };
             let answer = match self.runtime.block_on(answer) {
                 Ok(Ok(true)) => return Ok(index),
                 Ok(Ok(false)) => "it does not lead".to_owned(),

@@ -7,6 +7,7 @@
 //! - `event_loop`: a single-threaded epoll loop; `pipelined`: its clients for protocols that answer in order;
 //! - `task_loop`: clients as tasks on one thread, for protocols that come with an asynchronous library;
 //! - `driver`: the interface of a driver; `drivers`: the protocols on those two loops, and their list;
+//! - `connector`: TLS and the login of every connection; `admission`: the test of both before a load;
 //! - `exchange`: single requests outside the load; [`http_connection`]: the HTTP client;
 //! - `leader_watch`: tracking of the leader, for connections that should all go there;
 //! - [`read_back`]: reads of the stored values after the load;
@@ -15,9 +16,10 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 pub mod accuracy;
+mod admission;
 mod clock;
 pub mod compare;
-mod credentials;
+mod connector;
 mod driver;
 mod drivers;
 mod error;
@@ -36,9 +38,9 @@ pub mod spec;
 mod task_loop;
 mod worker;
 
-pub use credentials::{Credentials, Tls, User};
+pub use connector::{Connector, Credentials, Denial, Destination, Login, Tls};
 pub use driver::Capabilities;
-pub use drivers::redis::reply_text;
+pub use drivers::redis::redis_text;
 pub use drivers::{
     AdapterSpec, DriverKind, DriverSettings, HttpSpec, depfast_cpp, etcd, genericsmr, mongodb,
     postgres, rethinkdb, zookeeper,

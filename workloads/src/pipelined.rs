@@ -38,6 +38,7 @@ pub(crate) fn run<P: WireProtocol>(
         PipelinedClients::<P>::new(
             *next.unwrap_or(&job.servers[0]),
             clients,
+            &job.settings.connector,
             job.workload.timeout.duration(),
             now,
         )

@@ -6,6 +6,7 @@ use std::time::Duration;
 use history::Operation;
 use vocab::time::Monotonic;
 
+use crate::admission;
 use crate::error::LoadError;
 use crate::job::LoadJob;
 use crate::load::{Reporter, end_signal, start_signal};
@@ -53,6 +54,7 @@ fn drive(job: &LoadJob, reporter: &Rc<Reporter>) -> Result<(), LoadError> {
     if let Some(command) = &job.workload.command {
         return program::run(job, command, reporter);
     }
+    admission::check(job)?;
     let recorder = job.driver.driver().run(job, reporter)?;
     let last_server = recorder.last_server();
     recorder.finish(|start| final_reads(job, last_server, start));

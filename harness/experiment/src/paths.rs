@@ -95,7 +95,7 @@ impl PathResolver<'_> {
                 files.for_each(|element| self.settle(element, path));
             }
             YamlValue::Scalar(scalar) if scalar.meaning() != Meaning::Nothing => {
-                if is_read_by_controller(path) {
+                if is_read_by_controller(path) || is_tls_file(path, &scalar.text) {
                     scalar.text = absolute(&scalar.text, self.folder);
                 } else if is_used_by_nodes(path, &scalar.text) {
                     scalar.text = self.for_nodes(&scalar.text);
@@ -128,6 +128,11 @@ fn is_read_by_controller(path: &[&str]) -> bool {
             | ["cluster", "inventory", "file"]
             | ["targets", _, "compose", "file"]
     )
+}
+
+/// Returns whether the field at `path` names a certificate or a key, unless a placeholder says where that is.
+fn is_tls_file(path: &[&str], text: &str) -> bool {
+    matches!(path, ["targets", _, "tls", "ca" | "cert" | "key"]) && !text.starts_with('{')
 }
 
 /// Returns whether the field at `path` names a program or a folder that the nodes use.

@@ -4,15 +4,15 @@ use std::sync::mpsc::channel;
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use vocab::ids::Phase;
-use vocab::problem::{FieldPath, Problem, Problems, Validate as _};
+use vocab::problem::{FieldPath, Problems, Validate as _};
 use vocab::units::{Bytes, Rate, Share, Span};
 use workloads::{
-    Arrivals, Credentials, DriverKind, Keys, LoadError, LoadJob, Mode, PhaseSegment, Workload,
+    Arrivals, DriverKind, DriverSettings, Keys, LoadError, LoadJob, Mode, PhaseSegment, Workload,
 };
 
 use super::{CliError, Exit};
 use crate::flags;
-use credentials::CredentialFiles;
+use credentials::CredentialOptions;
 use printer::Printer;
 use server_list::ServerList;
 
@@ -78,7 +78,7 @@ pub(super) struct LoadArgs {
     #[arg(long, default_value_t = 42, value_parser = flags::whole(0..=u64::MAX))]
     seed: u64,
     #[command(flatten)]
-    credentials: CredentialFiles,
+    credentials: CredentialOptions,
 }
 
 /// Reads the name of a driver that needs no experiment file.
@@ -98,15 +98,12 @@ fn driver_names() -> impl TypedValueParser<Value = DriverKind> {
 impl LoadArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         let workload = self.workload()?;
-        let credentials = self.credentials.read()?;
-        let servers = ServerList::read(&self.servers, self.driver, credentials.tls.is_some())
+        let servers = ServerList::read(&self.servers, self.driver, self.credentials.encrypts())
             .map_err(CliError::Refused)?;
-        if credentials != Credentials::default() && servers.driver != DriverKind::Etcd {
-            return Err(CliError::Option(Problem {
-                at: FieldPath::root().key("driver"),
-                message: "only the etcd driver supports certificates and users".to_owned(),
-                help: None,
-            }));
+        let mut credentials = self.credentials.read(servers.driver, self.exactly_once)?;
+        let addresses = addresses::find(&servers.names)?;
+        if let Some(tls) = &mut credentials.tls {
+            tls.server_names = self.credentials.server_names(&addresses, &servers.names);
         }
         let segments = [(Phase::Warmup, self.warmup), (Phase::Baseline, self.length)];
         let job = LoadJob {
@@ -115,13 +112,15 @@ impl LoadArgs {
             windows: None,
             probe_key: None,
             driver: servers.driver,
-            servers: addresses::find(&servers.names)?,
+            servers: addresses,
             to_leader: self.to_leader,
             build: None,
             leader_file: None,
-            settings: Default::default(),
+            settings: DriverSettings {
+                connector: credentials.into(),
+                ..DriverSettings::default()
+            },
             worker: Default::default(),
-            credentials,
             workload,
             seed: self.seed,
             segments: segments

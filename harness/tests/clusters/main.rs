@@ -23,6 +23,7 @@ mod inject;
 mod killed;
 mod known_bugs;
 mod load_program;
+mod logins;
 mod logs;
 mod machines;
 mod measured;

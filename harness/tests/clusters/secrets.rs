@@ -54,7 +54,7 @@ fn lab(test: &str) -> Option<Lab> {
 }
 
 /// Runs depbench, which must not print a secret.
-fn depbench(lab: &Lab, arguments: &[&str], env: &[(&str, &str)]) -> Ended {
+pub(crate) fn depbench(lab: &Lab, arguments: &[&str], env: &[(&str, &str)]) -> Ended {
     let mut command = lab.command(PROGRAM, arguments);
     command.envs(env.iter().copied());
     let ended = Program::start(command, lab.path()).end();
@@ -63,7 +63,7 @@ fn depbench(lab: &Lab, arguments: &[&str], env: &[(&str, &str)]) -> Ended {
 }
 
 /// The names and contents of all files, none of which may hold a secret.
-fn public_text(path: &Path) -> String {
+pub(crate) fn public_text(path: &Path) -> String {
     let content = match fs::read_dir(path) {
         Ok(entries) => entries
             .map(|entry| public_text(&entry.unwrap().path()))

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::{Role, TargetName};
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
-use workloads::{AdapterSpec, DriverKind, DriverSettings, HttpSpec, Workload};
+use workloads::{AdapterSpec, Destination, DriverKind, DriverSettings, HttpSpec, Login, Workload};
 
 pub use compose::ComposeSpec;
 pub use form_output::FormOutput;
@@ -47,6 +47,12 @@ pub struct CommandTarget {
     /// With `driver: adapter`: the program that performs the operations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub adapter: Option<AdapterSpec>,
+    /// How depbench's clients log in.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub login: Option<Login>,
+    /// Makes depbench's clients use TLS. It also applies to questions and metrics at `https://`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tls: Option<crate::TlsSpec>,
     /// The port on which each member accepts clients.
     pub port: NonZeroU16,
     /// Declares where the system has synced a write when it acknowledges it. This does not configure the system, so its settings
@@ -161,6 +167,8 @@ impl CommandTarget {
             folder: None,
             http: None,
             adapter: None,
+            login: None,
+            tls: None,
             members: None,
             max_members: None,
             endpoints: None,
@@ -306,6 +314,7 @@ impl Target for CommandTarget {
                 .adapter
                 .clone()
                 .map(|adapter| members::with_folder(adapter, self.folder.as_deref())),
+            ..DriverSettings::default()
         }
     }
 
@@ -397,6 +406,11 @@ impl Target for CommandTarget {
                 role.question = member.question(&role.question);
                 role
             }),
+            login: self.login.clone().unwrap_or_default(),
+            tls: self
+                .tls
+                .as_ref()
+                .map(|tls| tls.filled(|text| member.text(text))),
             term: question(&self.term),
             group: question(&self.group),
             metrics: self.metrics.clone().map(|metrics| {
@@ -437,10 +451,10 @@ impl Target for CommandTarget {
         self.start_within
     }
 
-    fn status(&self, client_address: SocketAddr) -> StatusFuture<'_> {
+    fn status(&self, member: Destination) -> StatusFuture<'_> {
         match ProtocolQueries::of(self.driver).status {
-            Some(ask) if self.role_question().is_none() => ask(client_address),
-            _ => Box::pin(self.status_of_port(client_address)),
+            Some(ask) if self.role_question().is_none() => ask(member),
+            _ => Box::pin(self.status_of_port(member.address)),
         }
     }
 

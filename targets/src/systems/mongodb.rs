@@ -5,8 +5,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
-use workloads::DriverKind;
 use workloads::mongodb::{ReplicaSet, SET_NAME};
+use workloads::{Destination, DriverKind};
 
 use crate::{
     Durability, FormFuture, Layout, MemberCommand, MemberTask, ReadGuarantee, StatusFuture, Target,
@@ -129,8 +129,8 @@ impl Target for Mongodb {
         Box::pin(set.initiate())
     }
 
-    fn status(&self, client_address: SocketAddr) -> StatusFuture<'_> {
-        Box::pin(status::from_mongodb(client_address))
+    fn status(&self, member: Destination) -> StatusFuture<'_> {
+        Box::pin(status::from_mongodb(member))
     }
 
     fn version_command(&self) -> Option<Vec<String>> {

@@ -4,8 +4,8 @@ use std::net::{IpAddr, SocketAddr};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
-use workloads::DriverKind;
 use workloads::rethinkdb::{create_table, member_role};
+use workloads::{Destination, DriverKind};
 
 use crate::{
     Durability, Endpoints, FormFuture, Layout, MemberCommand, MemberTask, ReadGuarantee,
@@ -111,14 +111,14 @@ impl Target for Rethinkdb {
 
     fn form<'a>(&'a self, members: &'a [SocketAddr]) -> FormFuture<'a> {
         Box::pin(create_table(
-            members[0],
+            members[0].into(),
             members.len(),
             self.durability == Durability::Fsync,
         ))
     }
 
-    fn status(&self, client_address: SocketAddr) -> StatusFuture<'_> {
-        Box::pin(status::from_role(member_role(client_address)))
+    fn status(&self, member: Destination) -> StatusFuture<'_> {
+        Box::pin(status::from_role(member_role(member)))
     }
 
     fn version_command(&self) -> Option<Vec<String>> {

@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
-use workloads::{DriverKind, Workload};
+use workloads::{Destination, DriverKind, Workload};
 
 use super::paxos_library;
 use crate::{
@@ -146,8 +146,8 @@ impl Target for SPaxos {
         }
     }
 
-    fn status(&self, client_address: SocketAddr) -> StatusFuture<'_> {
-        paxos_library::status(client_address)
+    fn status(&self, member: Destination) -> StatusFuture<'_> {
+        paxos_library::status(member.address)
     }
 
     fn constants(&self) -> BTreeMap<String, String> {

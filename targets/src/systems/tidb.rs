@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::{Bytes, Span};
-use workloads::DriverKind;
+use workloads::{Destination, DriverKind};
 
 use crate::supervisor::programs::MemberService;
 use crate::{
@@ -194,10 +194,10 @@ impl Target for Tidb {
         Span::seconds(300)
     }
 
-    fn status(&self, client_address: SocketAddr) -> StatusFuture<'_> {
+    fn status(&self, member: Destination) -> StatusFuture<'_> {
         Box::pin(async move {
-            status::connect(client_address).await?;
-            status::from_role(placement::role(client_address.ip())).await
+            status::connect(member.address).await?;
+            status::from_role(placement::role(member.address.ip())).await
         })
     }
 

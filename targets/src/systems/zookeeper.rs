@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::{Bytes, Span};
-use workloads::DriverKind;
+use workloads::{Destination, DriverKind};
 
 use crate::{
     Durability, Endpoints, Layout, MemberCommand, ReadGuarantee, StatusFuture, Target, status,
@@ -177,8 +177,8 @@ impl Target for Zookeeper {
         }
     }
 
-    fn status(&self, client_address: SocketAddr) -> StatusFuture<'_> {
-        Box::pin(status::from_zookeeper(client_address))
+    fn status(&self, member: Destination) -> StatusFuture<'_> {
+        Box::pin(status::from_zookeeper(member))
     }
 
     fn constants(&self) -> BTreeMap<String, String> {

@@ -6,7 +6,7 @@
 mod caller;
 mod client;
 mod connection;
-mod connector;
+mod dialer;
 mod driver;
 mod login;
 mod messages;
@@ -14,4 +14,5 @@ mod reader;
 mod status;
 
 pub(super) use self::driver::EtcdDriver;
+pub(super) use self::login::try_login;
 pub use status::{MemberStatus, member_status};

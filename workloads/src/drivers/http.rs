@@ -6,8 +6,10 @@ mod answers;
 mod check;
 mod client;
 mod driver;
+mod login;
 mod spec;
 mod template;
 
 pub(super) use self::driver::HttpDriver;
+pub(super) use self::login::try_login;
 pub use self::spec::HttpSpec;

@@ -1,10 +1,11 @@
 //! The MongoDB driver, and the commands that form a replica set and ask its members.
 //!
-//! A key is the `_id` of a document in `depbench.kv`. Writes are upserts with the write concern `majority`, reads have the
+//! A key is the `_id` of a document in the collection `kv`. Writes are upserts with the write concern `majority`, reads have the
 //! read concern `linearizable`. Only the primary takes either.
 
 mod bson;
 mod driver;
+mod login;
 mod replica_set;
 
 use std::io;
@@ -15,7 +16,9 @@ use records::ErrorKind;
 use self::bson::Bson::{Array, Bool, Doc, Int, Text};
 use self::bson::{Document, DocumentBuilder};
 pub(super) use self::driver::MongodbDriver;
+use self::login::MongodbLogin;
 pub use self::replica_set::{ReplicaSet, SET_NAME, known_primary, role_and_term};
+use crate::connector::Connector;
 use crate::exchange::{invalid, length_at, set_length, unsolicited};
 use crate::load::{Access, read_value};
 use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
@@ -31,11 +34,14 @@ const NOT_PRIMARY: [i64; 3] = [10107, 13435, 13436];
 /// The server times out this much later than the client, so that the client records a timeout as it does with other systems.
 const GRACE: Duration = Duration::from_millis(100);
 
-/// The settings of a connection.
+/// The state of a connection.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct MongodbProtocol {
     /// The server-side timeout of a request, or 0 for none. Without a majority, abandoned requests would pile up in the primary.
     limit_ms: i32,
+    database: String,
+    /// The login, until it is complete.
+    login: Option<MongodbLogin>,
 }
 
 impl WireProtocol for MongodbProtocol {
@@ -43,14 +49,30 @@ impl WireProtocol for MongodbProtocol {
 
     const HANDSHAKE: bool = false;
 
-    fn with_timeout(timeout: Duration) -> Self {
+    fn new(connector: &Connector, timeout: Option<Duration>) -> Self {
+        let database = connector.login().database.as_deref();
         MongodbProtocol {
-            limit_ms: (timeout + GRACE).as_millis() as i32,
+            limit_ms: timeout.map_or(0, |timeout| (timeout + GRACE).as_millis() as i32),
+            database: database.unwrap_or("depbench").to_owned(),
+            login: MongodbLogin::start(connector),
+        }
+    }
+
+    fn is_open(&self) -> bool {
+        self.login.is_none()
+    }
+
+    fn respond(&mut self, out: &mut Vec<u8>) {
+        if let Some(login) = &mut self.login {
+            out.append(&mut login.owed);
         }
     }
 
     fn request(&mut self, out: &mut Vec<u8>, op: Access, key: &[u8], value: &[u8]) {
-        let (filter, database) = ([("_id", Text(key))], ("$db", Text(b"depbench")));
+        let (filter, database) = (
+            [("_id", Text(key))],
+            ("$db", Text(self.database.as_bytes())),
+        );
         match op {
             Access::Write => {
                 let content = [("v", Text(value))];
@@ -99,7 +121,7 @@ impl WireProtocol for MongodbProtocol {
                 ("singleBatch", Bool(true)),
                 // `linearizable` holds for single documents only.
                 ("readConcern", Doc(&[("level", Text(b"majority"))])),
-                ("$db", Text(b"depbench")),
+                ("$db", Text(self.database.as_bytes())),
             ],
         );
     }
@@ -112,6 +134,12 @@ impl WireProtocol for MongodbProtocol {
         let Some((reply, length)) = first_reply(bytes)? else {
             return Ok(None);
         };
+        if let Some(login) = &mut self.login {
+            if login.read(reply)? {
+                self.login = None;
+            }
+            return Ok(Some(ServerMessage::other(length)));
+        }
         let answer = match (failure(reply)?, oldest.ok_or_else(unsolicited)?) {
             (Some((code, text)), _) if NOT_PRIMARY.contains(&code) => {
                 ServerAnswer::Refused(ErrorKind::ClusterDown, text)

@@ -1,9 +1,10 @@
 //! The driver for the MySQL protocol: TiDB, MariaDB, MySQL.
 //!
-//! A key is a row of `depbench.kv`, which is created before the load. Each request is one statement and its own
-//! transaction. Clients log in as `depbench`, without a password.
+//! A key is a row of the table `kv`, which is created before the load. Each request is one statement and its own
+//! transaction.
 
 mod driver;
+mod login;
 
 use std::io;
 use std::net::SocketAddr;
@@ -12,6 +13,8 @@ use std::time::Duration;
 use records::ErrorKind;
 
 pub(super) use self::driver::MysqlDriver;
+use self::login::MysqlLogin;
+use crate::connector::{Connector, Destination};
 use crate::error::LoadError;
 use crate::exchange::{Blocking, Exchange, invalid, set_length, unsolicited};
 use crate::load::{Access, read_value};
@@ -20,24 +23,19 @@ use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 /// How long it may take to create the table.
 const CREATE_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// `LONG_PASSWORD`, `PROTOCOL_41`, `TRANSACTIONS`, `SECURE_CONNECTION`, `PLUGIN_AUTH`.
-const CAPABILITIES: u32 = 0x0008_a201;
 const COM_QUERY: u8 = 3;
 const OK: u8 = 0;
 /// During login, this packet requests another authentication method.
 const EOF: u8 = 0xfe;
 const ERROR: u8 = 0xff;
 
-/// The login state of a connection.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Mysql {
-    #[default]
-    AwaitsGreeting,
-    OwesLogin,
-    /// The server has requested another authentication method.
-    OwesPassword,
-    AwaitsAcceptance,
-    Open,
+/// The state of a connection.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Mysql {
+    login: MysqlLogin,
+    is_open: bool,
+    /// The quoted name of the database, which may not exist at the time of the login.
+    database: String,
 }
 
 impl WireProtocol for Mysql {
@@ -45,24 +43,25 @@ impl WireProtocol for Mysql {
 
     const HANDSHAKE: bool = true;
 
+    fn new(connector: &Connector, _: Option<Duration>) -> Mysql {
+        let database = connector.login().database.as_deref().unwrap_or("depbench");
+        Mysql {
+            login: MysqlLogin::new(connector),
+            is_open: false,
+            database: format!("`{}`", database.replace('`', "``")),
+        }
+    }
+
+    fn request_tls(&mut self, out: &mut Vec<u8>) -> bool {
+        self.login.request_tls(out)
+    }
+
     fn is_open(&self) -> bool {
-        *self == Mysql::Open
+        self.is_open
     }
 
     fn respond(&mut self, out: &mut Vec<u8>) {
-        match self {
-            Mysql::OwesLogin => packet(out, 1, |out| {
-                out.extend(CAPABILITIES.to_le_bytes());
-                // These are the maximum packet size, the character set utf8mb4, and the reserved bytes.
-                out.extend((1u32 << 24).to_le_bytes());
-                out.push(45);
-                out.extend([0; 23]);
-                out.extend(b"depbench\0\0mysql_native_password\0");
-            }),
-            Mysql::OwesPassword => packet(out, 3, |_| {}),
-            _ => return,
-        }
-        *self = Mysql::AwaitsAcceptance;
+        self.login.respond(out);
     }
 
     fn request(&mut self, out: &mut Vec<u8>, op: Access, key: &[u8], value: &[u8]) {
@@ -70,14 +69,18 @@ impl WireProtocol for Mysql {
             out.push(COM_QUERY);
             match op {
                 Access::Write => {
-                    out.extend(b"INSERT INTO depbench.kv VALUES(");
+                    out.extend(b"INSERT INTO ");
+                    out.extend(self.database.as_bytes());
+                    out.extend(b".kv VALUES(");
                     quote(out, key);
                     out.push(b',');
                     quote(out, value);
                     out.extend(b") ON DUPLICATE KEY UPDATE v=VALUES(v)");
                 }
                 Access::Read => {
-                    out.extend(b"SELECT v FROM depbench.kv WHERE k=");
+                    out.extend(b"SELECT v FROM ");
+                    out.extend(self.database.as_bytes());
+                    out.extend(b".kv WHERE k=");
                     quote(out, key);
                 }
             }
@@ -87,7 +90,9 @@ impl WireProtocol for Mysql {
     fn scan(&mut self, out: &mut Vec<u8>, key: &[u8], count: u32) {
         packet(out, 0, |out| {
             out.push(COM_QUERY);
-            out.extend(b"SELECT v FROM depbench.kv WHERE k>=");
+            out.extend(b"SELECT v FROM ");
+            out.extend(self.database.as_bytes());
+            out.extend(b".kv WHERE k>=");
             quote(out, key);
             out.extend(format!(" ORDER BY k LIMIT {count}").bytes());
         });
@@ -114,43 +119,34 @@ impl WireProtocol for Mysql {
         let Some(payload) = next_packet(&mut rest) else {
             return Ok(None);
         };
-        *self = match (*self, payload) {
-            (_, [ERROR, _, _, text @ ..]) => {
-                let text = String::from_utf8_lossy(without_state(text));
-                return Err(invalid(format!(
-                    "cannot log in as `depbench` without a password: {text}"
-                )));
-            }
-            (Mysql::AwaitsGreeting, [10, ..]) => Mysql::OwesLogin,
-            (Mysql::AwaitsAcceptance, [OK, ..]) => Mysql::Open,
-            (Mysql::AwaitsAcceptance, [EOF, ..]) => Mysql::OwesPassword,
-            _ => return Err(invalid("the server did not send a MySQL handshake")),
-        };
+        self.is_open = self.login.read(payload)?;
         Ok(Some(ServerMessage::other(bytes.len() - rest.len())))
     }
 }
 
 /// Creates the table if it does not exist, trying each server in turn.
-pub(crate) fn create_table(servers: &[SocketAddr]) -> Result<(), LoadError> {
+pub(crate) fn create_table(servers: &[SocketAddr], connector: &Connector) -> Result<(), LoadError> {
     let blocking = Blocking::new()?;
     let mut failures = Vec::new();
     for server in servers {
-        match blocking.within(CREATE_TIMEOUT, create_table_at(*server)) {
+        match blocking.within(CREATE_TIMEOUT, create_table_at(connector.to(*server))) {
             Ok(()) => return Ok(()),
             Err(error) => failures.push(format!("{server}: {error}")),
         }
     }
     Err(LoadError::Unprepared(format!(
-        "cannot create the table depbench.kv: {}",
+        "cannot create the table `kv`: {}",
         failures.join("; ")
     )))
 }
 
-async fn create_table_at(server: SocketAddr) -> io::Result<()> {
-    let (mut exchange, _) = Exchange::open::<Mysql>(server).await?;
+async fn create_table_at(server: Destination) -> io::Result<()> {
+    let (mut exchange, Mysql { database, .. }) = Exchange::open::<Mysql>(server).await?;
     for statement in [
-        "CREATE DATABASE IF NOT EXISTS depbench",
-        "CREATE TABLE IF NOT EXISTS depbench.kv (k VARBINARY(32) PRIMARY KEY, v MEDIUMBLOB NOT NULL)",
+        format!("CREATE DATABASE IF NOT EXISTS {database}"),
+        format!(
+            "CREATE TABLE IF NOT EXISTS {database}.kv (k VARBINARY(32) PRIMARY KEY, v MEDIUMBLOB NOT NULL)"
+        ),
     ] {
         let mut request = Vec::new();
         packet(&mut request, 0, |out| {
@@ -272,20 +268,27 @@ mod tests {
         ];
         for (payloads, expected) in cases {
             assert_eq!(
-                answer(&Mysql::Open, &packets(payloads), Access::Read),
+                answer(
+                    &Mysql {
+                        is_open: true,
+                        ..Mysql::default()
+                    },
+                    &packets(payloads),
+                    Access::Read
+                ),
                 Some(expected)
             );
         }
     }
 
     #[test]
-    fn a_refused_login_names_the_user() {
-        let error = Mysql::AwaitsAcceptance
+    fn a_refused_login_says_why() {
+        let error = Mysql::default()
             .read(&packets(&[b"\xff\x15\x04#28000denied"]), None)
             .unwrap_err();
         assert_eq!(
             error.to_string(),
-            "cannot log in as `depbench` without a password: denied"
+            "the server refused the login without a password: denied"
         );
     }
 

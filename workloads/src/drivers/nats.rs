@@ -9,13 +9,16 @@
 mod driver;
 
 use std::io::{self, Write as _};
+use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use records::ErrorKind;
 use serde::Deserialize;
+use serde_json::{Value, json};
 
 pub(super) use self::driver::NatsDriver;
+use crate::connector::{Connector, denied};
 use crate::exchange::invalid;
 use crate::load::{Access, Found, is_sampled, read_value};
 use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
@@ -31,6 +34,9 @@ pub(crate) struct Nats {
     request: u64,
     is_open: bool,
     owes_pong: bool,
+    connector: Connector,
+    /// Whether the server's first `INFO`, which precedes TLS, has arrived.
+    has_info: bool,
 }
 
 #[derive(Deserialize)]
@@ -53,6 +59,18 @@ struct StoredMessage<'b> {
 }
 
 impl Nats {
+    fn read_first_info(&mut self, line: &str) -> io::Result<()> {
+        self.has_info = true;
+        let info: Value = line.trim_start_matches("INFO").parse().unwrap_or_default();
+        match (self.connector.encrypts(), info["tls_required"] == true) {
+            (false, true) => Err(denied("the server requires TLS")),
+            (true, false) if info["tls_available"] != true => {
+                Err(denied("the server does not offer TLS"))
+            }
+            _ => Ok(()),
+        }
+    }
+
     fn publish(&mut self, out: &mut Vec<u8>, subject: &[&[u8]], payload: &[&[u8]]) {
         self.request += 1;
         out.extend(b"PUB ");
@@ -69,13 +87,32 @@ impl WireProtocol for Nats {
 
     const HANDSHAKE: bool = true;
 
+    fn new(connector: &Connector, _: Option<Duration>) -> Nats {
+        Nats {
+            connector: connector.clone(),
+            ..Nats::default()
+        }
+    }
+
+    fn request_tls(&mut self, _: &mut Vec<u8>) -> bool {
+        self.has_info
+    }
+
     fn is_open(&self) -> bool {
         self.is_open
     }
 
     fn greet(&mut self, out: &mut Vec<u8>) {
         self.inbox = format!("_INBOX.{:x}", rand::random::<u64>());
-        let options = r#"{"verbose":false,"headers":true,"no_responders":true}"#;
+        let mut options = json!({"verbose": false, "headers": true, "no_responders": true});
+        match self.connector.login().pair("") {
+            Some(("", token)) => options["auth_token"] = token.into(),
+            Some((user, password)) => {
+                options["user"] = user.into();
+                options["pass"] = password.into();
+            }
+            None => {}
+        }
         out.extend(format!("CONNECT {options}\r\nSUB {}.* 1\r\nPING\r\n", self.inbox).bytes());
     }
 
@@ -110,6 +147,10 @@ impl WireProtocol for Nats {
         );
         let mut words = line.split_ascii_whitespace();
         match words.next() {
+            Some("INFO") if !self.has_info => self.read_first_info(line)?,
+            Some("-ERR") if line.contains("Authorization Violation") => {
+                return Err(self.connector.refusal("Authorization Violation"));
+            }
             Some("INFO" | "+OK") => {}
             Some("PING") => self.owes_pong = true,
             Some("PONG") => self.is_open = true,

@@ -2,6 +2,7 @@
 
 mod driver;
 mod plain;
+mod query;
 mod reader;
 mod replication;
 mod reply_text;
@@ -9,4 +10,5 @@ pub(crate) mod session;
 
 pub(super) use self::driver::{PilotsDriver, RedisDriver};
 pub(crate) use plain::Resp;
-pub use reply_text::reply_text;
+pub use query::redis_text;
+pub(crate) use reply_text::reply_text;

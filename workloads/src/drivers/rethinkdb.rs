@@ -1,24 +1,28 @@
 //! The RethinkDB driver, and the queries that create its table and ask who is the primary.
 //!
 //! A key is the `id` of a document in `depbench.kv`, which must exist. Writes are inserts that replace, reads have the mode
-//! `majority`. Every server passes both on to the primary. Clients are `admin`, without a password.
+//! `majority`. Every server passes both on to the primary.
 
 mod driver;
+mod login;
 mod table;
 
 use std::io;
+use std::time::Duration;
 
 use records::ErrorKind;
 use serde::Deserialize;
 use serde_json::Value;
 
 pub(super) use self::driver::RethinkdbDriver;
+use self::login::RethinkdbLogin;
 pub use self::table::{create_table, member_role};
+use crate::connector::Connector;
 use crate::exchange::{invalid, length_at, set_length, unsolicited};
 use crate::load::{Access, read_value};
 use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 
-/// The handshake selects version 0.4, an empty key, and queries in JSON.
+/// Without a login, the handshake selects version 0.4, an empty key, and queries in JSON.
 const GREETING: [u32; 3] = [0x400c_2d20, 0, 0x7e69_70c7];
 
 /// The size of the header, which holds a token and a length. The token is always 0, because only one query is in flight.
@@ -34,6 +38,7 @@ const OP_FAILED: u32 = 4_100_000;
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RethinkdbProtocol {
     is_open: bool,
+    login: Option<RethinkdbLogin>,
 }
 
 #[derive(Deserialize)]
@@ -51,12 +56,27 @@ impl WireProtocol for RethinkdbProtocol {
 
     const HANDSHAKE: bool = true;
 
+    fn new(connector: &Connector, _: Option<Duration>) -> RethinkdbProtocol {
+        RethinkdbProtocol {
+            is_open: false,
+            login: RethinkdbLogin::start(connector),
+        }
+    }
+
     fn is_open(&self) -> bool {
         self.is_open
     }
 
     fn greet(&mut self, out: &mut Vec<u8>) {
-        out.extend(GREETING.into_iter().flat_map(u32::to_le_bytes));
+        if self.login.is_none() {
+            out.extend(GREETING.into_iter().flat_map(u32::to_le_bytes));
+        }
+    }
+
+    fn respond(&mut self, out: &mut Vec<u8>) {
+        if let Some(login) = &mut self.login {
+            out.append(&mut login.owed);
+        }
     }
 
     fn request(&mut self, out: &mut Vec<u8>, op: Access, key: &[u8], value: &[u8]) {
@@ -98,12 +118,12 @@ impl WireProtocol for RethinkdbProtocol {
             let Some(end) = bytes.iter().position(|byte| *byte == 0) else {
                 return Ok(None);
             };
-            self.is_open = &bytes[..end] == b"SUCCESS";
-            return if self.is_open {
-                Ok(Some(ServerMessage::other(end + 1)))
-            } else {
-                Err(invalid(String::from_utf8_lossy(&bytes[..end])))
+            self.is_open = match (&mut self.login, &bytes[..end]) {
+                (Some(login), message) => login.read(message)?,
+                (None, b"SUCCESS") => true,
+                (None, refusal) => return Err(invalid(String::from_utf8_lossy(refusal))),
             };
+            return Ok(Some(ServerMessage::other(end + 1)));
         }
         oldest.ok_or_else(unsolicited)?;
         let Some((response, length)) = first_response(bytes)? else {
@@ -183,7 +203,14 @@ mod tests {
                 ServerAnswer::Done,
             );
             assert_eq!(
-                answer(&RethinkdbProtocol { is_open: true }, &bytes, Access::Read),
+                answer(
+                    &RethinkdbProtocol {
+                        is_open: true,
+                        login: None
+                    },
+                    &bytes,
+                    Access::Read
+                ),
                 Some(expected)
             );
         }

@@ -2,8 +2,9 @@ use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
 
 use super::{AdapterSpec, DriverKind, HttpSpec};
+use crate::connector::Connector;
 
-/// The driver-specific fields of a target. Each is named after its driver.
+/// What a driver needs besides the servers' addresses.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DriverSettings {
@@ -11,12 +12,15 @@ pub struct DriverSettings {
     pub http: Option<HttpSpec>,
     /// The program of the adapter driver.
     pub adapter: Option<AdapterSpec>,
+    /// The login and TLS of all connections.
+    #[serde(default)]
+    pub connector: Connector,
 }
 
 impl DriverSettings {
     /// Validates the settings for the target at `at`, which uses `driver`.
     pub fn check(&self, driver: DriverKind, at: &FieldPath, problems: &mut Problems) {
-        let DriverSettings { http, adapter } = self;
+        let DriverSettings { http, adapter, .. } = self;
         check_field(DriverKind::Adapter, adapter.as_ref(), driver, at, problems);
         check_field(DriverKind::Http, http.as_ref(), driver, at, problems);
     }

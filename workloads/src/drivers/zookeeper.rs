@@ -14,4 +14,5 @@ mod wire;
 mod znodes;
 
 pub(super) use self::driver::ZookeeperDriver;
+pub(super) use self::session::ZookeeperSession;
 pub use member_status::{MemberStatus, ServerMode, member_status};

@@ -109,7 +109,7 @@ impl<G: ClientGroup> EventLoop<'_, G> {
             }
             tokens.clear();
             self.poller.wait(TICK, &mut tokens)?;
-            if G::HANDSHAKE {
+            if G::HANDSHAKE || !job.settings.connector.is_plain() {
                 tokens.iter().for_each(|token| self.on_io(*token));
             }
         }
@@ -238,8 +238,12 @@ impl<G: ClientGroup> EventLoop<'_, G> {
         {
             group.send(request, due, now, &mut generator.requests);
         }
-        if is_closing && group.room() > 0 && group.in_flight().next().is_none() {
-            return self.renew(index, now);
+        if is_closing && group.in_flight().next().is_none() {
+            if group.room() > 0 {
+                return self.renew(index, now);
+            }
+            // A connection whose handshake outlasts its life would otherwise never carry a request.
+            self.churn.renewed(index, now);
         }
         if generator.pace.is_closed() && !generator.recorder.is_over() && !is_closing {
             let mut room = group.room();

@@ -9,6 +9,7 @@ use vocab::time::Monotonic;
 
 use super::buffers::Buffers;
 use super::poller::Poller;
+use super::tls_socket::TlsSocket;
 
 /// A non-blocking TCP socket and the state of its connection.
 #[derive(Debug)]
@@ -24,6 +25,7 @@ pub(crate) enum Socket {
     Connected {
         stream: TcpStream,
     },
+    Encrypted(Box<TlsSocket>),
 }
 
 impl Socket {
@@ -78,15 +80,31 @@ impl Socket {
     }
 
     pub(crate) fn is_connected(&self) -> bool {
-        matches!(self, Socket::Connected { .. })
+        matches!(self, Socket::Connected { .. } | Socket::Encrypted(_))
+    }
+
+    /// Encrypts all that follows on a connected socket.
+    pub(crate) fn start_tls(&mut self, session: rustls::ClientConnection, now: Monotonic) {
+        if let Socket::Connected { stream } =
+            mem::replace(self, Socket::Disconnected { retry_at: now })
+        {
+            *self = Socket::Encrypted(Box::new(TlsSocket::new(stream, session)));
+        }
+    }
+
+    /// Returns whether the handshake of TLS is complete.
+    pub(crate) fn is_secure(&self) -> bool {
+        matches!(self, Socket::Encrypted(socket) if socket.is_secure())
     }
 
     /// Reads the available bytes. Returns an empty slice if there are none.
     pub(crate) fn read<'b>(&mut self, buffer: &'b mut [u8]) -> io::Result<&'b [u8]> {
-        let Socket::Connected { stream } = self else {
-            return Ok(&[]);
+        let read = match self {
+            Socket::Connected { stream } => stream.read(buffer),
+            Socket::Encrypted(socket) => socket.read(buffer),
+            _ => return Ok(&[]),
         };
-        match stream.read(buffer) {
+        match read {
             Ok(0) => Err(io::Error::new(
                 io::ErrorKind::UnexpectedEof,
                 "closed by the server",
@@ -99,19 +117,17 @@ impl Socket {
 
     /// Writes as much of `buffers` as possible without blocking.
     pub(crate) fn write(&mut self, buffers: &mut Buffers) -> io::Result<()> {
-        let unwritten = buffers.unwritten();
-        let Socket::Connected { stream } = self else {
-            return Ok(());
+        let written = match self {
+            Socket::Connected { stream } if !buffers.unwritten().is_empty() => stream
+                .write(buffers.unwritten())
+                .map(|count| buffers.wrote(count)),
+            Socket::Encrypted(socket) => socket.write(buffers),
+            _ => return Ok(()),
         };
-        if unwritten.is_empty() {
-            return Ok(());
+        match written {
+            Err(error) if is_transient(&error) => Ok(()),
+            written => written,
         }
-        match stream.write(unwritten) {
-            Ok(count) => buffers.wrote(count),
-            Err(error) if is_transient(&error) => {}
-            Err(error) => return Err(error),
-        }
-        Ok(())
     }
 }
 

@@ -8,6 +8,7 @@ use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::{fs, io};
 
 use super::{INTERVAL, LeaderWatch};
+use crate::connector::Destination;
 use crate::error::LoadError;
 use crate::exchange::Blocking;
 use crate::job::LoadJob;
@@ -37,7 +38,7 @@ impl LeaderWatch {
     /// other members while it is down, and return afterwards.
     pub(crate) fn announced<T>(
         job: &LoadJob,
-        greet: impl AsyncFn(SocketAddr) -> io::Result<T> + Send + 'static,
+        greet: impl AsyncFn(Destination) -> io::Result<T> + Send + 'static,
     ) -> Result<Option<LeaderWatch>, LoadError> {
         let Some(file) = LeaderFile::of(job)?.filter(|_| job.to_leader) else {
             return Ok(None);
@@ -52,6 +53,7 @@ impl LeaderWatch {
         };
         // With half the timeout, an unresponsive leader is detected before its clients time out.
         let greeting_timeout = job.workload.timeout.duration() / 2;
+        let connector = job.settings.connector.clone();
         let blocking = Blocking::new()?;
         std::thread::spawn(move || {
             let mut index = 0;
@@ -61,7 +63,7 @@ impl LeaderWatch {
                         tokio::select! {
                             biased;
                             next = successor(&file, &servers, index) => index = next,
-                            greeted = greet(servers[index]) => return greeted.map(drop),
+                            greeted = greet(connector.to(servers[index])) => return greeted.map(drop),
                         }
                     }
                 });

@@ -7,6 +7,7 @@ use vocab::time::Monotonic;
 
 use super::pipeline::Pipeline;
 use super::protocol::{ServerAnswer, WireProtocol};
+use crate::connector::Connector;
 use crate::event_loop::client_group::{ClientGroup, Context};
 use crate::event_loop::connection::ClientConnection;
 use crate::load::{InFlight, LoadRequest, OperationOutcome, Requests, ServiceRecord};
@@ -32,13 +33,14 @@ impl<P: WireProtocol> PipelinedClients<P> {
     pub(super) fn new(
         server: SocketAddr,
         clients: Vec<u32>,
+        connector: &Connector,
         timeout: Duration,
         now: Monotonic,
     ) -> PipelinedClients<P> {
         PipelinedClients {
             index: clients.first().copied().unwrap_or(0),
             connection: ClientConnection::new(server, now),
-            pipeline: Pipeline::new(clients, timeout),
+            pipeline: Pipeline::new(clients, connector, timeout),
             service: ServiceRecord::default(),
             trusted: false,
             is_served: false,
@@ -122,7 +124,7 @@ impl<P: WireProtocol> ClientGroup for PipelinedClients<P> {
 
     fn write(&mut self, _: usize, now: Monotonic, _: &mut Requests) -> io::Result<()> {
         if self.connection.socket.is_connected() {
-            self.pipeline.greet(now);
+            self.pipeline.converse(&mut self.connection, now)?;
         }
         self.connection.socket.write(&mut self.pipeline.buffers)
     }

@@ -1,14 +1,17 @@
 use std::collections::VecDeque;
+use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use vocab::time::Monotonic;
 
 use super::protocol::{ServerAnswer, ServerMessage, WireProtocol};
+use crate::connector::Connector;
 use crate::event_loop::buffers::Buffers;
+use crate::event_loop::connection::ClientConnection;
 use crate::load::{InFlight, LoadRequest, Requests};
 
-/// The requests and replies of one connection. It performs no I/O itself.
+/// The requests and replies of one connection.
 #[derive(Debug)]
 pub(super) struct Pipeline<P> {
     idle: Vec<u32>,
@@ -16,34 +19,68 @@ pub(super) struct Pipeline<P> {
     pub(super) buffers: Buffers,
     protocol: P,
     timeout: Duration,
-    /// When the greeting was sent, if the protocol has one.
-    greeted: Option<Monotonic>,
+    connector: Connector,
+    stage: Stage,
+    /// When the handshake began.
+    connected: Option<Monotonic>,
+}
+
+/// How far a connection has come before the protocol's own handshake.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    New,
+    StartingTls,
+    Greeted,
 }
 
 impl<P: WireProtocol> Pipeline<P> {
-    pub(super) fn new(clients: Vec<u32>, timeout: Duration) -> Pipeline<P> {
+    pub(super) fn new(clients: Vec<u32>, connector: &Connector, timeout: Duration) -> Pipeline<P> {
         Pipeline {
             idle: clients,
             in_flight: VecDeque::new(),
             buffers: Buffers::default(),
-            protocol: P::with_timeout(timeout),
+            protocol: P::new(connector, Some(timeout)),
             timeout,
-            greeted: None,
+            connector: connector.clone(),
+            stage: Stage::New,
+            connected: None,
         }
     }
 
     /// Whether the server takes requests on this connection.
     pub(super) fn is_open(&self) -> bool {
-        self.protocol.is_open()
+        self.stage == Stage::Greeted && self.protocol.is_open()
     }
 
     /// Encodes the handshake of a new connection, if the protocol has one, and any responses that the server has requested.
-    pub(super) fn greet(&mut self, now: Monotonic) {
-        if P::HANDSHAKE && self.greeted.is_none() {
-            self.greeted = Some(now);
+    pub(super) fn converse(
+        &mut self,
+        connection: &mut ClientConnection,
+        now: Monotonic,
+    ) -> io::Result<()> {
+        if self.stage != Stage::Greeted {
+            self.connected.get_or_insert(now);
+            if self.connector.encrypts() && !connection.socket.is_secure() {
+                return self.start_tls(connection, now);
+            }
+            self.stage = Stage::Greeted;
             self.protocol.greet(self.buffers.out());
         }
         self.protocol.respond(self.buffers.out());
+        Ok(())
+    }
+
+    #[cold]
+    fn start_tls(&mut self, connection: &mut ClientConnection, now: Monotonic) -> io::Result<()> {
+        if self.stage == Stage::New && self.protocol.request_tls(self.buffers.out()) {
+            // The request is short enough to be written to a new connection in one call.
+            connection.socket.write(&mut self.buffers)?;
+            self.buffers.clear();
+            let session = self.connector.tls_session(connection.server)?;
+            connection.socket.start_tls(session, now);
+            self.stage = Stage::StartingTls;
+        }
+        Ok(())
     }
 
     /// Encodes a keep-alive message when one is due.
@@ -57,7 +94,7 @@ impl<P: WireProtocol> Pipeline<P> {
     pub(super) fn oldest_send_time(&self) -> Option<Monotonic> {
         match self.in_flight.front() {
             Some(oldest) => Some(oldest.sent),
-            None => self.greeted.filter(|_| !self.is_open()),
+            None => self.connected.filter(|_| !self.is_open()),
         }
     }
 
@@ -136,15 +173,16 @@ impl<P: WireProtocol> Pipeline<P> {
     /// Asks the server to stop working on the requests in flight.
     pub(super) fn cancel(&self, server: SocketAddr) {
         if !self.in_flight.is_empty() {
-            self.protocol.cancel(server);
+            self.protocol.cancel(self.connector.to(server));
         }
     }
 
     /// Resets the connection's state, and returns the requests that will not be answered.
     pub(super) fn abandon(&mut self) -> Vec<InFlight> {
         self.buffers.clear();
-        self.protocol = P::with_timeout(self.timeout);
-        self.greeted = None;
+        self.protocol = P::new(&self.connector, Some(self.timeout));
+        self.stage = Stage::New;
+        self.connected = None;
         let lost = Vec::from(std::mem::take(&mut self.in_flight));
         self.idle.extend(lost.iter().map(|flight| flight.client));
         lost
@@ -162,7 +200,8 @@ mod tests {
     fn answers(chunks: &[&[u8]]) -> (Vec<(u32, String)>, Result<(), String>) {
         let workload = Workload::default();
         let mut requests = Requests::new(&workload, 1);
-        let mut pipeline = Pipeline::<Resp>::new(vec![3, 2, 1], Duration::MAX);
+        let mut pipeline =
+            Pipeline::<Resp>::new(vec![3, 2, 1], &Connector::default(), Duration::MAX);
         let at = Monotonic::from_nanos(0);
         for _ in 0..3 {
             let request = requests.next();
@@ -212,7 +251,7 @@ mod tests {
     #[test]
     fn requests_are_written_once() {
         let mut requests = Requests::new(&Workload::default(), 1);
-        let mut pipeline = Pipeline::<Resp>::new(vec![1], Duration::MAX);
+        let mut pipeline = Pipeline::<Resp>::new(vec![1], &Connector::default(), Duration::MAX);
         let at = Monotonic::from_nanos(0);
         let request = requests.next();
         pipeline.send(request, at, at, &mut requests);

@@ -1,20 +1,20 @@
 use std::error::Error;
 use std::fmt::Debug;
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use records::ErrorKind;
 use vocab::time::Monotonic;
 
+use crate::connector::{Connector, Destination};
 use crate::load::{Access, Found};
 
 /// A protocol in which the server replies in request order. A value holds the state of one connection, and the default is the
-/// state of a new connection.
+/// state of a new connection without credentials.
 pub(crate) trait WireProtocol: Debug + Default {
     /// The error for a malformed message.
     type Malformed: Error + Send + Sync + 'static;
 
-    /// Whether a server must answer on a new connection before requests are sent.
+    /// Whether a server must answer on a new connection before requests are sent, even without TLS and a login.
     const HANDSHAKE: bool;
 
     /// Returns whether the handshake, if there is one, is complete.
@@ -22,12 +22,18 @@ pub(crate) trait WireProtocol: Debug + Default {
         true
     }
 
-    /// Creates the state of a new connection, for protocols that pass the client's timeout to the server.
-    fn with_timeout(_timeout: Duration) -> Self {
+    /// Creates the state of a new connection. Some protocols pass the timeout of the load's requests to the server.
+    fn new(_connector: &Connector, _timeout: Option<Duration>) -> Self {
         Self::default()
     }
 
-    /// Encodes the first message of a new connection.
+    /// Encodes what the client says before TLS, and returns whether TLS starts after it. Until then, it is called again
+    /// after each message of the server, and at any other time.
+    fn request_tls(&mut self, _out: &mut Vec<u8>) -> bool {
+        true
+    }
+
+    /// Encodes the first message of a new connection, after TLS has started.
     fn greet(&mut self, _out: &mut Vec<u8>) {}
 
     /// Encodes any response that the server has requested, such as a login.
@@ -45,7 +51,7 @@ pub(crate) trait WireProtocol: Debug + Default {
     }
 
     /// Tells the server that the requests in flight were given up, if closing the connection does not. It must not block.
-    fn cancel(&self, _server: SocketAddr) {}
+    fn cancel(&self, _server: Destination) {}
 
     /// Parses the message at the start of the non-empty `bytes`, or returns `None` if it is incomplete. `oldest` is the oldest
     /// unanswered request. If there is none, the message must not be an answer.

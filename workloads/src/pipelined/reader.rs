@@ -3,6 +3,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::{ServerAnswer, WireProtocol};
+use crate::connector::{Connector, Destination};
 use crate::driver::KeyReader;
 use crate::exchange::{Blocking, Exchange, invalid};
 use crate::load::{Access, Found};
@@ -14,15 +15,20 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(crate) struct PipelinedReader<'s, P> {
     servers: &'s [SocketAddr],
+    connector: Connector,
     at: usize,
     open: Option<(Exchange, P)>,
     blocking: Blocking,
 }
 
 impl<'s, P: WireProtocol> PipelinedReader<'s, P> {
-    pub(crate) fn new(servers: &'s [SocketAddr]) -> io::Result<PipelinedReader<'s, P>> {
+    pub(crate) fn new(
+        servers: &'s [SocketAddr],
+        connector: &Connector,
+    ) -> io::Result<PipelinedReader<'s, P>> {
         Ok(PipelinedReader {
             servers,
+            connector: connector.clone(),
             at: 0,
             open: None,
             blocking: Blocking::new()?,
@@ -40,7 +46,7 @@ impl<P: WireProtocol> KeyReader for PipelinedReader<'_, P> {
         let found = self.blocking.within(limit.min(ATTEMPT_TIMEOUT), async {
             let (mut exchange, mut protocol) = match self.open.take() {
                 Some(open) => open,
-                None => Exchange::open(server).await?,
+                None => Exchange::open(self.connector.to(server)).await?,
             };
             let value = read(&mut exchange, &mut protocol, key).await?;
             self.open = Some((exchange, protocol));
@@ -54,7 +60,7 @@ impl<P: WireProtocol> KeyReader for PipelinedReader<'_, P> {
 }
 
 /// Succeeds if a server answers a read on a new connection.
-pub(crate) async fn serves<P: WireProtocol>(server: SocketAddr) -> io::Result<()> {
+pub(crate) async fn serves<P: WireProtocol>(server: Destination) -> io::Result<()> {
     let (mut exchange, mut protocol) = Exchange::open::<P>(server).await?;
     read(&mut exchange, &mut protocol, b"probe").await.map(drop)
 }

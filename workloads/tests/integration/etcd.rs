@@ -1,16 +1,14 @@
 //! Tests the etcd driver and the status query against a real etcd.
 
-use std::fs;
-use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::io;
+use std::net::SocketAddr;
 use std::num::NonZeroU32;
 use std::path::Path;
-use std::process::Command;
 
 use depbench_workloads::etcd::{MemberStatus, member_status};
 use depbench_workloads::{
-    Arrivals, Credentials, DriverKind, Keys, LoadError, LoadJob, LoadReport, Mode, NoticeKind,
-    ReadBack, Tls, User, Workload, read_back,
+    Arrivals, DriverKind, Keys, LoadError, LoadJob, LoadReport, Mode, NoticeKind, ReadBack,
+    Workload, read_back,
 };
 use history::{Linearizability, StepLimit, check};
 use records::{ErrorKind, OpKind};
@@ -22,7 +20,7 @@ use vocab::units::{Bytes, Share, Span};
 use crate::support::{self, Running, Server, job, run, run_while, sleep};
 
 fn start_etcd(data: &Path, more: &[&str]) -> Option<Server> {
-    let server = start(data, "http", more)?;
+    let server = start(data, more)?;
     let client = server.address;
     let polled = (0..100).any(|_| {
         sleep(100);
@@ -32,7 +30,7 @@ fn start_etcd(data: &Path, more: &[&str]) -> Option<Server> {
     Some(server)
 }
 
-fn start(data: &Path, scheme: &str, more: &[&str]) -> Option<Server> {
+fn start(data: &Path, more: &[&str]) -> Option<Server> {
     let client = reserve_address();
     let peer = SocketAddr::from((client.ip(), client.port() + 10_000));
     let fixed = [
@@ -40,8 +38,8 @@ fn start(data: &Path, scheme: &str, more: &[&str]) -> Option<Server> {
         // These loads last a second or two, and a shared disk can stall for as long.
         "--unsafe-no-fsync".to_owned(),
         format!("--data-dir={}", data.display()),
-        format!("--listen-client-urls={scheme}://{client}"),
-        format!("--advertise-client-urls={scheme}://{client}"),
+        format!("--listen-client-urls=http://{client}"),
+        format!("--advertise-client-urls=http://{client}"),
         format!("--listen-peer-urls=http://{peer}"),
         format!("--initial-advertise-peer-urls=http://{peer}"),
         format!("--initial-cluster=m1=http://{peer}"),
@@ -51,12 +49,12 @@ fn start(data: &Path, scheme: &str, more: &[&str]) -> Option<Server> {
     Server::start("etcd", &args, client)
 }
 
-fn poll(server: SocketAddr) -> Result<MemberStatus, String> {
+fn poll(server: SocketAddr) -> io::Result<MemberStatus> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
         .unwrap();
-    runtime.block_on(member_status(server))
+    runtime.block_on(member_status(server.into()))
 }
 
 fn small() -> Workload {
@@ -177,101 +175,6 @@ fn the_member_and_the_load_report_an_exceeded_quota() {
     });
     assert_eq!(told.count(), 1, "{:?}", reported.0);
     assert_eq!(poll(server.address).unwrap().alarms, ["NOSPACE"]);
-}
-
-#[test]
-fn connections_can_be_encrypted() {
-    let data = tempfile::tempdir().unwrap();
-    // etcd's auto-generated certificates use P-521, which few libraries support.
-    let [certificate, key] = ["cert.pem", "key.pem"].map(|name| data.path().join(name));
-    let made = Command::new("openssl")
-        .args(["req", "-x509", "-nodes", "-subj", "/O=depbench"])
-        .args(["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1"])
-        .args(["-addext", "subjectAltName=IP:127.0.0.1"])
-        .args(["-addext", "basicConstraints=critical,CA:FALSE"])
-        .arg("-keyout")
-        .arg(&key)
-        .arg("-out")
-        .arg(&certificate)
-        .output()
-        .unwrap();
-    assert!(made.status.success(), "{made:?}");
-    let files = [("cert", &certificate), ("key", &key)];
-    let files = files.map(|(name, file)| format!("--{name}-file={}", file.display()));
-    let store = data.path().join("etcd");
-    let Some(server) = start(&store, "https", &files.each_ref().map(String::as_str)) else {
-        return;
-    };
-    let trusting = |authority| {
-        let tls = Tls {
-            authority,
-            server_name: None,
-            identity: None,
-        };
-        LoadJob {
-            // This makes the load wait until the member is the leader.
-            to_leader: true,
-            credentials: Credentials {
-                tls: Some(tls),
-                user: None,
-            },
-            ..etcd_job(&[server.address], unsampled())
-        }
-    };
-    let reported = run(trusting(fs::read_to_string(certificate).unwrap()));
-    let totals = reported.totals();
-    assert!(totals.ok > 50 && totals.errors.is_empty(), "{totals:?}");
-
-    let (result, _) = Running::start(trusting("no certificate".to_owned())).finish();
-    assert!(result.is_err());
-}
-
-/// Sends a request to the authentication API of etcd's JSON gateway.
-fn post(server: SocketAddr, path: &str, body: &str) {
-    let mut stream = TcpStream::connect(server).unwrap();
-    let length = body.len();
-    let request = format!(
-        "POST /v3/auth/{path} HTTP/1.1\r\nHost: etcd\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}"
-    );
-    stream.write_all(request.as_bytes()).unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).unwrap();
-    assert!(answer.starts_with("HTTP/1.1 200 "), "{path}: {answer}");
-}
-
-#[test]
-fn authenticates_as_a_user() {
-    let data = tempfile::tempdir().unwrap();
-    let Some(server) = start_etcd(data.path(), &[]) else {
-        return;
-    };
-    for (path, body) in [
-        ("user/add", r#"{"name": "root", "password": "secret"}"#),
-        ("role/add", r#"{"name": "root"}"#),
-        ("user/grant", r#"{"user": "root", "role": "root"}"#),
-        ("enable", "{}"),
-    ] {
-        post(server.address, path, body);
-    }
-    let with_password = |password: &str| LoadJob {
-        credentials: Credentials {
-            tls: None,
-            user: Some(User {
-                name: "root".to_owned(),
-                password: password.to_owned(),
-            }),
-        },
-        ..etcd_job(&[server.address], unsampled())
-    };
-    let reported = run(with_password("secret"));
-    let totals = reported.totals();
-    assert!(totals.ok > 50 && totals.errors.is_empty(), "{totals:?}");
-
-    let (result, _) = Running::start(with_password("wrong")).finish();
-    let error = result.unwrap_err().to_string();
-    assert!(error.contains("invalid user ID or password"), "{error}");
-    let nobody = run(etcd_job(&[server.address], unsampled()));
-    assert_eq!(nobody.totals().ok, 0);
 }
 
 #[test]

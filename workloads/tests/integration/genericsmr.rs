@@ -9,8 +9,7 @@ use std::time::Duration;
 use depbench_workloads::genericsmr::Protocol;
 use depbench_workloads::report::{LoadTotals, ReportSender};
 use depbench_workloads::{
-    Credentials, DriverKind, Keys, LoadJob, LoadReport, NoticeKind, PhaseSegment, Workload,
-    run_worker,
+    DriverKind, Keys, LoadJob, LoadReport, NoticeKind, PhaseSegment, Workload, run_worker,
 };
 use history::{Linearizability, Operation, StepLimit, check};
 use records::ErrorKind;
@@ -54,7 +53,6 @@ fn load(replicas: &Replicas, millis: u64, happens: impl FnOnce()) -> Reported {
         leader_file: None,
         settings: Default::default(),
         worker: Default::default(),
-        credentials: Credentials::default(),
     };
     let (sender, reports) = channel();
     let worker = std::thread::spawn(move || run_worker(&job, ReportSender(sender)));

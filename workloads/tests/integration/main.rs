@@ -5,6 +5,7 @@
 mod compare;
 mod etcd;
 mod genericsmr;
+mod logins;
 mod redis;
 mod support;
 mod zookeeper;

@@ -67,7 +67,7 @@ fn mode(server: SocketAddr) -> Option<ServerMode> {
         .enable_all()
         .build()
         .unwrap();
-    runtime.block_on(member_status(server)).ok()?.mode
+    runtime.block_on(member_status(server.into())).ok()?.mode
 }
 
 fn small() -> Workload {

@@ -143,12 +143,12 @@ impl Agent {
             }
             AgentRequest::Poll {
                 target,
-                address,
+                member,
                 within,
             } => {
                 let within = within.duration();
                 self.respond_later(id, async move {
-                    let status = timeout(within, target.target().status(address)).await;
+                    let status = timeout(within, target.target().status(member)).await;
                     let status = status.unwrap_or(Err(StatusError::TimedOut(within)));
                     Ok(AgentResponse::Polled(status))
                 });
@@ -156,12 +156,12 @@ impl Agent {
             }
             AgentRequest::Membership {
                 driver,
-                address,
+                member,
                 within,
             } => {
                 self.respond_later(id, async move {
                     let told =
-                        timeout(within.duration(), targets::membership(driver, address)).await;
+                        timeout(within.duration(), targets::membership(driver, member)).await;
                     Ok(AgentResponse::Membership(
                         told.ok().and_then(Result::ok).flatten(),
                     ))

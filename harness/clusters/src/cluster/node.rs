@@ -239,12 +239,12 @@ impl Node {
     pub async fn poll(
         &self,
         target: &TargetSpec,
-        address: std::net::SocketAddr,
+        member: workloads::Destination,
         within: Span,
     ) -> Result<Result<Status, StatusError>, NodeError> {
         let request = AgentRequest::Poll {
             target: target.clone(),
-            address,
+            member,
             within,
         };
         match self
@@ -263,12 +263,12 @@ impl Node {
     pub async fn membership(
         &self,
         driver: workloads::DriverKind,
-        address: std::net::SocketAddr,
+        member: workloads::Destination,
         within: Span,
     ) -> Result<Option<targets::Membership>, NodeError> {
         let request = AgentRequest::Membership {
             driver,
-            address,
+            member,
             within,
         };
         match self

@@ -152,7 +152,7 @@ async fn examine<'a>(
             .hub
             .poll(
                 &target,
-                SocketAddr::new(service.address, port),
+                SocketAddr::new(service.address, port).into(),
                 Span::millis(500),
             )
             .await?;

@@ -65,6 +65,14 @@ pub(super) fn in_value(label: &str, value: &str) -> Option<Found> {
     (is_literal(value.get(range.clone())?) && !is_next_option).then_some(Found { name, range })
 }
 
+/// The secret in a field that is known to be a password, and has no placeholders.
+pub(super) fn in_password(value: &str) -> Option<Found> {
+    (!value.is_empty() && !value.contains(REFERENCE_PREFIX)).then(|| Found {
+        name: "password".to_owned(),
+        range: 0..value.len(),
+    })
+}
+
 /// The secrets in an argument, a URL, a script or a configuration file. They do not overlap.
 pub(super) fn in_text(text: &str) -> Vec<Found> {
     let is_word = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';

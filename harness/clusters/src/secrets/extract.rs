@@ -46,6 +46,7 @@ impl Field<'_> {
                     | "http"
                     | "each"
             ] | [.., "write" | "read", "path" | "body" | "json"]
+                | [.., "login", "user" | "password" | "database"]
         );
         keys.iter()
             .any(|key| matches!(*key, "targets" | "target" | "workload"))
@@ -101,7 +102,11 @@ pub fn extract(
         let follows_option =
             field.position() > Some(0) && previous.starts_with('-') && !previous.contains('=');
         let label = field.entry_name().or(follows_option.then_some(&previous));
-        let found = match label.and_then(|label| detect::in_value(label, field.text)) {
+        let whole = match field.keys()[..] {
+            [.., "login", "password"] => detect::in_password(field.text),
+            _ => label.and_then(|label| detect::in_value(label, field.text)),
+        };
+        let found = match whole {
             Some(whole) => vec![whole],
             None => detect::in_text(field.text),
         };
@@ -205,6 +210,18 @@ mod tests {
             settings,
             target("{secret:pgpassword}", "{secret:requirepass_2}")
         );
+    }
+
+    #[test]
+    fn the_password_of_a_login_is_a_secret_whatever_it_looks_like() {
+        for password in ["true", "a{name}", "Basic x ", "{secret:password}"] {
+            let mut settings = json!({"target": {"login": {"password": password}}});
+            extract(
+                json_fields(&mut settings, FieldPath::root()),
+                BTreeSet::new(),
+            );
+            assert_eq!(settings["target"]["login"]["password"], "{secret:password}");
+        }
     }
 
     proptest! {

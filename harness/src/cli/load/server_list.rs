@@ -19,7 +19,7 @@ pub(super) struct ServerList {
 }
 
 impl ServerList {
-    /// Parses the arguments, given `--driver` and whether there is a `--cacert`. Unsupported parts of a URL are
+    /// Parses the arguments, given `--driver` and whether TLS is used. Unsupported parts of a URL are
     /// rejected, because the load would otherwise overwrite keys somewhere other than where the URL points.
     pub(super) fn read(
         arguments: &[String],
@@ -28,7 +28,10 @@ impl ServerList {
     ) -> Result<ServerList, String> {
         // This check must precede any message that quotes an argument, which could reveal a password.
         if arguments.iter().any(|argument| argument.contains('@')) {
-            return Err("a server's URL cannot hold a user or a password; for etcd, use --user and --password-file".to_owned());
+            return Err(
+                "a server's URL cannot hold a user or a password; use --user and --password-file"
+                    .to_owned(),
+            );
         }
         let mut names = Vec::new();
         for argument in arguments {
@@ -76,13 +79,12 @@ impl ServerList {
 fn read_scheme(scheme: &str, encrypts: bool) -> Result<(DriverKind, Option<u16>), String> {
     let known = schemes().find(|(name, ..)| name.eq_ignore_ascii_case(scheme));
     match known {
-        Some(("https", ..)) if !encrypts => Err(
-            "`https://` needs --cacert, the CA certificate that signed the servers' certificates"
-                .to_owned(),
-        ),
+        Some((name @ ("https" | "rediss" | "valkeys"), ..)) if !encrypts => Err(format!(
+            "`{name}://` needs --cacert with the CA that signed the servers' certificates, or --tls if this machine trusts it"
+        )),
         Some((_, driver, port)) => Ok((driver, port)),
         None => Err(format!(
-            "the load generator does not support `{scheme}://`; it supports {}, and encrypts only connections to etcd",
+            "the load generator does not support `{scheme}://`; it supports {}",
             Vec::from_iter(schemes().map(|(name, ..)| name)).join(", ")
         )),
     }
@@ -121,7 +123,8 @@ mod tests {
         for (arguments, expected) in [
             ("redis://a:1/3", "leave out what follows `a:1`"),
             ("mongodb://a:1/?tls=true", "leave out what follows `a:1`"),
-            ("rediss://a:1", "does not support `rediss://`"),
+            ("amqp://a:1", "does not support `amqp://`"),
+            ("rediss://a:1", "needs --cacert"),
             ("https://a:1", "needs --cacert"),
             ("redis://a:1 http://b:2", "names another protocol"),
             ("redis://me:secret@a:1", "cannot hold a user"),

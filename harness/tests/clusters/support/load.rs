@@ -12,7 +12,7 @@ use vocab::time::Monotonic;
 use vocab::units::{Share, Span};
 use workloads::report::{LoadTotals, NoticeKind};
 use workloads::{
-    Credentials, DriverKind, Keys, LoadError, LoadJob, LoadReport, PhaseSegment, ReadBack, Workload,
+    DriverKind, Keys, LoadError, LoadJob, LoadReport, PhaseSegment, ReadBack, Workload,
 };
 
 /// The number of keys, all of which are sampled.
@@ -25,7 +25,6 @@ pub fn job(driver: DriverKind, servers: Vec<SocketAddr>, length: Span) -> LoadJo
         leader_file: None,
         settings: Default::default(),
         worker: Default::default(),
-        credentials: Credentials::default(),
         hold: false,
         rest: None,
         windows: None,

@@ -100,7 +100,9 @@ impl<'a> Group<'a> {
             }
             let mut holders = Vec::new();
             for (index, (_, client)) in self.members.iter().enumerate() {
-                let poll = async { timeout(Duration::from_secs(1), target.status(*client)).await };
+                let poll = async {
+                    timeout(Duration::from_secs(1), target.status((*client).into())).await
+                };
                 let status = self.runtime.block_on(poll);
                 if let Ok(Ok(status)) = status
                     && status.role == Some(role)

@@ -1,5 +1,6 @@
 //! Prepares, starts and stops the target on its nodes, and fetches its logs.
 
+mod access;
 mod compose;
 mod form;
 mod group;
@@ -163,12 +164,18 @@ impl Deployment {
     async fn is_taken(&self, node: &Node, address: SocketAddr) -> Result<bool, NodeError> {
         let deadline = Instant::now() + STOP_TIMEOUT;
         loop {
-            let answer = node.poll(&self.target, address, POLL_TIMEOUT).await?;
+            let answer = node
+                .poll(&self.target, address.into(), POLL_TIMEOUT)
+                .await?;
             match answer {
-                Ok(_) | Err(StatusError::Unexpected(_)) if Instant::now() > deadline => {
+                Ok(_) | Err(StatusError::Unexpected(_) | StatusError::Denied(_))
+                    if Instant::now() > deadline =>
+                {
                     return Ok(true);
                 }
-                Ok(_) | Err(StatusError::Unexpected(_)) => sleep(POLL_INTERVAL).await,
+                Ok(_) | Err(StatusError::Unexpected(_) | StatusError::Denied(_)) => {
+                    sleep(POLL_INTERVAL).await
+                }
                 Err(StatusError::Unreachable(_) | StatusError::TimedOut(_)) => return Ok(false),
             }
         }
@@ -245,6 +252,7 @@ impl Deployment {
                 }
             }
             self.check_alive().await?;
+            self.check_access()?;
             if condition(roles, &names) {
                 return Ok(());
             }

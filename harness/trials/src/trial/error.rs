@@ -19,6 +19,16 @@ pub enum TrialError {
         /// The package that provides the program.
         package: Option<&'static str>,
     },
+    /// The login or the TLS settings do not fit a member.
+    #[error("cannot connect to {target} on {node}: {reason}; check the target's `login` and `tls`")]
+    Denied {
+        /// The system under test.
+        target: String,
+        /// The node of the member.
+        node: NodeName,
+        /// What does not fit.
+        reason: String,
+    },
     /// The program that forms the group failed.
     #[error("{target} has not formed a group on {node}: {reason}")]
     NotFormed {

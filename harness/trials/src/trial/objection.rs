@@ -34,6 +34,7 @@ impl From<&TrialError> for Objection {
                 lacks_reads: true, ..
             } => InvalidCause::NoReads,
             TrialError::Start { .. }
+            | TrialError::Denied { .. }
             | TrialError::NotFormed { .. }
             | TrialError::NotOneGroup { .. }
             | TrialError::NotReadBack { .. }

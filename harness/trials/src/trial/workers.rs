@@ -16,9 +16,7 @@ use tokio::time::timeout;
 use vocab::ids::NodeName;
 use vocab::time::{Monotonic, Wall};
 use workloads::report::{LoadNotice, LoadReport, LoadTotals, Unserved};
-use workloads::{
-    Credentials, LoadJob, LoadProgramContext, Mode, PhaseSegment, WorkerIndex, Workload,
-};
+use workloads::{LoadJob, LoadProgramContext, Mode, PhaseSegment, WorkerIndex, Workload};
 
 use super::announce::leader_file;
 use super::attempt::Trial;
@@ -327,7 +325,6 @@ fn order(
             .collect(),
         to_leader: endpoints == Endpoints::Leader,
         leader_file: None,
-        credentials: Credentials::default(),
         workload: share(&trial.cell.workload, index, count),
         // Workers number their writes from the seed, so that no two write the same value.
         seed: trial.seed.wrapping_add(index.into()),

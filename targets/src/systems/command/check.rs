@@ -125,6 +125,7 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
         }
     }
     role(target, at, &mut texts);
+    credentials(target, at, &mut texts);
     if target
         .folder
         .as_ref()
@@ -147,6 +148,20 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
             target.start_within
         );
         problems.add(at.key("start_within"), message);
+    }
+}
+
+fn credentials(target: &CommandTarget, at: &FieldPath, texts: &mut Texts<'_>) {
+    if let Some(login) = &target.login
+        && let Some((field, problem)) = target.driver.login_problem(login)
+    {
+        texts.problems.add(at.key("login").key(field), problem);
+    }
+    if let Some(tls) = &target.tls {
+        vocab::problem::Validate::validate(tls, &at.key("tls"), texts.problems);
+        for (field, text) in tls.texts() {
+            texts.text(text, &at.key("tls").key(field));
+        }
     }
 }
 
@@ -328,11 +343,8 @@ impl Texts<'_> {
                 self.text(text, &at.key(field));
             }
         }
-        if http
-            .as_ref()
-            .is_some_and(|url| !url.starts_with(page::SCHEME))
-        {
-            let message = format!("expected an address that starts with {}", page::SCHEME);
+        if http.as_ref().is_some_and(|url| !page::is_supported(url)) {
+            let message = "expected an address that starts with http:// or https://";
             self.problems.add(at.key("http"), message);
         }
         if let Some(json) = json {
@@ -492,7 +504,7 @@ mod tests {
             ),
             (
                 json!({"ready": {"http": "s1:80"}}),
-                "ready.http: expected an address that starts with http://",
+                "ready.http: expected an address that starts with http:// or https://",
             ),
             (
                 json!({"ready": {"text": "x", "json": "a.b"}}),

@@ -6,8 +6,8 @@ use super::AdapterSpec;
 use super::client::AdapterClient;
 use super::cost::Cost;
 use crate::clock;
+use crate::connector::{Destination, Stream};
 use crate::drivers::prelude::*;
-use crate::exchange::Exchange;
 use crate::report::NoticeKind;
 use crate::task_loop::{self, Route, TaskReader};
 
@@ -30,7 +30,9 @@ impl Driver for AdapterDriver {
 
     fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
         let cost = Rc::default();
-        let watch = LeaderWatch::announced(job, Exchange::connect)?;
+        let watch = LeaderWatch::announced(job, async |server: Destination| {
+            Stream::plain(server.address).await
+        })?;
         let recorder = task_loop::run(start_clients(job, &cost), watch, job, reporter);
         if let Some(problem) = cost.borrow_mut().extra_reply.take() {
             return Err(LoadError::Program(problem));

@@ -74,7 +74,7 @@ impl ControlConnection {
         procedures: Procedures,
     ) -> io::Result<ControlConnection> {
         let blocking = Blocking::new()?;
-        let exchange = blocking.within(START_TIMEOUT, Exchange::connect(address))?;
+        let exchange = blocking.within(START_TIMEOUT, Exchange::connect(address.into()))?;
         Ok(ControlConnection {
             exchange,
             blocking,

@@ -9,12 +9,11 @@ use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
 use tonic_prost::ProstCodec;
 
-use super::login::Login;
+use super::login::SharedLogin;
 use super::messages::{
     AuthenticateRequest, AuthenticateResponse, PutRequest, PutResponse, RangeRequest,
     RangeResponse, StatusRequest, StatusResponse,
 };
-use crate::credentials::User;
 
 const PUT: &str = "/etcdserverpb.KV/Put";
 const RANGE: &str = "/etcdserverpb.KV/Range";
@@ -25,11 +24,11 @@ const AUTHENTICATE: &str = "/etcdserverpb.Auth/Authenticate";
 #[derive(Debug, Clone)]
 pub(super) struct EtcdClient {
     grpc: Grpc<Channel>,
-    login: Option<Arc<Login>>,
+    login: Option<Arc<SharedLogin>>,
 }
 
 impl EtcdClient {
-    pub(super) fn new(channel: Channel, login: Option<Arc<Login>>) -> EtcdClient {
+    pub(super) fn new(channel: Channel, login: Option<Arc<SharedLogin>>) -> EtcdClient {
         EtcdClient {
             grpc: Grpc::new(channel),
             login,
@@ -44,12 +43,11 @@ impl EtcdClient {
         }
     }
 
-    /// Requests a token for `user`. The other members accept it too.
-    pub(super) async fn authenticate(&mut self, user: &User) -> Result<String, Status> {
-        let request = AuthenticateRequest {
-            name: user.name.clone(),
-            password: user.password.clone(),
-        };
+    /// Requests a token. The other members accept it too.
+    pub(super) async fn authenticate(
+        &mut self,
+        request: AuthenticateRequest,
+    ) -> Result<String, Status> {
         let response: AuthenticateResponse = self.send(AUTHENTICATE, Request::new(request)).await?;
         Ok(response.token)
     }
@@ -79,8 +77,12 @@ impl EtcdClient {
         Ok(response.kvs.pop().map(|pair| pair.value))
     }
 
-    pub(super) async fn status(&mut self) -> Result<StatusResponse, Status> {
-        self.call(STATUS, StatusRequest {}).await
+    pub(super) async fn status(&mut self, token: Option<&str>) -> Result<StatusResponse, Status> {
+        let mut request = Request::new(StatusRequest {});
+        if let Some(token) = token.and_then(|token| token.parse().ok()) {
+            request.metadata_mut().insert("token", token);
+        }
+        self.send(STATUS, request).await
     }
 
     async fn call<Q, P>(&mut self, path: &'static str, request: Q) -> Result<P, Status>

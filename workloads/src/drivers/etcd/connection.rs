@@ -4,7 +4,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::client::EtcdClient;
-use super::connector::Connector;
+use super::dialer::Dialer;
 
 /// gRPC's initial backoff before it reconnects.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -21,22 +21,18 @@ pub(super) struct SharedConnection {
 #[derive(Debug)]
 pub(super) struct MemberChannel {
     pub(super) server: SocketAddr,
-    connector: Connector,
+    dialer: Dialer,
     client: RefCell<Option<EtcdClient>>,
     is_broken: Cell<bool>,
 }
 
 impl SharedConnection {
     /// Creates a connection whose first request goes to the server at index `first`, modulo the number of servers.
-    pub(super) fn new(
-        servers: &[SocketAddr],
-        first: usize,
-        connector: &Connector,
-    ) -> SharedConnection {
+    pub(super) fn new(servers: &[SocketAddr], first: usize, dialer: &Dialer) -> SharedConnection {
         let channel = |server: &SocketAddr| {
             Rc::new(MemberChannel {
                 server: *server,
-                connector: connector.clone(),
+                dialer: dialer.clone(),
                 client: RefCell::default(),
                 is_broken: Cell::new(false),
             })
@@ -69,14 +65,14 @@ impl MemberChannel {
     pub(super) fn client(&self) -> EtcdClient {
         self.client
             .borrow_mut()
-            .get_or_insert_with(|| self.connector.lazy(self.server))
+            .get_or_insert_with(|| self.dialer.lazy(self.server))
             .clone()
     }
 
     /// Connects now, and logs in.
     pub(super) async fn connect(&self) -> Result<(), String> {
         self.client
-            .replace(Some(self.connector.connect(self.server).await?));
+            .replace(Some(self.dialer.connect(self.server).await?));
         Ok(())
     }
 

@@ -1,15 +1,10 @@
-use std::time::Duration;
-
 use super::caller::Caller;
 use super::connection::SharedConnection;
-use super::connector::Connector;
+use super::dialer::Dialer;
 use super::reader::EtcdReader;
-use super::status::member_status_by;
+use super::status::member_status;
 use crate::drivers::prelude::*;
-use crate::leader_watch::ANSWER_TIMEOUT;
 use crate::task_loop;
-
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(crate) struct EtcdDriver;
 
@@ -30,11 +25,11 @@ impl Driver for EtcdDriver {
 
     fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
         let watch = watch_leader(job)?;
-        let connector = Connector::with(&job.credentials, CONNECT_TIMEOUT)?;
+        let dialer = Dialer::new(&job.settings.connector);
         // Every channel in use counts as one of the workload's connections. With more of them etcd would be slower.
         let channels_each = if job.to_leader { 1 } else { job.servers.len() };
         let count = job.connections() as usize;
-        let instance = |first| Rc::new(SharedConnection::new(&job.servers, first, &connector));
+        let instance = |first| Rc::new(SharedConnection::new(&job.servers, first, &dialer));
         let instances = Vec::from_iter((0..count.div_ceil(channels_each)).map(instance));
         let in_turn = (0..count)
             .cycle()
@@ -46,18 +41,14 @@ impl Driver for EtcdDriver {
     fn reader<'s>(
         &self,
         servers: &'s [SocketAddr],
-        _: &DriverSettings,
+        settings: &DriverSettings,
     ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
-        Ok(Box::new(EtcdReader::new(servers)?))
+        Ok(Box::new(EtcdReader::new(servers, &settings.connector)?))
     }
 }
 
 fn watch_leader(job: &LoadJob) -> Result<Option<LeaderWatch>, LoadError> {
-    let connector = Connector::with(&job.credentials, ANSWER_TIMEOUT)?;
-    let leads = async move |server| {
-        let status = member_status_by(&connector, server).await;
-        Ok(status?.is_leader())
-    };
+    let leads = async |server| Ok(member_status(server).await?.is_leader());
     LeaderWatch::if_wanted(job, leads).map_err(with_remedy)
 }
 

@@ -1,23 +1,56 @@
+use std::io;
+
 use tokio::sync::Mutex;
 use tonic::Status;
 use tonic::metadata::{Ascii, MetadataValue};
 
-use super::client::EtcdClient;
-use crate::credentials::User;
+use super::client::{EtcdClient, reason};
+use super::dialer::{Dialer, try_tls};
+use super::messages::AuthenticateRequest;
+use crate::connector::{Connector, Destination};
 
-/// A user and its authentication token, which all clients of a load share.
+/// Returns the request that logs in, if there is a login.
+pub(super) fn login_request(connector: &Connector) -> Option<AuthenticateRequest> {
+    let (name, password) = connector.login().pair("root")?;
+    Some(AuthenticateRequest {
+        name: name.to_owned(),
+        password: password.to_owned(),
+    })
+}
+
+/// Returns whether a call failed for the lack of a valid login. etcd uses the same codes for other errors.
+pub(super) fn lacks_login(status: &Status) -> bool {
+    [
+        "authentication failed",
+        "authentication is not enabled",
+        "user name is empty",
+    ]
+    .iter()
+    .any(|text| status.message().contains(text))
+}
+
+pub(crate) async fn try_login(server: Destination) -> io::Result<()> {
+    try_tls(&server).await?;
+    let mut client = Dialer::new(&server.connector).lazy(server.address);
+    match client.get(b"key:000000000000".to_vec()).await {
+        Err(status) if lacks_login(&status) => Err(server.connector.refusal(reason(&status))),
+        _ => Ok(()),
+    }
+}
+
+/// A login and its token, which all clients of a load share.
 #[derive(Debug)]
-pub(super) struct Login {
-    user: User,
+pub(super) struct SharedLogin {
+    connector: Connector,
     token: Mutex<Option<MetadataValue<Ascii>>>,
 }
 
-impl Login {
-    pub(super) fn new(user: User) -> Login {
-        Login {
-            user,
+impl SharedLogin {
+    pub(super) fn of(connector: &Connector) -> Option<SharedLogin> {
+        login_request(connector).map(|_| SharedLogin {
+            connector: connector.clone(),
             token: Mutex::new(None),
-        }
+        })
     }
 
     /// Returns the token, and fetches it with `client` if necessary. Other callers wait for that token, because etcd is slow to
@@ -30,7 +63,8 @@ impl Login {
         if let Some(token) = &*token {
             return Ok(token.clone());
         }
-        let text = client.authenticate(&self.user).await?;
+        let request = login_request(&self.connector).unwrap_or_default();
+        let text = client.authenticate(request).await?;
         let new = MetadataValue::try_from(text);
         let new = new.map_err(|_| Status::internal("etcd returned a token that is not text"))?;
         *token = Some(new.clone());

@@ -6,7 +6,8 @@ use tokio::runtime::Runtime;
 use tokio::time::timeout;
 
 use super::client::{EtcdClient, reason};
-use super::connector::Connector;
+use super::dialer::Dialer;
+use crate::connector::Connector;
 use crate::driver::KeyReader;
 use crate::load::{Found, read_value};
 
@@ -18,22 +19,28 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) struct EtcdReader<'s> {
     servers: &'s [SocketAddr],
     at: usize,
+    dialer: Dialer,
     client: EtcdClient,
     runtime: Runtime,
 }
 
 impl<'s> EtcdReader<'s> {
-    pub(crate) fn new(servers: &'s [SocketAddr]) -> io::Result<EtcdReader<'s>> {
+    pub(crate) fn new(
+        servers: &'s [SocketAddr],
+        connector: &Connector,
+    ) -> io::Result<EtcdReader<'s>> {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build()?;
+        let dialer = Dialer::new(connector);
         let client = {
             let _inside = runtime.enter();
-            Connector::new(ATTEMPT_TIMEOUT).lazy(servers[0])
+            dialer.lazy(servers[0])
         };
         Ok(EtcdReader {
             servers,
             at: 0,
+            dialer,
             client,
             runtime,
         })
@@ -59,7 +66,7 @@ impl KeyReader for EtcdReader<'_> {
         let server = self.servers[self.at];
         self.at = (self.at + 1) % self.servers.len();
         let _inside = self.runtime.enter();
-        self.client = Connector::new(ATTEMPT_TIMEOUT).lazy(self.servers[self.at]);
+        self.client = self.dialer.lazy(self.servers[self.at]);
         Err(format!("{server}: {failure}"))
     }
 }

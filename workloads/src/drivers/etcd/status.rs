@@ -1,11 +1,11 @@
 use std::io;
 use std::net::SocketAddr;
-use std::time::Duration;
 
-use super::client::reason;
-use super::connector::Connector;
-
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+use super::client::{EtcdClient, reason};
+use super::dialer::{lazy_channel, try_tls};
+use super::login::{lacks_login, login_request};
+use super::messages::StatusResponse;
+use crate::connector::Destination;
 
 /// The status that a member reports.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,22 +36,17 @@ impl MemberStatus {
 ///
 /// # Errors
 /// Fails if the member cannot be queried.
-pub async fn member_status(server: SocketAddr) -> Result<MemberStatus, String> {
-    member_status_by(&Connector::new(CONNECT_TIMEOUT), server)
-        .await
-        .map_err(|error| error.to_string())
-}
-
-/// Queries a member's status with the credentials of `connector`.
-pub(crate) async fn member_status_by(
-    connector: &Connector,
-    server: SocketAddr,
-) -> io::Result<MemberStatus> {
-    let mut client = connector.lazy(server);
-    let response = client
-        .status()
-        .await
-        .map_err(|status| poll_error(server, &status))?;
+pub async fn member_status(server: Destination) -> io::Result<MemberStatus> {
+    let response = match ask(&server).await {
+        Ok(response) => response,
+        Err(status) if lacks_login(&status) => {
+            return Err(server.connector.refusal(reason(&status)));
+        }
+        Err(status) => {
+            try_tls(&server).await?;
+            return Err(poll_error(server.address, &status));
+        }
+    };
     let header = response.header.unwrap_or_default();
     let member = header.member_id;
     Ok(MemberStatus {
@@ -64,9 +59,33 @@ pub(crate) async fn member_status_by(
     })
 }
 
+/// Logs in only if the member demands it, and then keeps the token: a login needs a majority, and costs the member a slow hash.
+async fn ask(server: &Destination) -> Result<StatusResponse, tonic::Status> {
+    let connector = &server.connector;
+    let mut client = EtcdClient::new(lazy_channel(server.clone()), None);
+    let login = match (client.status(None).await, login_request(connector)) {
+        (Err(status), Some(login)) if lacks_login(&status) || is_forbidden(&status) => login,
+        (answer, _) => return answer,
+    };
+    // The token is put back only after a success, because it may have expired or belong to an earlier cluster.
+    if let Some(token) = connector.replace_token(None)
+        && let Ok(response) = client.status(Some(&token)).await
+    {
+        connector.replace_token(Some(token));
+        return Ok(response);
+    }
+    let token = client.authenticate(login).await?;
+    connector.replace_token(Some(token.clone()));
+    client.status(Some(&token)).await
+}
+
+fn is_forbidden(status: &tonic::Status) -> bool {
+    status.message().contains("permission denied")
+}
+
 fn poll_error(server: SocketAddr, status: &tonic::Status) -> io::Error {
     let reason = reason(status);
-    let kind = if reason.contains("permission denied") {
+    let kind = if is_forbidden(status) {
         io::ErrorKind::PermissionDenied
     } else {
         io::ErrorKind::Other

@@ -79,7 +79,7 @@ impl Enrolment {
                 Some((other, _)) => {
                     return Err(io::Error::other(format!(
                         "answered {}",
-                        crate::reply_text(&other)
+                        crate::drivers::redis::reply_text(&other)
                     )));
                 }
                 None => {}

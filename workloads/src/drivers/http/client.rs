@@ -10,7 +10,8 @@ use tokio::time::timeout;
 
 use super::answers::Answers;
 use super::spec::HttpSpec;
-use crate::http_connection::{HttpError, connect, read_body};
+use crate::connector::{Connector, Stream};
+use crate::http_connection::{HttpError, read_body, start};
 use crate::load::{Access, Found};
 use crate::task_loop::{Call, Failure, Route, TaskClient};
 
@@ -22,15 +23,21 @@ const MAX_BODY_MIB: usize = 8;
 /// One client with its connection.
 pub(super) struct HttpClient {
     api: Rc<(HttpSpec, Answers)>,
+    connector: Connector,
     route: Route,
     /// The idle connection. A call takes it and puts it back afterwards, so a call that times out closes it.
     idle: Option<(SocketAddr, SendRequest<String>)>,
 }
 
 impl HttpClient {
-    pub(super) fn new(api: Rc<(HttpSpec, Answers)>, route: Route) -> HttpClient {
+    pub(super) fn new(
+        api: Rc<(HttpSpec, Answers)>,
+        connector: Connector,
+        route: Route,
+    ) -> HttpClient {
         HttpClient {
             api,
+            connector,
             route,
             idle: None,
         }
@@ -43,7 +50,8 @@ impl HttpClient {
     }
 
     async fn open(&self) -> io::Result<SendRequest<String>> {
-        timeout(CONNECT_TIMEOUT, connect(self.route.current())).await?
+        let server = self.connector.to(self.route.current());
+        start(timeout(CONNECT_TIMEOUT, Stream::open(&server, None)).await??).await
     }
 }
 
@@ -111,8 +119,9 @@ impl From<HttpError> for Failure {
             ),
             HttpError::Malformed(reason) => Failure::new(
                 ErrorKind::Protocol,
-                format!("the answer is not unencrypted HTTP/1: {reason}"),
+                format!("the answer is not HTTP/1, or needs TLS: {reason}"),
             ),
+            HttpError::Denied(denial) => Failure::new(ErrorKind::Connection, denial.to_string()),
             HttpError::Connection(reason) => Failure::new(ErrorKind::Connection, reason),
         }
     }

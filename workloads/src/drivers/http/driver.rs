@@ -1,5 +1,6 @@
 use super::answers::Answers;
 use super::client::HttpClient;
+use super::login::requests_with_login;
 use crate::drivers::prelude::*;
 use crate::exchange::Exchange;
 use crate::task_loop::{self, Route, TaskReader};
@@ -40,7 +41,7 @@ impl Driver for HttpDriver {
 }
 
 fn client_maker(settings: &DriverSettings) -> Result<impl Fn(Route) -> HttpClient, LoadError> {
-    let spec = settings.http.as_ref().ok_or(LoadError::NoDriver)?;
-    let api = Rc::new((spec.clone(), Answers::new(spec)?));
-    Ok(move |route| HttpClient::new(api.clone(), route))
+    let spec = requests_with_login(settings).ok_or(LoadError::NoDriver)?;
+    let api = Rc::new((spec.clone(), Answers::new(&spec)?));
+    Ok(move |route| HttpClient::new(api.clone(), settings.connector.clone(), route))
 }

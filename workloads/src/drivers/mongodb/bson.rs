@@ -24,6 +24,7 @@ pub(super) type DocumentBuilder<'a> = &'a [(&'a str, Bson<'a>)];
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Bson<'a> {
     Text(&'a [u8]),
+    Binary(&'a [u8]),
     Int(i32),
     Bool(bool),
     Doc(DocumentBuilder<'a>),
@@ -49,6 +50,7 @@ fn enclose(out: &mut Vec<u8>, content: impl FnOnce(&mut Vec<u8>)) {
 fn encode_field(out: &mut Vec<u8>, name: &str, value: &Bson<'_>) {
     out.push(match value {
         Bson::Text(_) => TEXT,
+        Bson::Binary(_) => BINARY,
         Bson::Int(_) => INT32,
         Bson::Bool(_) => BOOLEAN,
         Bson::Doc(_) => DOCUMENT,
@@ -61,6 +63,11 @@ fn encode_field(out: &mut Vec<u8>, name: &str, value: &Bson<'_>) {
             out.extend((text.len() as u32 + 1).to_le_bytes());
             out.extend(text);
             out.push(0);
+        }
+        Bson::Binary(bytes) => {
+            out.extend((bytes.len() as u32).to_le_bytes());
+            out.push(0); // the generic subtype
+            out.extend(bytes);
         }
         Bson::Int(number) => out.extend(number.to_le_bytes()),
         Bson::Bool(flag) => out.push(flag.into()),
@@ -92,6 +99,13 @@ impl<'b> Document<'b> {
     pub(super) fn text(self, name: &str) -> io::Result<Option<&'b [u8]>> {
         Ok(match self.field(name)? {
             Some((TEXT, [_, _, _, _, text @ .., 0])) => Some(text),
+            _ => None,
+        })
+    }
+
+    pub(super) fn binary(self, name: &str) -> io::Result<Option<&'b [u8]>> {
+        Ok(match self.field(name)? {
+            Some((BINARY, [_, _, _, _, _, bytes @ ..])) => Some(bytes),
             _ => None,
         })
     }

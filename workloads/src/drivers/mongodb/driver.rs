@@ -31,8 +31,11 @@ impl Driver for MongodbDriver {
     fn reader<'s>(
         &self,
         servers: &'s [SocketAddr],
-        _: &DriverSettings,
+        settings: &DriverSettings,
     ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
-        Ok(Box::new(PipelinedReader::<MongodbProtocol>::new(servers)?))
+        Ok(Box::new(PipelinedReader::<MongodbProtocol>::new(
+            servers,
+            &settings.connector,
+        )?))
     }
 }

@@ -1,4 +1,4 @@
-use std::io;
+use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -7,6 +7,7 @@ use vocab::ids::Role;
 use super::bson::Bson::{Array, Bool, Doc, Int, Text};
 use super::bson::{Bson, Document};
 use super::{encode, failure, first_reply};
+use crate::connector::{Destination, denied};
 use crate::exchange::Exchange;
 
 /// The name of the replica sets that are formed here.
@@ -49,9 +50,14 @@ impl ReplicaSet<'_> {
             ("settings", Doc(&settings)),
         ];
         let first = self.members[0];
-        administer(first, ("replSetInitiate", Doc(&configuration)), |_| Ok(())).await?;
+        administer(
+            first.into(),
+            ("replSetInitiate", Doc(&configuration)),
+            |_| Ok(()),
+        )
+        .await?;
         // Stepping up avoids the wait for the first election. It is rejected until the other members have the configuration.
-        while administer(first, ("replSetStepUp", Int(1)), |_| Ok(()))
+        while administer(first.into(), ("replSetStepUp", Int(1)), |_| Ok(()))
             .await
             .is_err()
         {
@@ -65,7 +71,7 @@ impl ReplicaSet<'_> {
 ///
 /// # Errors
 /// Fails if it does not answer as MongoDB does.
-pub async fn role_and_term(server: SocketAddr) -> io::Result<(Option<Role>, Option<u64>)> {
+pub async fn role_and_term(server: Destination) -> io::Result<(Option<Role>, Option<u64>)> {
     let read = |reply: Document<'_>| {
         let role = match (
             reply.number("isWritablePrimary")?,
@@ -86,7 +92,7 @@ pub async fn role_and_term(server: SocketAddr) -> io::Result<(Option<Role>, Opti
 ///
 /// # Errors
 /// Fails if it does not answer as MongoDB does.
-pub async fn known_primary(server: SocketAddr) -> io::Result<Option<String>> {
+pub async fn known_primary(server: Destination) -> io::Result<Option<String>> {
     let read = |reply: Document<'_>| {
         let primary = reply.text("primary")?;
         Ok(primary.map(|primary| String::from_utf8_lossy(primary).into_owned()))
@@ -94,8 +100,9 @@ pub async fn known_primary(server: SocketAddr) -> io::Result<Option<String>> {
     administer(server, ("hello", Int(1)), read).await
 }
 
+/// It does not log in: `hello` needs no user, and none exists before a set is formed.
 async fn administer<T>(
-    server: SocketAddr,
+    server: Destination,
     command: (&str, Bson<'_>),
     read: impl Fn(Document<'_>) -> io::Result<T>,
 ) -> io::Result<T> {
@@ -110,5 +117,11 @@ async fn administer<T>(
             None => Ok(Some((read(reply)?, length))),
         }
     };
-    Exchange::connect(server).await?.ask(&request, parse).await
+    let encrypts = server.connector.encrypts();
+    let answer = Exchange::connect(server).await?.ask(&request, parse).await;
+    answer.map_err(|error| match error.kind() {
+// MongoDB checks a client's certificate only after the handshake, and sends no alert.
+ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe if encrypts => denied("the server closed the connection after the TLS handshake, as it does if it requires a client certificate that it trusts"),
+_ => error,
+})
 }

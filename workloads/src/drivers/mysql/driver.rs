@@ -21,7 +21,7 @@ impl Driver for MysqlDriver {
     }
 
     fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
-        create_table(&job.servers)?;
+        create_table(&job.servers, &job.settings.connector)?;
         // A member of Galera takes logins long before it has rejoined its group.
         let watch = LeaderWatch::announced(job, pipelined::serves::<Mysql>)?;
         pipelined::run::<Mysql>(job, watch, reporter)
@@ -30,8 +30,11 @@ impl Driver for MysqlDriver {
     fn reader<'s>(
         &self,
         servers: &'s [SocketAddr],
-        _: &DriverSettings,
+        settings: &DriverSettings,
     ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
-        Ok(Box::new(PipelinedReader::<Mysql>::new(servers)?))
+        Ok(Box::new(PipelinedReader::<Mysql>::new(
+            servers,
+            &settings.connector,
+        )?))
     }
 }

@@ -29,8 +29,11 @@ impl Driver for NatsDriver {
     fn reader<'s>(
         &self,
         servers: &'s [SocketAddr],
-        _: &DriverSettings,
+        settings: &DriverSettings,
     ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
-        Ok(Box::new(PipelinedReader::<Nats>::new(servers)?))
+        Ok(Box::new(PipelinedReader::<Nats>::new(
+            servers,
+            &settings.connector,
+        )?))
     }
 }

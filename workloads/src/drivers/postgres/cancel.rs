@@ -3,19 +3,19 @@
 //! A backend that waits for a standby or a lock does not watch its client's socket. Without a cancel request, each timeout would
 //! leave one behind, until the server has no connections left.
 
-use std::net::SocketAddr;
 use std::sync::LazyLock;
 use std::time::Duration;
 use std::{future, io, thread};
 
-use tokio::io::AsyncWriteExt;
-use tokio::net::TcpStream;
 use tokio::runtime::{Builder, Handle};
 use tokio::time::timeout;
 
 use super::messages::{self, BackendKey};
+use super::session::PostgresSession;
+use crate::connector::Destination;
+use crate::exchange::Exchange;
 
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Each request needs a new connection to a server that may be slow, so they are sent from a thread of their own.
 static BACKGROUND: LazyLock<io::Result<Handle>> = LazyLock::new(|| {
@@ -26,15 +26,18 @@ static BACKGROUND: LazyLock<io::Result<Handle>> = LazyLock::new(|| {
 });
 
 /// Returns at once. The protocol has no reply to this request, so a failure is not reported either.
-pub(super) fn request(server: SocketAddr, key: BackendKey) {
+pub(super) fn request(server: Destination, key: BackendKey) {
     if let Ok(background) = &*BACKGROUND {
-        background.spawn(send(server, key));
+        background.spawn(async move { timeout(TIMEOUT, send(server, key)).await });
     }
 }
 
-async fn send(server: SocketAddr, key: BackendKey) -> io::Result<()> {
+async fn send(server: Destination, key: BackendKey) -> io::Result<()> {
     let mut message = Vec::new();
     messages::cancel_request(&mut message, key);
-    let mut stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(server)).await??;
-    stream.write_all(&message).await
+    let (mut exchange, _) = Exchange::before_login::<PostgresSession>(server).await?;
+    // Wait for the server to close the connection, because a reset could discard the request.
+    exchange
+        .ask(&message, |bytes| Ok(Some(((), bytes.len()))))
+        .await
 }

@@ -24,7 +24,7 @@ impl Driver for PostgresDriver {
     }
 
     fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
-        create_table(&job.servers)?;
+        create_table(&job.servers, &job.settings.connector)?;
         let watch = LeaderWatch::if_wanted(job, primary_check())?;
         pipelined::run::<PostgresSession>(job, watch, reporter)
     }
@@ -32,18 +32,19 @@ impl Driver for PostgresDriver {
     fn reader<'s>(
         &self,
         servers: &'s [SocketAddr],
-        _: &DriverSettings,
+        settings: &DriverSettings,
     ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
         // A standby that lags would make acknowledged writes seem lost.
         let (blocking, mut is_primary) = (Blocking::new()?, primary_check());
         let primary = servers.iter().position(|server| {
             blocking
-                .within(ANSWER_TIMEOUT, is_primary(*server))
+                .within(ANSWER_TIMEOUT, is_primary(settings.connector.to(*server)))
                 .unwrap_or(false)
         });
         let index = primary.unwrap_or(0);
         Ok(Box::new(PipelinedReader::<PostgresSession>::new(
             &servers[index..=index],
+            &settings.connector,
         )?))
     }
 }

@@ -16,6 +16,8 @@ pub(super) struct Reply<'b> {
     pub(super) value: Option<&'b [u8]>,
     /// The SQLSTATE and the text of an error.
     pub(super) error: Option<(&'b [u8], &'b [u8])>,
+    /// A request for authentication, which ends a reply.
+    pub(super) challenge: Option<&'b [u8]>,
     /// The cancellation key, which is part of the reply to a login.
     pub(super) backend_key: Option<BackendKey>,
 }
@@ -28,12 +30,19 @@ pub(super) fn cancel_request(out: &mut Vec<u8>, key: BackendKey) {
     message(out, b"", &[&CANCEL_REQUEST_CODE.to_be_bytes(), &key]);
 }
 
-pub(super) fn startup(out: &mut Vec<u8>) {
-    message(
-        out,
-        b"",
-        &[b"\0\x03\0\0user\0depbench\0database\0depbench\0\0"],
-    );
+pub(super) fn tls_request(out: &mut Vec<u8>) {
+    const SSL_REQUEST_CODE: u32 = 80_877_103;
+    message(out, b"", &[&SSL_REQUEST_CODE.to_be_bytes()]);
+}
+
+pub(super) fn startup(out: &mut Vec<u8>, user: &str, database: &str) {
+    let fields = format!("user\0{user}\0database\0{database}\0\0");
+    message(out, b"", &[b"\0\x03\0\0", fields.as_bytes()]);
+}
+
+/// Encodes the response to any request for authentication.
+pub(super) fn password(out: &mut Vec<u8>, parts: &[&[u8]]) {
+    message(out, b"p", parts);
 }
 
 pub(super) fn query(out: &mut Vec<u8>, sql: &str) {
@@ -114,9 +123,8 @@ pub(super) fn reply(bytes: &[u8]) -> io::Result<Option<Reply<'_>>> {
         match tag {
             b'Z' => return Ok(Some(reply)),
             b'R' if body != [0; 4] => {
-                return Err(invalid(
-                    "the server asks for a password: let pg_hba.conf `trust` the user `depbench`",
-                ));
+                reply.challenge = Some(body);
+                return Ok(Some(reply));
             }
             // Skip the number of columns and the length of the first column.
             b'D' => reply.value = body.get(6..),

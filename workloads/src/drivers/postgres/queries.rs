@@ -8,6 +8,7 @@ use vocab::ids::Role;
 
 use super::messages;
 use super::session::PostgresSession;
+use crate::connector::{Connector, Destination};
 use crate::error::LoadError;
 use crate::exchange::{Blocking, Exchange};
 
@@ -18,7 +19,7 @@ const IS_STANDBY: &str = "SELECT pg_is_in_recovery()";
 ///
 /// # Errors
 /// Fails if the member cannot be queried.
-pub async fn member_role(server: SocketAddr) -> io::Result<Option<Role>> {
+pub async fn member_role(server: Destination) -> io::Result<Option<Role>> {
     let is_standby = ask(&mut log_in(server).await?, IS_STANDBY).await? == "t";
     Ok(Some(if is_standby {
         Role::Follower
@@ -31,7 +32,7 @@ pub async fn member_role(server: SocketAddr) -> io::Result<Option<Role>> {
 ///
 /// # Errors
 /// Fails if the member cannot be queried.
-pub async fn system_identifier(server: SocketAddr) -> io::Result<String> {
+pub async fn system_identifier(server: Destination) -> io::Result<String> {
     ask(
         &mut log_in(server).await?,
         "SELECT system_identifier FROM pg_control_system()",
@@ -40,36 +41,37 @@ pub async fn system_identifier(server: SocketAddr) -> io::Result<String> {
 }
 
 /// Asks members whether they are the primary. It keeps its connection, because each new one costs the server a process.
-pub(super) fn primary_check() -> impl AsyncFnMut(SocketAddr) -> io::Result<bool> + Send {
+pub(super) fn primary_check() -> impl AsyncFnMut(Destination) -> io::Result<bool> + Send {
     let mut kept: Option<(SocketAddr, Exchange)> = None;
-    async move |server| {
+    async move |server: Destination| {
+        let address = server.address;
         let mut exchange = match kept.take() {
-            Some((same, exchange)) if same == server => exchange,
+            Some((same, exchange)) if same == address => exchange,
             _ => log_in(server).await?,
         };
         let is_primary = ask(&mut exchange, IS_STANDBY).await? == "f";
-        kept = Some((server, exchange));
+        kept = Some((address, exchange));
         Ok(is_primary)
     }
 }
 
 /// Creates the table if it does not exist, trying each server in turn.
-pub(super) fn create_table(servers: &[SocketAddr]) -> Result<(), LoadError> {
+pub(super) fn create_table(servers: &[SocketAddr], connector: &Connector) -> Result<(), LoadError> {
     let blocking = Blocking::new()?;
     let mut failures = Vec::new();
     for server in servers {
-        match blocking.within(CREATE_TIMEOUT, create_table_at(*server)) {
+        match blocking.within(CREATE_TIMEOUT, create_table_at(connector.to(*server))) {
             Ok(_) => return Ok(()),
             Err(error) => failures.push(format!("{server}: {error}")),
         }
     }
     Err(LoadError::Unprepared(format!(
-        "cannot create the table `kv` in the database `depbench`: {}",
+        "cannot create the table `kv`: {}",
         failures.join("; ")
     )))
 }
 
-async fn create_table_at(server: SocketAddr) -> io::Result<String> {
+async fn create_table_at(server: Destination) -> io::Result<String> {
     let mut exchange = log_in(server).await?;
     let create = "CREATE TABLE IF NOT EXISTS kv (k bytea PRIMARY KEY, v bytea NOT NULL)";
     match ask(&mut exchange, create).await {
@@ -81,7 +83,7 @@ async fn create_table_at(server: SocketAddr) -> io::Result<String> {
     }
 }
 
-async fn log_in(server: SocketAddr) -> io::Result<Exchange> {
+async fn log_in(server: Destination) -> io::Result<Exchange> {
     Ok(Exchange::open::<PostgresSession>(server).await?.0)
 }
 

@@ -1,11 +1,13 @@
 use std::io;
-use std::net::SocketAddr;
+use std::time::Duration;
 
 use records::ErrorKind;
 
 use super::cancel;
+use super::login::PostgresLogin;
 use super::messages::{self, BackendKey};
-use crate::exchange::{invalid, unsolicited};
+use crate::connector::{Connector, Destination};
+use crate::exchange::unsolicited;
 use crate::load::{Access, read_value};
 use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 
@@ -24,7 +26,8 @@ const STATEMENTS: [(u8, &str); 3] = [
 
 /// The state of a connection.
 #[derive(Debug, Clone, Default)]
-pub(super) struct PostgresSession {
+pub(crate) struct PostgresSession {
+    login: PostgresLogin,
     is_open: bool,
     /// The statements go with every request until one has succeeded, because a standby may not have the table yet.
     is_prepared: bool,
@@ -46,12 +49,31 @@ impl WireProtocol for PostgresSession {
 
     const HANDSHAKE: bool = true;
 
+    fn new(connector: &Connector, _: Option<Duration>) -> PostgresSession {
+        PostgresSession {
+            login: PostgresLogin::new(connector),
+            is_open: false,
+            is_prepared: false,
+            backend_key: None,
+        }
+    }
+
+    fn request_tls(&mut self, out: &mut Vec<u8>) -> bool {
+        self.login.request_tls(out)
+    }
+
     fn is_open(&self) -> bool {
         self.is_open
     }
 
     fn greet(&mut self, out: &mut Vec<u8>) {
-        messages::startup(out);
+        self.login.greet(out);
+    }
+
+    fn respond(&mut self, out: &mut Vec<u8>) {
+        if !self.is_open {
+            out.append(&mut self.login.owed);
+        }
     }
 
     fn request(&mut self, out: &mut Vec<u8>, op: Access, key: &[u8], value: &[u8]) {
@@ -67,7 +89,7 @@ impl WireProtocol for PostgresSession {
         messages::execute(out, SCAN, key, Some(&i64::from(count).to_be_bytes()));
     }
 
-    fn cancel(&self, server: SocketAddr) {
+    fn cancel(&self, server: Destination) {
         if let Some(key) = self.backend_key {
             cancel::request(server, key);
         }
@@ -78,11 +100,18 @@ impl WireProtocol for PostgresSession {
         bytes: &'b [u8],
         oldest: Option<Access>,
     ) -> io::Result<Option<ServerMessage<'b>>> {
+        if !self.is_open && self.login.read_tls_answer(bytes)? {
+            return Ok(Some(ServerMessage::other(bytes.len())));
+        }
         let Some(reply) = messages::reply(bytes)? else {
             return Ok(None);
         };
+        if let Some(challenge) = reply.challenge {
+            self.login.answer(challenge)?;
+            return Ok(Some(ServerMessage::other(reply.length)));
+        }
         let answer = match (oldest, reply.error) {
-            (None, Some((_, text))) => return Err(invalid(String::from_utf8_lossy(text))),
+            (None, Some((state, text))) => return Err(self.login.failure(state, text)),
             (None, None) if self.is_open => return Err(unsolicited()),
             (None, None) => {
                 self.is_open = true;
@@ -124,7 +153,7 @@ mod tests {
         let open = PostgresSession {
             is_open: true,
             is_prepared: true,
-            backend_key: None,
+            ..PostgresSession::default()
         };
         for (bytes, expected) in [
             (

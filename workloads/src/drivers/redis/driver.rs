@@ -12,7 +12,12 @@ impl Driver for RedisDriver {
         Capabilities {
             in_files: true,
             by_hand: true,
-            url_schemes: &[("redis", Some(6379)), ("valkey", Some(6379))],
+            url_schemes: &[
+                ("redis", Some(6379)),
+                ("rediss", Some(6379)),
+                ("valkey", Some(6379)),
+                ("valkeys", Some(6379)),
+            ],
             paces_requests: true,
             any_member_serves: false,
             shares_connections: true,
@@ -34,9 +39,9 @@ impl Driver for RedisDriver {
     fn reader<'s>(
         &self,
         servers: &'s [SocketAddr],
-        _: &DriverSettings,
+        settings: &DriverSettings,
     ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
-        Ok(Box::new(RedisReader::new(servers)))
+        Ok(Box::new(RedisReader::new(servers, &settings.connector)?))
     }
 }
 
@@ -64,8 +69,8 @@ impl Driver for PilotsDriver {
     fn reader<'s>(
         &self,
         servers: &'s [SocketAddr],
-        _: &DriverSettings,
+        settings: &DriverSettings,
     ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
-        Ok(Box::new(RedisReader::new(servers)))
+        Ok(Box::new(RedisReader::new(servers, &settings.connector)?))
     }
 }

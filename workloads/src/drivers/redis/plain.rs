@@ -1,9 +1,11 @@
 use std::io;
+use std::time::Duration;
 
 use records::ErrorKind;
 use resp::{ErrorReply, Reply, encode, parse_reply, scan_reply};
 
 use super::reply_text;
+use crate::connector::Connector;
 use crate::exchange::{invalid, unsolicited};
 use crate::load::{Access, read_value};
 use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
@@ -13,12 +15,39 @@ const MAX_REPLY_BYTES: usize = 4 << 20;
 
 /// `SET` and `GET`.
 #[derive(Debug, Default)]
-pub(crate) struct Resp;
+pub(crate) struct Resp {
+    /// The credentials, until the server has accepted them.
+    login: Option<Connector>,
+}
 
 impl WireProtocol for Resp {
     type Malformed = io::Error;
 
     const HANDSHAKE: bool = false;
+
+    fn new(connector: &Connector, _: Option<Duration>) -> Resp {
+        let login = connector.login().pair("").map(|_| connector.clone());
+        Resp { login }
+    }
+
+    fn is_open(&self) -> bool {
+        self.login.is_none()
+    }
+
+    fn greet(&mut self, out: &mut Vec<u8>) {
+        match self
+            .login
+            .as_ref()
+            .and_then(|connector| connector.login().pair(""))
+        {
+            // Servers before Redis 6 have no users.
+            Some(("", password)) => encode::command(out, [b"AUTH", password.as_bytes()]),
+            Some((user, password)) => {
+                encode::command(out, [b"AUTH", user.as_bytes(), password.as_bytes()])
+            }
+            None => {}
+        }
+    }
 
     fn request(&mut self, out: &mut Vec<u8>, op: Access, key: &[u8], value: &[u8]) {
         match op {
@@ -41,7 +70,19 @@ impl WireProtocol for Resp {
                 Ok(None)
             };
         };
-        let op = oldest.ok_or_else(|| unsolicited_reply(bytes))?;
+        let Some(op) = oldest else {
+            return match (
+                self.login.take(),
+                scanned.error.map(String::from_utf8_lossy),
+            ) {
+                (Some(_), None) => Ok(Some(ServerMessage::other(scanned.length))),
+                // Other errors, such as one about too many clients, do not concern the login.
+                (Some(connector), Some(text)) if text.contains("password") => {
+                    Err(connector.refusal(text))
+                }
+                _ => Err(unsolicited_reply(bytes)),
+            };
+        };
         let answer = match scanned.error {
             None => ServerAnswer::Done(match op {
                 Access::Write => None,
@@ -87,9 +128,12 @@ mod tests {
     fn rejects_an_oversized_reply() {
         let mut reply = b"$500000000\r\n".to_vec();
         reply.resize(MAX_REPLY_BYTES, b'x');
-        assert!(matches!(Resp.read(&reply, Some(Access::Read)), Ok(None)));
+        assert!(matches!(
+            Resp::default().read(&reply, Some(Access::Read)),
+            Ok(None)
+        ));
         reply.push(b'x');
-        let refused = Resp.read(&reply, Some(Access::Read));
+        let refused = Resp::default().read(&reply, Some(Access::Read));
         assert!(refused.is_err_and(|error| error.to_string().contains("4 MiB")));
     }
 }

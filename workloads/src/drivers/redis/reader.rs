@@ -1,12 +1,14 @@
-use std::io::{self, Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::io;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use resp::{ErrorReply, Reply, encode, parse_reply};
 
-use super::reply_text;
+use super::{Resp, reply_text};
+use crate::connector::Connector;
 use crate::driver::KeyReader;
 use crate::event_loop::members::MemberAddresses;
+use crate::exchange::{Blocking, Exchange};
 use crate::load::{Found, read_value};
 
 /// Reads values one by one, following `-MOVED`.
@@ -14,43 +16,51 @@ use crate::load::{Found, read_value};
 pub(crate) struct RedisReader<'s> {
     members: MemberAddresses<'s>,
     server: SocketAddr,
-    stream: Option<TcpStream>,
+    connector: Connector,
+    exchange: Option<Exchange>,
+    blocking: Blocking,
 }
 
 impl<'s> RedisReader<'s> {
-    pub(crate) fn new(servers: &'s [SocketAddr]) -> RedisReader<'s> {
-        RedisReader {
+    pub(crate) fn new(
+        servers: &'s [SocketAddr],
+        connector: &Connector,
+    ) -> io::Result<RedisReader<'s>> {
+        Ok(RedisReader {
             members: MemberAddresses::new(servers),
             server: servers[0],
-            stream: None,
-        }
+            connector: connector.clone(),
+            exchange: None,
+            blocking: Blocking::new()?,
+        })
     }
 
     /// Sends a GET and returns the complete reply.
     fn ask(&mut self, key: &[u8], limit: Duration) -> io::Result<Vec<u8>> {
-        let mut stream = match self.stream.take() {
-            Some(stream) => stream,
-            None => TcpStream::connect_timeout(&self.server, limit)?,
-        };
-        stream.set_read_timeout(Some(limit))?;
         let mut request = Vec::new();
         encode::command(&mut request, [b"GET", key]);
-        stream.write_all(&request)?;
-        let mut answer = Vec::new();
-        let mut buffer = [0; 4096];
-        while parse_reply(&answer).map_err(io::Error::other)?.is_none() {
-            match vocab::io::uninterrupted(|| stream.read(&mut buffer))? {
-                0 => return Err(io::ErrorKind::UnexpectedEof.into()),
-                count => answer.extend_from_slice(&buffer[..count]),
-            }
-        }
-        self.stream = Some(stream);
-        Ok(answer)
+        let whole = |bytes: &[u8]| {
+            let reply = parse_reply(bytes).map_err(io::Error::other)?;
+            Ok(reply.map(|(_, length)| (bytes[..length].to_vec(), length)))
+        };
+        self.blocking.within(limit, async {
+            let mut exchange = match self.exchange.take() {
+                Some(exchange) => exchange,
+                None => {
+                    Exchange::open::<Resp>(self.connector.to(self.server))
+                        .await?
+                        .0
+                }
+            };
+            let answer = exchange.ask(&request, whole).await?;
+            self.exchange = Some(exchange);
+            Ok(answer)
+        })
     }
 
     fn go_to(&mut self, server: SocketAddr) {
         self.server = server;
-        self.stream = None;
+        self.exchange = None;
     }
 }
 

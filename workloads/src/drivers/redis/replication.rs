@@ -4,16 +4,20 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use resp::{Reply, encode, info_field, parse_reply};
+use resp::info_field;
 
-use super::reply_text;
+use super::redis_text;
+use crate::connector::Destination;
 use crate::error::LoadError;
-use crate::exchange::{Blocking, Exchange, invalid};
+use crate::exchange::Blocking;
 use crate::job::LoadJob;
 use crate::leader_watch::LeaderWatch;
 
 /// The timeout for querying a server's replication role.
 const ROLE_QUERY_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The limit in bytes. Real replies are far shorter.
+const MAX_INFO: usize = 1 << 20;
 
 /// Keeps track of the primary, if the load is to go there and the first server that answers has a role.
 pub(super) fn watch_primary(job: &LoadJob) -> Result<Option<LeaderWatch>, LoadError> {
@@ -23,7 +27,10 @@ pub(super) fn watch_primary(job: &LoadJob) -> Result<Option<LeaderWatch>, LoadEr
     let blocking = Blocking::new()?;
     let ask = |server: &SocketAddr| {
         blocking
-            .within(ROLE_QUERY_TIMEOUT, replication_role(*server))
+            .within(
+                ROLE_QUERY_TIMEOUT,
+                replication_role(job.settings.connector.to(*server)),
+            )
             .ok()
     };
     let leads = async |server| match replication_role(server).await? {
@@ -45,17 +52,8 @@ enum ReplicationRole {
 
 /// Asks a server for its role. It has none if it is part of a cluster, or another system that speaks the protocol: those name
 /// their leader by `-MOVED`. The caller must apply a timeout.
-async fn replication_role(server: SocketAddr) -> io::Result<Option<ReplicationRole>> {
-    let mut request = Vec::new();
-    encode::command(&mut request, [b"INFO"]);
-    let parse = |bytes: &[u8]| match parse_reply(bytes).map_err(invalid)? {
-        None => Ok(None),
-        Some((Reply::Bulk(info), length)) => {
-            Ok(Some((role(&String::from_utf8_lossy(info)), length)))
-        }
-        Some((other, _)) => Err(invalid(reply_text(&other))),
-    };
-    Exchange::connect(server).await?.ask(&request, parse).await
+async fn replication_role(server: Destination) -> io::Result<Option<ReplicationRole>> {
+    Ok(role(&redis_text(server, &["INFO"], MAX_INFO).await?))
 }
 
 fn role(info: &str) -> Option<ReplicationRole> {

@@ -1,7 +1,7 @@
 use resp::Reply;
 
 /// Formats a reply for use in a message.
-pub fn reply_text(reply: &Reply<'_>) -> String {
+pub(crate) fn reply_text(reply: &Reply<'_>) -> String {
     match reply {
         Reply::Simple(text) | Reply::Error(text) | Reply::Bulk(text) => {
             // The limit leaves room for the long error of Redis's protected mode, which ends with its remedies.

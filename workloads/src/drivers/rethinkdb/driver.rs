@@ -30,10 +30,11 @@ impl Driver for RethinkdbDriver {
     fn reader<'s>(
         &self,
         servers: &'s [SocketAddr],
-        _: &DriverSettings,
+        settings: &DriverSettings,
     ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
         Ok(Box::new(PipelinedReader::<RethinkdbProtocol>::new(
             servers,
+            &settings.connector,
         )?))
     }
 }

@@ -1,11 +1,11 @@
 use std::io;
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 use vocab::ids::Role;
 
 use super::{FIRST_ERROR, RethinkdbProtocol, encode, first_response};
+use crate::connector::Destination;
 use crate::exchange::Exchange;
 
 // Types of queries.
@@ -26,7 +26,7 @@ const WAIT: u32 = 177;
 ///
 /// # Errors
 /// Fails if the server does not answer, or refuses.
-pub async fn create_table(server: SocketAddr, replicas: usize, synced: bool) -> io::Result<()> {
+pub async fn create_table(server: Destination, replicas: usize, synced: bool) -> io::Result<()> {
     let (mut exchange, _) = Exchange::open::<RethinkdbProtocol>(server).await?;
     let servers = json!([COUNT, [table("rethinkdb", "server_config")]]);
     while evaluate(&mut exchange, &servers).await?.as_f64() < Some(replicas as f64) {
@@ -48,7 +48,7 @@ pub async fn create_table(server: SocketAddr, replicas: usize, synced: bool) -> 
 ///
 /// # Errors
 /// Fails if it does not answer as RethinkDB does.
-pub async fn member_role(server: SocketAddr) -> io::Result<Option<Role>> {
+pub async fn member_role(server: Destination) -> io::Result<Option<Role>> {
     let (mut exchange, _) = Exchange::open::<RethinkdbProtocol>(server).await?;
     let own = ask(&mut exchange, &json!([SERVER_INFO])).await?;
     let status = match evaluate(&mut exchange, &json!([STATUS, [table("depbench", "kv")]])).await {

@@ -1,15 +1,18 @@
-use std::io::{self, Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::io;
 use std::time::Duration;
 
 use super::messages::{self, describe};
-use super::session::TIMEOUT;
+use super::session::ZookeeperSession;
 use super::wire::{JuteReader, MalformedJute, first_message};
+use crate::connector::Destination;
+use crate::exchange::{Blocking, Exchange};
 
 /// A session for one request at a time, before and after the load.
 #[derive(Debug)]
 pub(super) struct ZookeeperClient {
-    stream: TcpStream,
+    exchange: Exchange,
+    blocking: Blocking,
+    limit: Duration,
     number: i32,
 }
 
@@ -20,18 +23,16 @@ pub(super) struct ZookeeperReply {
 }
 
 impl ZookeeperClient {
-    /// Opens a session. `limit` is the timeout of each socket operation, both now and in later requests.
-    pub(super) fn connect(server: SocketAddr, limit: Duration) -> io::Result<ZookeeperClient> {
-        let mut stream = TcpStream::connect_timeout(&server, limit)?;
-        stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(limit))?;
-        stream.set_write_timeout(Some(limit))?;
-        let mut request = Vec::new();
-        messages::connect(&mut request, TIMEOUT);
-        stream.write_all(&request)?;
-        let received = receive(&mut stream)?;
-        messages::session_timeout(content(&received)?).map_err(invalid)?;
-        Ok(ZookeeperClient { stream, number: 0 })
+    /// Opens a session. `limit` is the timeout for that, and for each later answer.
+    pub(super) fn connect(server: Destination, limit: Duration) -> io::Result<ZookeeperClient> {
+        let blocking = Blocking::new()?;
+        let (exchange, _) = blocking.within(limit, Exchange::open::<ZookeeperSession>(server))?;
+        Ok(ZookeeperClient {
+            exchange,
+            blocking,
+            limit,
+            number: 0,
+        })
     }
 
     /// Sends the request that `encode` appends under the number it is given, and waits for the answer.
@@ -42,9 +43,10 @@ impl ZookeeperClient {
         self.number += 1;
         let mut request = Vec::new();
         encode(&mut request, self.number);
-        self.stream.write_all(&request)?;
         loop {
-            let received = receive(&mut self.stream)?;
+            let answer = self.exchange.ask(&request, whole_message);
+            let received = self.blocking.within(self.limit, answer)?;
+            request.clear();
             let header = messages::reply_header(&mut content(&received)?).map_err(invalid)?;
             if header.number == self.number {
                 let error = header.error;
@@ -63,16 +65,9 @@ impl ZookeeperReply {
     }
 }
 
-/// Reads one whole message.
-fn receive(stream: &mut TcpStream) -> io::Result<Vec<u8>> {
-    let mut received = vec![0; 4];
-    stream.read_exact(&mut received)?;
-    // Reject an invalid length prefix.
-    first_message(&received).map_err(invalid)?;
-    let length = u32::from_be_bytes([received[0], received[1], received[2], received[3]]);
-    received.resize(4 + length as usize, 0);
-    stream.read_exact(&mut received[4..])?;
-    Ok(received)
+fn whole_message(bytes: &[u8]) -> io::Result<Option<(Vec<u8>, usize)>> {
+    let message = first_message(bytes).map_err(invalid)?;
+    Ok(message.map(|(_, length)| (bytes[..length].to_vec(), length)))
 }
 
 fn content(received: &[u8]) -> io::Result<JuteReader<'_>> {

@@ -21,7 +21,11 @@ impl Driver for ZookeeperDriver {
     }
 
     fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
-        znodes::create(&job.servers, job.workload.keys.count())?;
+        znodes::create(
+            &job.servers,
+            &job.settings.connector,
+            job.workload.keys.count(),
+        )?;
         let leads = async |server| Ok(member_status(server).await?.is_leader());
         pipelined::run::<ZookeeperSession>(job, LeaderWatch::if_wanted(job, leads)?, reporter)
     }
@@ -29,8 +33,11 @@ impl Driver for ZookeeperDriver {
     fn reader<'s>(
         &self,
         servers: &'s [SocketAddr],
-        _: &DriverSettings,
+        settings: &DriverSettings,
     ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
-        Ok(Box::new(PipelinedReader::<ZookeeperSession>::new(servers)?))
+        Ok(Box::new(PipelinedReader::<ZookeeperSession>::new(
+            servers,
+            &settings.connector,
+        )?))
     }
 }

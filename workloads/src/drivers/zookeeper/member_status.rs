@@ -1,8 +1,8 @@
 use std::io;
-use std::net::SocketAddr;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
+
+use crate::connector::{Destination, Stream};
 
 /// The limit in bytes. A real response has a few hundred.
 const MAX_ANSWER: u64 = 1 << 16;
@@ -41,9 +41,10 @@ impl MemberStatus {
 ///
 /// # Errors
 /// Fails if the member cannot be queried. An unexpected response is reported as [`io::ErrorKind::InvalidData`].
-pub async fn member_status(server: SocketAddr) -> io::Result<MemberStatus> {
-    let mut stream = TcpStream::connect(server).await?;
+pub async fn member_status(server: Destination) -> io::Result<MemberStatus> {
+    let mut stream = Stream::open(&server, None).await?;
     stream.write_all(b"srvr").await?;
+    stream.flush().await?;
     let mut answer = String::new();
     stream.take(MAX_ANSWER).read_to_string(&mut answer).await?;
     if answer.is_empty() {

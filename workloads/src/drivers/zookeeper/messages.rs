@@ -9,7 +9,8 @@ use super::wire::{JuteReader, MalformedJute, bytes, int, long, message};
 /// The parent of all keys.
 pub(super) const PARENT: &[u8] = b"/depbench";
 
-/// The reserved request numbers of messages that arrive out of order: pings and notifications.
+/// The reserved request numbers of messages that arrive out of order: logins, pings and notifications.
+pub(super) const LOGIN: i32 = -4;
 pub(super) const PING: i32 = -2;
 pub(super) const NOTIFICATION: i32 = -1;
 
@@ -23,6 +24,7 @@ const SET_DATA: i32 = 5;
 const SYNC: i32 = 9;
 const PING_TYPE: i32 = 11;
 const MULTI: i32 = 14;
+const AUTH: i32 = 100;
 
 /// The type that terminates the requests of a `multi`, and that marks an error among its results.
 const NO_TYPE: i32 = -1;
@@ -67,6 +69,16 @@ pub(super) fn reply_header(content: &mut JuteReader<'_>) -> Result<ReplyHeader, 
         number,
         error: content.int()?,
     })
+}
+
+/// Adds an identity to the session. The server accepts any password, and compares it only with the ACLs of znodes.
+pub(super) fn digest_login(out: &mut Vec<u8>, user: &str, password: &str) {
+    message(out, |out| {
+        header(out, LOGIN, AUTH);
+        int(out, 0); // an unused type
+        bytes(out, b"digest");
+        bytes(out, format!("{user}:{password}").as_bytes());
+    });
 }
 
 pub(super) fn ping(out: &mut Vec<u8>) {
@@ -185,7 +197,10 @@ pub(super) fn describe(error: i32) -> (ErrorKind, &'static str) {
         -7 => (ErrorKind::Timeout, "OperationTimeout"),
         -8 => (ErrorKind::Server, "BadArguments"),
         NO_NODE => (ErrorKind::Server, "NoNode"),
-        -102 => (ErrorKind::Server, "NoAuth"),
+        -102 => (
+            ErrorKind::Server,
+            "NoAuth: the login is missing or wrong, or the ACL excludes it",
+        ),
         NODE_EXISTS => (ErrorKind::Server, "NodeExists"),
         -112 => (ErrorKind::Connection, "SessionExpired"),
         -118 => (ErrorKind::Connection, "SessionMoved"),

@@ -2,13 +2,14 @@ use std::time::Duration;
 
 use vocab::time::Monotonic;
 
-use super::messages::{self, NO_NODE, NOTIFICATION, PING};
+use super::messages::{self, LOGIN, NO_NODE, NOTIFICATION, PING};
 use super::wire::{JuteReader, MalformedJute, first_message};
+use crate::connector::Connector;
 use crate::load::{Access, read_value};
 use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 
 /// The session timeout that the client requests.
-pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The request number of every `sync`. The read that follows has its own number.
 const SYNC: i32 = 0;
@@ -22,6 +23,8 @@ pub(crate) struct ZookeeperSession {
     /// The numbers of the last request and of the last one that was answered.
     sent: i32,
     answered: i32,
+    /// The encoded login until it is sent, and then nothing until it is accepted.
+    login: Option<Vec<u8>>,
 }
 
 /// Returns the request number after `last`. It wraps around to 1, to avoid the reserved numbers.
@@ -34,12 +37,26 @@ impl WireProtocol for ZookeeperSession {
 
     const HANDSHAKE: bool = true;
 
+    fn new(connector: &Connector, _: Option<Duration>) -> ZookeeperSession {
+        let mut session = ZookeeperSession::default();
+        if let Some((user, password)) = connector.login().pair("depbench") {
+            messages::digest_login(session.login.insert(Vec::new()), user, password);
+        }
+        session
+    }
+
     fn is_open(&self) -> bool {
-        self.ping_interval.is_some()
+        self.ping_interval.is_some() && self.login.is_none()
     }
 
     fn greet(&mut self, out: &mut Vec<u8>) {
         messages::connect(out, TIMEOUT);
+    }
+
+    fn respond(&mut self, out: &mut Vec<u8>) {
+        if let (Some(login), Some(_)) = (&mut self.login, self.ping_interval) {
+            out.append(login);
+        }
     }
 
     fn keep_alive(&mut self, now: Monotonic, out: &mut Vec<u8>) {
@@ -70,7 +87,7 @@ impl WireProtocol for ZookeeperSession {
         let Some((content, length)) = first_message(bytes)? else {
             return Ok(None);
         };
-        let answer = if self.is_open() {
+        let answer = if self.ping_interval.is_some() {
             self.read_answer(content, oldest)?
         } else {
             // A third of the timeout keeps the session alive even if one ping is late.
@@ -88,6 +105,12 @@ impl ZookeeperSession {
         oldest: Option<Access>,
     ) -> Result<Option<ServerAnswer<'static>>, MalformedJute> {
         let header = messages::reply_header(&mut content)?;
+        if header.number == LOGIN {
+            self.login = None;
+            return (header.error == 0)
+                .then_some(None)
+                .ok_or(MalformedJute::NoDigest);
+        }
         if let PING | NOTIFICATION | SYNC = header.number {
             // A `sync` fails only together with the session, and then the read behind it fails as well.
             return Ok(None);

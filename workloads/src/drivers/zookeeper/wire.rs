@@ -16,6 +16,8 @@ pub(crate) enum MalformedJute {
     Unasked,
     #[error("the server opened no session")]
     NoSession,
+    #[error("the server refused the login, because it does not accept the scheme `digest`")]
+    NoDigest,
 }
 
 /// Appends a message, whose content `write` appends.

@@ -4,13 +4,14 @@ use std::time::{Duration, Instant};
 
 use super::client::{ZookeeperClient, invalid, refused};
 use super::messages::{self, NODE_EXISTS};
+use crate::connector::{Connector, Destination};
 use crate::error::LoadError;
 
 /// The number of znodes per transaction. A batch costs little more than a single znode, and stays far below the limit of one
 /// megabyte per request.
 const BATCH_SIZE: u64 = 1000;
 
-/// The timeout of each socket operation.
+/// The timeout of each request.
 const IO_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The timeout for finding a member that creates the first batch.
@@ -24,11 +25,16 @@ const PAUSE: Duration = Duration::from_millis(100);
 
 /// Creates an empty znode for each key that has none. The number of keys is rounded up to whole batches, so each batch exists
 /// completely or not at all, even if other workers create znodes concurrently or did so earlier.
-pub(super) fn create(servers: &[SocketAddr], keys: u64) -> Result<(), LoadError> {
+pub(super) fn create(
+    servers: &[SocketAddr],
+    connector: &Connector,
+    keys: u64,
+) -> Result<(), LoadError> {
     let start = Instant::now();
     let mut created = 0;
     for server in servers.iter().cycle() {
-        let Err(error) = create_at(*server, keys, &mut created, start + TIMEOUT) else {
+        let Err(error) = create_at(connector.to(*server), keys, &mut created, start + TIMEOUT)
+        else {
             return Ok(());
         };
         let failure = format!("{server}: {error}");
@@ -50,7 +56,12 @@ pub(super) fn create(servers: &[SocketAddr], keys: u64) -> Result<(), LoadError>
 }
 
 /// Creates znodes at `server`, resuming after the `created` znodes of earlier attempts.
-fn create_at(server: SocketAddr, keys: u64, created: &mut u64, give_up: Instant) -> io::Result<()> {
+fn create_at(
+    server: Destination,
+    keys: u64,
+    created: &mut u64,
+    give_up: Instant,
+) -> io::Result<()> {
     let mut client = ZookeeperClient::connect(server, IO_TIMEOUT)?;
     let parent = client.ask(messages::create_parent)?;
     accept(parent.error)?;

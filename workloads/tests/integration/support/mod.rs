@@ -10,8 +10,7 @@ use std::time::Duration;
 
 use depbench_workloads::report::ReportSender;
 use depbench_workloads::{
-    Credentials, DriverKind, LoadError, LoadJob, LoadReport, LoadTotals, PhaseSegment, Workload,
-    run_worker,
+    DriverKind, LoadError, LoadJob, LoadReport, LoadTotals, PhaseSegment, Workload, run_worker,
 };
 use history::Operation;
 use nix::sys::signal::{Signal, kill};
@@ -82,7 +81,6 @@ pub(crate) fn job(driver: DriverKind, servers: &[SocketAddr], workload: Workload
         leader_file: None,
         settings: Default::default(),
         worker: Default::default(),
-        credentials: Credentials::default(),
         workload,
         seed: 42,
         segments: vec![

@@ -91,8 +91,8 @@ pub enum AgentRequest {
     Poll {
         /// The target, which determines the protocol of the query.
         target: TargetSpec,
-        /// Where the member serves clients.
-        address: SocketAddr,
+        /// Where the member serves clients, and how they connect.
+        member: workloads::Destination,
         /// The timeout for the member's reply.
         within: Span,
     },
@@ -100,8 +100,8 @@ pub enum AgentRequest {
     Membership {
         /// The protocol that it speaks.
         driver: DriverKind,
-        /// Where the member serves clients.
-        address: SocketAddr,
+        /// Where the member serves clients, and how they connect.
+        member: workloads::Destination,
         /// The timeout for the member's reply.
         within: Span,
     },

@@ -55,8 +55,11 @@ impl Deployment {
 
     /// Returns the settings that the driver needs to send requests to these members.
     pub(in crate::trial) fn driver_settings(&self) -> DriverSettings {
-        self.secrets()
-            .fill_driver(&shell::driver_settings(self.target.target()))
+        let settings = shell::driver_settings(self.target.target());
+        DriverSettings {
+            connector: self.connector(),
+            ..self.secrets().fill_driver(&settings)
+        }
     }
 }
 

@@ -38,6 +38,7 @@ pub(in crate::trial) struct Member {
     pub(super) plan: Arc<MemberCommand>,
     /// The secrets that `form` printed, which are set once it has run.
     pub(super) formed: Arc<OnceLock<SecretValues>>,
+    pub(super) access: super::access::Access,
 }
 
 /// The answer to a question.
@@ -110,6 +111,7 @@ impl Member {
             target,
             plan: Arc::new(plan),
             formed: Arc::default(),
+            access: Arc::default(),
         })
     }
 
@@ -149,11 +151,18 @@ impl Member {
     async fn role_status(&self) -> MemberResult<Status> {
         let polled = self
             .node()
-            .poll(&self.target, self.address, POLL_TIMEOUT)
+            .poll(&self.target, self.destination(), POLL_TIMEOUT)
             .await?;
         let status = match polled {
             Ok(status) => status,
-            Err(error) => return Ok(Err(mask(&error.to_string()))),
+            // The member runs, and `form` may be what creates the user.
+            Err(StatusError::Denied(_)) if self.awaits_form() => Status {
+                role: None,
+                term: None,
+                ready: true,
+                impairment: None,
+            },
+            Err(error) => return Ok(Err(self.failure(&error, ""))),
         };
         let Some(asked) = self.plan.role.as_ref().filter(|_| !self.awaits_form()) else {
             return Ok(Ok(status));
@@ -167,6 +176,9 @@ impl Member {
 
     /// Queries the status during startup, after checking the `ready` question.
     pub(super) async fn first_status(&self) -> MemberResult<Status> {
+        if let Err(reason) = self.read_tls_files().await? {
+            return Ok(Err(reason));
+        }
         if let Some(ready) = &self.plan.ready {
             match self.ask(ready).await? {
                 Ok(answer) if answer.is_yes => {}
@@ -176,13 +188,15 @@ impl Member {
                 Err(reason) => return Ok(Err(format!("not ready: {reason}"))),
             }
         }
-        self.status().await
+        Ok(self.status().await?.inspect(|_| self.forget_denials()))
     }
 
     /// Queries the member's group through its protocol.
     pub(super) async fn membership(&self) -> Result<Option<Membership>, NodeError> {
         let (driver, within) = (self.target.target().driver(), Span::from(QUERY_TIMEOUT));
-        self.node().membership(driver, self.address, within).await
+        self.node()
+            .membership(driver, self.destination(), within)
+            .await
     }
 
     /// Returns the member's answer to the `group` question, in words that are the same for all members of one group. The
@@ -232,7 +246,10 @@ impl Member {
 
     /// Returns whether a status request to the member times out after `time`.
     pub(in crate::trial) async fn is_silent_for(&self, time: Span) -> bool {
-        let polled = self.node().poll(&self.target, self.address, time).await;
+        let polled = self
+            .node()
+            .poll(&self.target, self.destination(), time)
+            .await;
         matches!(polled, Ok(Err(StatusError::TimedOut(_))))
     }
 
@@ -315,10 +332,12 @@ impl Member {
             url: secrets.fill_url(url),
             headers: question.headers.clone(),
             accepts_any_status: question.status.is_some(),
+            ..PageRequest::default()
         };
+        self.authorize(&mut request);
         secrets.fill_all(request.headers.values_mut());
         let page = self.node().get_page(request, POLL_TIMEOUT).await?;
-        Ok(page.map_err(|error| mask(&format!("{url}: {error}"))))
+        Ok(page.map_err(|error| self.failure(&error, &format!("{url}: "))))
     }
 
     async fn ask(&self, question: &Question) -> MemberResult<MemberAnswer> {
