@@ -231,7 +231,7 @@ power_experiment() {
     experiment power 'warmup: 2s, baseline: 3s, fault: 600s' \
         '  - {name: slow, type: {net.delay: {delay: 40ms}}, on: {node: n1, allow_majority: true}}
   - {name: throttled, type: {disk.throughput: {rate: 1MB/s}}, on: {node: n1, allow_majority: true}}
-  - {name: late, type: {disk.latency: {delay: 200ms, by: dm-delay}}, on: {node: n1, allow_majority: true}}' >"$dir/power.yaml"
+  - {name: late, type: {disk.latency: {delay: 200ms, by: dm-delay}}, on: {node: n1, allow_majority: true}}' ', disk: {own: 128MiB}, rejoin_within: 5s' >"$dir/power.yaml"
 }
 
 # Starts a run and waits until all of its faults are in.

@@ -11,8 +11,7 @@ use crate::common::network::{
     self, Arrivals, Network, assert_no_chains, node_address, node_address_6, within,
 };
 use crate::common::{
-    Rig, assert_not_injected, is_root_with, is_yes, judged, kind, refusal, until_gone, unwanted,
-    value,
+    Rig, is_root_with, is_yes, judged, kind, refusal, until_gone, unwanted, value,
 };
 
 /// Returns the context for a delay line for node 1 in the hub.

@@ -12,9 +12,11 @@ mod plan;
 mod project;
 mod service;
 mod start;
+mod view;
 mod volumes;
 
 pub use discovery::{Discovery, discover};
 pub use images::remove_images;
 pub use project::Project;
 pub use start::{ProjectCopy, StartFailure};
+pub use view::ContainerView;

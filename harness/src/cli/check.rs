@@ -3,10 +3,11 @@ use std::collections::BTreeMap;
 use clap::Args;
 use clusters::runtime;
 use clusters::spec::ClusterSpec;
-use clusters::{Cluster, NodeError, Settings, SetupStep, run_of};
+use clusters::{Cluster, ClusterError, NodeError, Settings, SetupStep, run_of};
 use experiment::{Cell, Experiment, LoadPurpose};
 use faults::{Availability, CheckRow, check_table};
 use trials::preflight::{Preflight, layer_for};
+use trials::run::RunError;
 use trials::trial;
 use trials::trial::TrialUpdate;
 
@@ -98,10 +99,19 @@ async fn ask(spec: &ClusterSpec, cells: &[&Cell], all_faults: bool) -> Result<Fi
             output::print_error(&format!("{line}\n"));
         }
     };
-    let cluster = Cluster::up(spec, settings, tell).await?;
-    let found = describe(&cluster, cells, all_faults).await;
+    let mut signals = runtime::StopSignals::catch().map_err(CliError::system("catch signals"))?;
+    let interrupted = || RunError::Interrupted { dir: None }.into();
+    let cluster = match Cluster::up_unless(spec, settings, tell, signals.stopped()).await {
+        Err(ClusterError::Interrupted) => return Err(interrupted()),
+        cluster => cluster?,
+    };
+    let found = tokio::select! {
+        biased;
+        () = signals.stopped() => Err(interrupted()),
+        found = describe(&cluster, cells, all_faults) => found.map_err(CliError::from),
+    };
     cluster.down().await?;
-    Ok(found?)
+    found
 }
 
 /// Describes a cluster and the capabilities of its servers.

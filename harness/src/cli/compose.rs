@@ -185,6 +185,17 @@ fn experiment(
         };
         place[field] = value;
     }
+    // The saved file is in another folder.
+    for field in ["/tls/ca", "/tls/cert", "/tls/key"] {
+        if let Some(Value::String(path)) = target.pointer_mut(field)
+            && !path.starts_with(['{', '~'])
+        {
+            *path = Path::new(&spec.file)
+                .with_file_name(&path)
+                .to_string_lossy()
+                .into_owned();
+        }
+    }
     target["compose"] = json!(spec);
     document["targets"] = json!([{"command": target}]);
     document

@@ -238,3 +238,30 @@ services:
     assert_eq!(project.derived()["compose"]["ports"]["b"], 7002);
     assert_eq!(project.derived()["compose"]["data"][0], "/data");
 }
+
+#[test]
+fn check_refuses_a_system_without_writes_and_can_be_interrupted() {
+    let Some(project) = Project::new("compose-stop", "redis") else {
+        return;
+    };
+    project.check("services: {a: {image: $IMAGE, command: redis-server --protected-mode no --min-replicas-to-write 1}}").expect(4).says(&["no write was acknowledged"]);
+    let mut again = project.start("check compose.yaml");
+    again.wait_until("the member's node is up", || {
+        let mut nodes = fs::read_dir(project.lab.state().join("nodes"))
+            .unwrap()
+            .flatten();
+        nodes.any(|node| {
+            node.file_name()
+                .to_string_lossy()
+                .starts_with("depbench-check")
+        })
+    });
+    again.interrupt().expect(130);
+    assert_eq!(
+        fs::read_dir(project.lab.path().join("runs"))
+            .unwrap()
+            .count(),
+        1
+    );
+    project.assert_clean();
+}

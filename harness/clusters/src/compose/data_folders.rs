@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::fs::{self, DirEntry};
 use std::path::{Path, PathBuf};
 
+use super::ContainerView;
 use super::plan::Planned;
-use super::start::process_dir;
 use crate::Node;
 use crate::container::Source;
 
@@ -22,7 +22,7 @@ const SYSTEM_FOLDERS: [&str; 7] = [
 
 pub(super) fn add(node: &Node, service: &Planned, found: &mut BTreeSet<PathBuf>) {
     add_filled(service, Path::new(""), found);
-    let root = process_dir(node, service).map(|dir| dir.join("root"));
+    let root = ContainerView::of(node, service).root();
     for file in root.iter().flat_map(|root| files_being_written(root)) {
         let around = service
             .mounts

@@ -13,7 +13,7 @@ use vocab::units::Span;
 use workloads::DriverKind;
 
 use super::plan::Planned;
-use super::start::{ProjectCopy, StartFailure, ports};
+use super::{ContainerView, ProjectCopy, StartFailure};
 use crate::{Cluster, NodeError};
 
 /// The usual port of each protocol, which identifies it even behind a login or TLS.
@@ -128,7 +128,7 @@ async fn examine<'a>(
     service: &'a Planned,
     given: Option<u16>,
 ) -> Result<Server<'a>, NodeError> {
-    let ports = ports(&copy.hub, service);
+    let ports = ContainerView::of(&copy.hub, service).ports();
     let candidates = Vec::from_iter(
         ports
             .iter()

@@ -3,16 +3,16 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use node::procfs::Listener;
 use targets::{ComposeSpec, MemberCommand};
 use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
 use vocab::terminal::escape_control;
 
+use super::ContainerView;
 use super::plan::{self, Planned, Seat};
 use super::service::Condition;
 use crate::agent::wire::{ExitCause, ProcessGroup, Spawn};
@@ -148,12 +148,21 @@ impl ProjectCopy {
                 argv.splice(..0, launcher(node, service));
             }
             command.argv = launcher(node, service);
+            // No certificate has the address of a node.
+            if let Some(tls) = &mut command.tls {
+                tls.server_name.get_or_insert_with(|| service.name.clone());
+            }
         }
         Ok(ProjectCopy {
             hub,
             services,
             others,
         })
+    }
+
+    /// The container of the member at this position, which runs on `node`.
+    pub fn view(&self, index: usize, node: &Node) -> ContainerView {
+        ContainerView::of(node, &self.services[index])
     }
 
     /// The launchers of the services that are not members.
@@ -265,12 +274,15 @@ impl ProjectCopy {
             return Ok(None);
         }
         let Some(check) = &service.healthcheck else {
-            return Ok(ports(node, service).is_empty().then(|| {
-                format!(
-                    "neither listens nor has ended; if it never does, add `background: [{}]`",
-                    service.name
-                )
-            }));
+            return Ok(ContainerView::of(node, service)
+                .ports()
+                .is_empty()
+                .then(|| {
+                    format!(
+                        "neither listens nor has ended; if it never does, add `background: [{}]`",
+                        service.name
+                    )
+                }));
         };
         sleep(HEALTH_INTERVAL).await;
         let (name, prefix) = (format!("health-{}", service.name), launcher(node, service));
@@ -302,31 +314,6 @@ impl ProjectCopy {
         // The next trial tries again, and reports a failure.
         let _survivors = self.hub.end_leftovers(Duration::ZERO).await;
     }
-}
-
-/// The directory in procfs of a service's first process.
-pub(super) fn process_dir(node: &Node, service: &Planned) -> Option<PathBuf> {
-    Some(
-        format!(
-            "/proc/{}/root/proc/{}",
-            node.agent_pid()?,
-            service.dir.pid()?
-        )
-        .into(),
-    )
-}
-
-/// The ports at which other services can reach this one. Entry points often run a temporary server on the loopback link first.
-pub(super) fn ports(node: &Node, service: &Planned) -> BTreeSet<u16> {
-    let listeners = process_dir(node, service).map(|dir| Listener::beside(&dir));
-    let addresses = listeners
-        .into_iter()
-        .flatten()
-        .map(|listener| listener.address);
-    addresses
-        .filter(|address| !address.ip().is_loopback())
-        .map(|address| address.port())
-        .collect()
 }
 
 async fn check_exit(service: &Planned, launcher: &Process) -> Result<(), String> {

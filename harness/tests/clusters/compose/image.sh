@@ -43,7 +43,7 @@ etcd)
     settings+=(-c 'CMD ["etcd"]')
     ;;
 redis)
-    add redis-server redis-cli
+    add redis-server redis-cli openssl
     entry_point <<<'exec "$@"'
     settings+=(-c 'CMD ["redis-server"]' -c 'WORKDIR /data')
     ;;

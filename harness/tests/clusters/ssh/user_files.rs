@@ -19,7 +19,6 @@ const TARGET: &str = r#"targets:
       port: 6379
       durability: memory
       start: [sh, -c, "exec sh {folder}/start.sh {address}"]
-      version: [echo, "{folder}/start.sh"]
 "#;
 
 fn hosts() -> Option<Hosts> {
@@ -41,12 +40,9 @@ fn received(hosts: &Hosts, host: usize) -> Vec<String> {
 fn only_named_files_are_sent_and_only_once() {
     let Some(hosts) = hosts() else { return };
     let file = hosts.experiment("files", TARGET);
-    let version = format!("target own: {}", hosts.file("start.sh", START).display());
+    hosts.file("start.sh", START);
     hosts.file("private.key", "secret");
-    hosts
-        .check(&file)
-        .expect(0)
-        .says(&["start.sh to h1", &version]);
+    hosts.check(&file).expect(0).says(&["start.sh to h1"]);
     assert_eq!(received(&hosts, 1), [START]);
     assert!(received(&hosts, 2).is_empty());
     hosts.check(&file).expect(0).never_says(&["uploading"]);
@@ -81,11 +77,12 @@ fn an_absolute_folder_refers_to_the_remote_machines() {
 fn a_rebuilt_node_and_a_resumed_run_have_the_files() {
     let Some(hosts) = hosts() else { return };
     // The first server never gets ready, so the test has time to kill its agent.
-    hosts.file(
+    let script = hosts.file(
         "start.sh",
         &format!("mkdir /tmp/once && exec sleep 600\n{START}"),
     );
-    let rest = format!("{TARGET}{LIGHT}phases: {{warmup: 0s, baseline: 1s}}\ntrials: 2\n");
+    let version = format!("      version: [echo, /~controller{}]\n", script.display());
+    let rest = format!("{TARGET}{version}{LIGHT}phases: {{warmup: 0s, baseline: 1s}}\ntrials: 2\n");
     let file = hosts.experiment("again", &rest);
     let mut run = hosts.start_run(&file);
     run.wait_until("the server runs", || hosts.runs(1, "sleep 600"));
@@ -99,12 +96,13 @@ fn a_rebuilt_node_and_a_resumed_run_have_the_files() {
     kill(agent, Signal::SIGKILL).unwrap();
     run.end().says(&["rebuilt node h1"]);
     let out = file.with_extension("out");
-    assert_eq!(reasons(&out)[1], None);
+    assert_eq!(reasons(&out), [None, None]);
 
     fs::remove_dir_all(out.join("trials/own/2")).unwrap();
     fs::remove_dir_all(hosts.state(1).join("depbench-uploads")).unwrap();
     hosts
         .depbench(&["run", "--resume", out.to_str().unwrap()])
-        .says(&["start.sh to h1"]);
+        .says(&["start.sh to h1"])
+        .never_says(&["when the run began"]);
     assert_eq!(reasons(&out)[1], None);
 }

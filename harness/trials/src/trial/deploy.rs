@@ -130,12 +130,16 @@ impl Deployment {
         }
         for (node, address, plan) in plans {
             let member = Member::start(node, address, Arc::clone(&spec), plan).await;
-            let member = member.map_err(|error| match error {
+            let mut member = member.map_err(|error| match error {
                 NodeError::Refused { node, reason } => {
                     self.cannot_start(node, reason, target.package())
                 }
                 lost => lost.into(),
             })?;
+            member.container = self
+                .project
+                .as_ref()
+                .map(|project| project.view(self.members.len(), node));
             self.members.push(member);
         }
         Ok(())

@@ -131,13 +131,23 @@ async fn prove(
     roles: &mut Roles,
     live: &mut dyn FnMut(TrialUpdate<'_>),
 ) -> Vec<Result<Proof, TrialError>> {
-    if let Err(error) = setup.await_service(roles.leader()).await {
-        return vec![Err(error)];
+    let mut is_refused = false;
+    if setup.has_writes() {
+        match setup.await_write(roles.leader()).await {
+            Ok(is_served) => is_refused = !is_served,
+            Err(error) => return vec![Err(error)],
+        }
     }
     let read_back = setup.prove_read_back(roles.leader()).await;
     let mut proofs = vec![read_back, setup.prove_majority(roles, live).await];
     if proofs.iter().all(Result::is_ok) {
         proofs.extend(setup.prove_adapter().await.transpose());
+    }
+    // The other tests give a more precise reason, if they have one.
+    if is_refused && proofs.iter().all(Result::is_ok) {
+        proofs.push(Err(TrialError::Load(
+            "no write was acknowledged; `depbench run` shows the servers' answers".to_owned(),
+        )));
     }
     proofs
 }

@@ -171,8 +171,13 @@ impl Member {
             }
         } else {
             let mut bytes = Vec::new();
-            let read =
-                File::open(path).and_then(|file| file.take(limit as u64).read_to_end(&mut bytes));
+            let inside = self
+                .container
+                .as_ref()
+                .and_then(|container| container.open(path));
+            let read = inside
+                .map_or_else(|| File::open(path), Ok)
+                .and_then(|file| file.take(limit as u64).read_to_end(&mut bytes));
             read.map(|_| bytes)
                 .map_err(|error| StatusError::Denied(error.to_string()))
         };

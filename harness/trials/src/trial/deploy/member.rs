@@ -39,6 +39,7 @@ pub(in crate::trial) struct Member {
     /// The secrets that `form` printed, which are set once it has run.
     pub(super) formed: Arc<OnceLock<SecretValues>>,
     pub(super) access: super::access::Access,
+    pub(super) container: Option<clusters::compose::ContainerView>,
 }
 
 /// The answer to a question.
@@ -112,6 +113,7 @@ impl Member {
             plan: Arc::new(plan),
             formed: Arc::default(),
             access: Arc::default(),
+            container: None,
         })
     }
 

@@ -24,26 +24,30 @@ impl Setup<'_> {
         self,
         leader: Option<&NodeName>,
     ) -> Result<(), TrialError> {
-        let workload = &self.cell.workload;
         let has_warmup = self
             .cell
             .phases
             .start(Phase::Baseline)
             .is_some_and(|start| !start.is_zero());
-        let writes = workload.command.is_none() && workload.kinds().contains(&OpKind::Write);
-        if has_warmup && writes {
+        if has_warmup && self.has_writes() {
             self.await_write(leader).await?;
         }
         Ok(())
     }
 
-    /// Returns when a write has been acknowledged, or when the time for starting is over.
+    /// Whether depbench's own clients will write.
+    pub(in crate::trial) fn has_writes(self) -> bool {
+        let workload = &self.cell.workload;
+        workload.command.is_none() && workload.kinds().contains(&OpKind::Write)
+    }
+
+    /// Waits until a write has been acknowledged. Returns false if none was within the time for starting.
     pub(in crate::trial) async fn await_write(
         self,
         leader: Option<&NodeName>,
-    ) -> Result<(), TrialError> {
+    ) -> Result<bool, TrialError> {
         if !ProbeClient::is_possible(self) {
-            return Ok(());
+            return Ok(true);
         }
         let mut client = ProbeClient::start(self, self.endpoints(leader), Requests::Writes).await?;
         let served = self.until_acknowledged(&mut client).await;
@@ -51,19 +55,20 @@ impl Setup<'_> {
         served
     }
 
-    async fn until_acknowledged(self, client: &mut ProbeClient) -> Result<(), TrialError> {
+    async fn until_acknowledged(self, client: &mut ProbeClient) -> Result<bool, TrialError> {
         let latest = Instant::now() + self.cell.target.target().start_within().duration();
         let mut last_held = Instant::now();
         while let Some(write) = client
             .next(latest.min(last_held + MAX_REFUSALS.duration()))
             .await?
-            && write.output != Output::Ok
         {
-            if write.invoked.plus(MIN_HELD) <= write.returned {
+            if write.output == Output::Ok {
+                return Ok(true);
+            } else if write.invoked.plus(MIN_HELD) <= write.returned {
                 last_held = Instant::now();
             }
         }
-        Ok(())
+        Ok(false)
     }
 
     /// The addresses that clients may use, with the leader's first.
