@@ -278,7 +278,7 @@ impl Planner<'_> {
                     .map(|content| (&content.file, content.text()))
                 {
                     Some((Some(file), _)) if file.exists() => {
-                        self.copy(&real(file), &add(&target), &target)?
+                        self.copy(&real(file), &add(&target), &target)?;
                     }
                     Some((_, Some(text))) => write(add(&target), &self.addresses.translate(&text))?,
                     _ => {

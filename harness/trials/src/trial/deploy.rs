@@ -178,7 +178,7 @@ impl Deployment {
                     return Ok(true);
                 }
                 Ok(_) | Err(StatusError::Unexpected(_) | StatusError::Denied(_)) => {
-                    sleep(POLL_INTERVAL).await
+                    sleep(POLL_INTERVAL).await;
                 }
                 Err(StatusError::Unreachable(_) | StatusError::TimedOut(_)) => return Ok(false),
             }

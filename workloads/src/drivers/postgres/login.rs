@@ -81,7 +81,7 @@ impl PostgresLogin {
         };
         match (challenge, self.scram.clone()) {
             ([0, 0, 0, CLEARTEXT], None) => {
-                messages::password(&mut self.owed, &[password.as_bytes(), b"\0"])
+                messages::password(&mut self.owed, &[password.as_bytes(), b"\0"]);
             }
             ([0, 0, 0, MD5, salt @ ..], None) => {
                 let stored = format!("{:x}", Md5::digest(format!("{password}{user}")));

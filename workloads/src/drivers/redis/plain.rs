@@ -43,7 +43,7 @@ impl WireProtocol for Resp {
             // Servers before Redis 6 have no users.
             Some(("", password)) => encode::command(out, [b"AUTH", password.as_bytes()]),
             Some((user, password)) => {
-                encode::command(out, [b"AUTH", user.as_bytes(), password.as_bytes()])
+                encode::command(out, [b"AUTH", user.as_bytes(), password.as_bytes()]);
             }
             None => {}
         }
