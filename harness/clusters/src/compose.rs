@@ -8,6 +8,7 @@ mod addresses;
 mod data_folders;
 mod discovery;
 mod images;
+mod login;
 mod plan;
 mod project;
 mod service;

@@ -98,6 +98,11 @@ fn derive(file: &Path) -> Result<PathBuf, CliError> {
         "The members are {members}. The experiment is saved as {}.\n{WHERE_TO_ADD}\n",
         saved.display()
     ));
+    if found.driver == Some(DriverKind::Nats) {
+        print_error(
+            "The load needs a key-value bucket. An init job or `form` can create it, as with `nats kv add depbench --replicas 3`.\n",
+        );
+    }
     Ok(saved)
 }
 
@@ -169,6 +174,12 @@ fn experiment(
     // A replica of Redis neither takes writes nor redirects them.
     if found.driver == Some(DriverKind::Resp) {
         target["endpoints"] = json!("leader");
+    }
+    if let Some(login) = found
+        .driver
+        .and_then(|driver| project.login(&spec.members, driver))
+    {
+        target["login"] = json!(login);
     }
     if json!(additions).to_string().contains("{folder}") {
         target["folder"] = json!(Path::new(&spec.file).parent());

@@ -184,7 +184,7 @@ fn choose(servers: &[Server<'_>], named: &[String]) -> Result<Discovery, String>
             )
         }));
         return Err(format!(
-            "it is not clear at which port the members serve their clients; add `port: NUMBER`.{}",
+            "it is not clear at which port the members serve their clients; add `port: NUMBER`, and their protocol as in `driver: http`.{}",
             seen.concat()
         ));
     }
@@ -291,7 +291,7 @@ mod tests {
         assert!(
             members(&[("web", "web", &[80])])
                 .unwrap_err()
-                .contains("add `port: NUMBER`. `web` listens on [80]")
+                .contains("`driver: http`. `web` listens on [80]")
         );
     }
 }

@@ -263,9 +263,9 @@ impl Deployment {
             if Instant::now() > deadline {
                 for member in &self.members {
                     if let Some(reason) = silent.get_mut(member.node().name())
-                        && let Some(elsewhere) = member.listens_elsewhere().await?
+                        && let Some(hint) = member.listening_hint().await?
                     {
-                        *reason = format!("{reason}; {elsewhere}");
+                        *reason = format!("{reason}; {hint}");
                     }
                 }
                 return Err(TrialError::NotReady {

@@ -484,7 +484,10 @@ mod tests {
                 json!({"role": {"text": "peer"}, "leader": {"text": "a", "is": "a"}}),
                 "leader: `role` already says which members lead = keep one of them",
             ),
-            (json!({"start": []}), "start: no program to start"),
+            (
+                json!({"start": []}),
+                "start: no program to start = add `start: [PROGRAM, ARGUMENT, …]`, or `compose`",
+            ),
             (
                 json!({"start": [" "]}),
                 "start[0]: the name of the program is empty",

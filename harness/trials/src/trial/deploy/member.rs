@@ -255,10 +255,22 @@ impl Member {
         matches!(polled, Ok(Err(StatusError::TimedOut(_))))
     }
 
-    /// Returns a hint if the member listens, but not on the address that clients use.
-    pub(super) async fn listens_elsewhere(&self) -> Result<Option<String>, NodeError> {
+    /// Returns a hint if the member listens, but not on the address or in the way that clients use.
+    pub(super) async fn listening_hint(&self) -> Result<Option<String>, NodeError> {
         let listeners = self.node().listeners(self.process.id()).await?;
-        Ok(misplaced(&listeners, self.address))
+        if let Some(hint) = misplaced(&listeners, self.address) {
+            return Ok(Some(hint));
+        }
+        // A server that expects TLS just hangs up on anything else.
+        let may_need_tls = !listeners.is_empty()
+            && self.plan.tls.is_none()
+            && matches!(*self.target, TargetSpec::Command(_))
+            && self
+                .node()
+                .poll(&self.target, self.destination(), POLL_TIMEOUT)
+                .await?
+                .is_err();
+        Ok(may_need_tls.then(|| "if it expects TLS, add `tls: {ca: FILE}`".to_owned()))
     }
 
     /// Describes the member's answer to each question in its description.
