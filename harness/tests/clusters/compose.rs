@@ -265,3 +265,18 @@ fn check_refuses_a_system_without_writes_and_can_be_interrupted() {
     );
     project.assert_clean();
 }
+
+#[test]
+fn a_link_does_not_lead_out_of_the_copy() {
+    let Some(project) = Project::new("compose-link", "redis") else {
+        return;
+    };
+    let file = format!("services:
+  a: {{image: $IMAGE, volumes: [./all:/all], entrypoint: [sh, -c, 'rm -r /all/part; ln -s {} /all/part']}}
+  b: {{image: $IMAGE, volumes: [./all/part:/part], entrypoint: [rm, /part/.env], depends_on: {{a: {{condition: service_completed_successfully}}}}}}", project.lab.path().display());
+    project
+        .check(&file)
+        .expect(3)
+        .says(&["could lead out of the copy"]);
+    assert!(project.lab.path().join(".env").exists());
+}

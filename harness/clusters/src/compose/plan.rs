@@ -55,6 +55,9 @@ pub(super) fn write(
 ) -> Result<Vec<Planned>, String> {
     let project = Project::read(Path::new(&spec.file))?;
     let names = project.selection(spec)?;
+    let dir = &dir
+        .canonicalize()
+        .map_err(cannot("find the directory of the copy"))?;
     // The launcher is a child of the hub's agent, which is the first process of its namespace.
     let uplink = |index: usize| Uplink {
         hub: 1,

@@ -72,6 +72,10 @@ impl Mount {
             Source::Path(path, seed) => {
                 if *seed != Seed::Nothing {
                     fs::create_dir_all(path)?;
+                } else if path.canonicalize()? != *path {
+                    return Err(io::Error::other(
+                        "another service has replaced its source by a link, which could lead out of the copy",
+                    ));
                 }
                 Ok(Some((open_tree(path)?.into(), *seed)))
             }

@@ -27,7 +27,7 @@ add() {
 
 # Like most images of databases, these give up root before they configure and start the server.
 entry_point() {
-    add sh id chown setpriv cat sleep rm
+    add sh id chown setpriv cat sleep rm ln
     cat - /dev/fd/3 3<&0 >"$tree/bin/entry" <<'END'
 #!/bin/sh
 [ "$(id -u)" != 0 ] || { chown -R 999:999 /data && exec setpriv --reuid 999 --regid 999 --clear-groups "$0" "$@"; }
