@@ -35,7 +35,7 @@ pub(super) fn load(file: &Path, options: &LoadOptions) -> Result<Experiment, Cli
     }
     if options.purpose == LoadPurpose::Show || !nix::unistd::geteuid().is_root() {
         return Err(CliError::Refused(format!(
-            "{0} is a Compose file, which depbench must start as root to derive an experiment; try `sudo depbench check {0}`",
+            "{0} is a Compose file, which depbench must start as root to derive an experiment; `sudo depbench check {0}` does that, and saves the experiment",
             file.display()
         )));
     }
@@ -46,11 +46,11 @@ fn unclear(reason: impl std::fmt::Display) -> CliError {
     CliError::Refused(format!("{reason}\n{WHERE_TO_ADD}"))
 }
 
-fn read<T: DeserializeOwned>(value: Option<&Value>) -> Result<Option<T>, CliError> {
+fn read<T: DeserializeOwned>(field: &str, value: Option<&Value>) -> Result<Option<T>, CliError> {
     value
         .map(T::deserialize)
         .transpose()
-        .map_err(|error| CliError::Refused(format!("a field of `x-depbench` is wrong: {error}")))
+        .map_err(|error| CliError::Refused(format!("`x-depbench.{field}` is wrong: {error}")))
 }
 
 /// Starts a copy of the project, and returns the file in which its experiment is saved.
@@ -58,17 +58,21 @@ fn derive(file: &Path) -> Result<PathBuf, CliError> {
     let whole = std::path::absolute(file).map_err(CliError::system("find the Compose file"))?;
     let project = Project::read(&whole).map_err(CliError::Refused)?;
     let mut additions = project.additions.clone();
-    let mut spec = json!({"file": whole.to_string_lossy(), "members": []});
+    let mut spec = ComposeSpec {
+        file: whole.to_string_lossy().into_owned(),
+        ..ComposeSpec::default()
+    };
     for option in ComposeSpec::OPTIONS {
         if let Some(value) = additions.shift_remove(option) {
-            spec[option] = value;
+            let mut changed = json!(spec);
+            changed[option] = value;
+            spec = read(option, Some(&changed))?.unwrap_or(spec);
         }
     }
-    let spec: ComposeSpec = read(Some(&spec))?.unwrap_or_default();
     project.selection(&spec).map_err(unclear)?;
     let (port, within) = (
-        read(additions.get("port"))?,
-        read(additions.get("start_within"))?,
+        read("port", additions.get("port"))?,
+        read("start_within", additions.get("start_within"))?,
     );
     print_error(&format!(
         "Starting a private copy of {} to find its members.\n",
