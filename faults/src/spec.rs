@@ -28,23 +28,24 @@ pub use crate::kinds::*;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct FaultSpec {
-    /// The name by which sweeps, tables and figures refer to the fault.
+    /// The name by which sweeps, tables and figures refer to the fault. It must be unique. The defaults are `slow`, `slow-2` and
+    /// so on.
     pub name: FaultName,
     /// The type of the fault, with its parameters.
     #[serde(rename = "type")]
     pub kind: FaultType,
-    /// The node or nodes that become slow.
+    /// The node or nodes that become slow. The default is one follower.
     pub on: FaultScope,
-    /// The phase in which the fault is active. By default it is injected at the start of the phase and cleared at the end.
+    /// The phase in which the fault is active, which must be `fault` or `recovery`.
     #[serde(default = "fault_phase")]
     pub during: Phase,
-    /// The time from the start of the phase until the fault is injected.
+    /// The time from the start of the phase until the fault is injected. The default is 0s.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub at: Span,
-    /// How long the fault lasts. By default it lasts until the end of its phase.
+    /// How long the fault lasts, at least 1s. By default it lasts until the end of its phase.
     #[serde(default, rename = "for", skip_serializing_if = "Option::is_none")]
     pub length: Option<Span>,
-    /// How the fault varies over time.
+    /// How the fault varies over time. The default is `step`.
     #[serde(default, skip_serializing_if = "is_step")]
     pub schedule: Schedule,
     /// Searches, before the trials, for the severities at which throughput falls by 10 % and by 50 %.

@@ -16,7 +16,7 @@ use crate::servers::Servers;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CpuContention {
-    /// The scheduler weight of the competing program, as a multiple of the server's weight.
+    /// The scheduler weight of the competing program, from 0.01x to 1000x the server's weight.
     pub weight: Weight,
     /// The number of busy threads. The default is one for each CPU that the server may use.
     #[serde(default)]

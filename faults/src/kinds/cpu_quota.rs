@@ -11,17 +11,17 @@ use crate::backend::lacks_cpu;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CpuQuota {
-    /// The quota as a share of what `of` names. Either this or `cpus` is required.
+    /// The quota as a share of what `of` names, above 0% and below 100%. Either this or `cpus` is required.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub share: Option<Share>,
     /// What `share` refers to (default: `capacity`). Only `usage` slows a server down on a machine of any size.
     #[serde(default, skip_serializing_if = "ShareBase::is_default")]
     pub of: ShareBase,
-    /// The quota as an amount of CPU time, such as 0.05cpu.
+    /// The quota as an amount of CPU time. It must be at least 0.01cpu, and less than the node's capacity.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cpus: Option<Cpus>,
-    /// The period of the quota, from 1ms to 1s (default: 100ms). A server that has used up its share is stopped until the next
-    /// period.
+    /// The period of the quota, from 1ms to 1s. The default of 100ms is lengthened if the server would get less than 1ms per
+    /// period, which is the kernel's minimum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub period: Option<Span>,
 }
@@ -30,12 +30,13 @@ pub struct CpuQuota {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ShareBase {
-    /// The node's CPU budget or, without a budget, all CPUs of the machine.
+    /// The node's CPU budget. Without one, it is the cores that the server is pinned to, or all CPUs of the machine.
     #[default]
     Capacity,
     /// One CPU, or the node's CPU budget if that is smaller.
     Core,
-    /// The CPU time that the server used shortly before the fault was first injected.
+    /// The server's average over the baseline, or over the last 3.5 s if the baseline is shorter or the fault starts later. The
+    /// quota is never below 0.001 CPUs.
     Usage,
 }
 

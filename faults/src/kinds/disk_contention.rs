@@ -15,10 +15,10 @@ use crate::process::REPLY_TIMEOUT;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DiskContention {
-    /// The number of writing threads. Each has its own file.
+    /// The number of writing threads, from 1 to 64. Each has its own file.
     #[serde(default = "one_writer")]
     pub writers: NonZeroU32,
-    /// The size of each write.
+    /// The size of each write, which is a multiple of 4KiB up to 16MiB.
     #[serde(default = "one_mebibyte")]
     pub block: Bytes,
     /// How each write is flushed to the disk.

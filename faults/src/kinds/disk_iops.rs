@@ -9,7 +9,7 @@ use crate::injector::disk_limit::DiskLimitInjector;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DiskIops {
-    /// The limit in operations per second on the server's data disk. It applies to reads and writes separately.
+    /// The limit in whole operations, from 1/s to 10000000/s. It applies to reads and writes separately.
     pub rate: Rate,
 }
 

@@ -13,7 +13,7 @@ use crate::setup::disk_delay::DiskDelay;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DiskLatency {
-    /// How much later each operation is passed on to the disk.
+    /// The time that is added to each chosen operation, at most 10s.
     pub delay: Span,
     /// The kind of operations that are delayed.
     #[serde(default)]
@@ -24,7 +24,7 @@ pub struct DiskLatency {
     /// The percentage of those operations that is delayed, chosen at random.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub share: Option<Share>,
-    /// With a number n, only every n-th of those operations is delayed.
+    /// With a number n, only every n-th of those operations is delayed. It cannot be combined with `share`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub every: Option<NonZeroU32>,
     /// The backend that adds the delay.

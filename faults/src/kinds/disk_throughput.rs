@@ -9,7 +9,7 @@ use crate::injector::disk_limit::DiskLimitInjector;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DiskThroughput {
-    /// The limit in bytes per second on the server's data disk. It applies to reads and writes separately.
+    /// The limit on the server's data disk, from 4KiB/s to 100GB/s. It applies to reads and writes separately.
     pub rate: ByteRate,
 }
 

@@ -9,7 +9,8 @@ use crate::injector::competitor::Competitor;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MemoryContention {
-    /// The amount of memory that the competing program allocates and keeps writing to.
+    /// The amount of memory that the competing program allocates and keeps writing to. It must be at least 1MiB, and leave 256MiB
+    /// available.
     pub bytes: Bytes,
     /// How many bytes of that memory it writes per second. By default it writes as fast as one thread can.
     #[serde(default)]

@@ -11,10 +11,11 @@ use crate::backend::lacks_controller;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MemoryLimit {
-    /// The memory limit of the server, including its page cache. Either this or `share` is required.
+    /// The memory limit of the server, including its page cache. The minimum is 1MB. Either this or `share` is required.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bytes: Option<Bytes>,
-    /// The limit as a share of the memory that the server uses, not counting its page cache, when the fault is injected.
+    /// The limit as a share of the memory that the server uses at each injection, including swapped pages but not the page cache.
+    /// It requires swap.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub share: Option<Share>,
     /// Whether memory above the limit is swapped out.
@@ -26,8 +27,7 @@ pub struct MemoryLimit {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Swap {
-    /// Uses the machine's swap space. If there is none and the kernel would kill the server, depbench adds swap space while the
-    /// fault is active.
+    /// Uses the machine's swap space. If there is none, depbench adds a temporary swap file.
     #[default]
     Auto,
     /// Does not swap. A server that grows past the limit is killed by the kernel (cgroup v1) or nearly stops (v2).

@@ -14,10 +14,10 @@ use crate::servers::{Servers, wait_until_stopped};
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ProcessPause {
-    /// How long each pause lasts, when pauses repeat.
+    /// How long each pause lasts, when pauses repeat. The minimum is 1ms.
     #[serde(default, rename = "for")]
     pub length: Option<Span>,
-    /// The time from the start of one pause to the start of the next.
+    /// The time from the start of one pause to the start of the next. It must be at least 1ms longer than `for`.
     #[serde(default)]
     pub period: Option<Span>,
 }

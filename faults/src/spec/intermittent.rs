@@ -10,11 +10,12 @@ use crate::seeded_rng::SeededRng;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Intermittent {
-    /// How long the fault is active each time.
+    /// How long the fault is active each time, at least 1s.
     pub on: Span,
-    /// How long the fault is inactive in between.
+    /// How long the fault is inactive in between, at least 1s.
     pub off: Span,
-    /// Varies each `on` and `off` time at random, by up to this share in either direction.
+    /// Varies each `on` and `off` time at random, by up to this share in either direction. The maximum is 50%. The experiment's
+    /// `seed` makes the times repeatable.
     #[serde(default = "no_jitter")]
     pub jitter: Share,
 }

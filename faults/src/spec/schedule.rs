@@ -28,9 +28,9 @@ pub enum Schedule {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Ramp {
-    /// The severity it begins with: the same fault as in `type`, with other values.
+    /// The initial severity, written as a fault of the same type.
     pub from: FaultType,
-    /// The number of evenly spaced severities, including the first and the last.
+    /// The number of evenly spaced severities, including the first and the last. A ramp has 2 to 100 steps.
     pub steps: NonZeroU32,
     /// The duration of all steps together, by default that of the fault. Afterwards the fault stays at the last severity.
     #[serde(default)]

@@ -14,13 +14,13 @@ use crate::net::flow::{Flow, RemoteHosts};
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "Place")]
 pub struct FaultScope {
-    /// Nodes whose server has this role when the fault starts.
+    /// Selects nodes whose server has this role when the fault starts. With shards, `leader` selects the first leader.
     #[serde(default)]
     pub role: Option<Role>,
-    /// One node by its name.
+    /// Selects one node by its name.
     #[serde(default)]
     pub node: Option<NodeName>,
-    /// A link between two nodes in one direction; for network faults.
+    /// Limits a network fault to the link from one node to another.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub link: Option<Link>,
     /// With `role: follower`, `to: leader` limits a network fault to the link from each follower to the leader.

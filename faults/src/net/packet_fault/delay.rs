@@ -15,16 +15,17 @@ use crate::seeded_rng::normal_cdf;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NetDelay {
-    /// The delay added to each packet. The round-trip time grows by this amount for each direction that is delayed.
+    /// The delay added to each packet, at most 30s. The round-trip time grows by this amount for each direction that is delayed.
     pub delay: Span,
     /// How much the delay varies: the largest deviation for `uniform`, the standard deviation for `normal`, and netem's scale for
-    /// `pareto`.
+    /// `pareto`. It cannot exceed `delay`.
     #[serde(default)]
     pub jitter: Span,
     /// The distribution of the jitter.
     #[serde(default)]
     pub distribution: Distribution,
-    /// How strongly a packet's delay depends on that of the previous packet. At 0%, delays are independent.
+    /// How strongly a packet's delay depends on that of the previous packet, below 100%. With netem, a higher value also narrows
+    /// the spread.
     #[serde(default = "uncorrelated")]
     pub correlation: Share,
     /// Whether jitter may let a packet overtake another one.

@@ -30,7 +30,7 @@ fn sample(
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NetLoss {
-    /// The share of the packets that are dropped, in each direction that is affected.
+    /// The share of the packets that are dropped, in each direction that is affected. It must be below 100%.
     pub share: Share,
     /// How much more likely a loss is after another loss. Above 0%, losses come in bursts, but their overall share stays the same.
     #[serde(default = "uncorrelated")]
@@ -88,9 +88,9 @@ impl fmt::Display for NetLoss {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NetReorder {
-    /// The share of the node's outgoing packets that are held back, so that later ones overtake them.
+    /// The share of the node's outgoing packets that are held back, so that later ones overtake them. It must be below 100%.
     pub share: Share,
-    /// How long those packets are held back.
+    /// How long those packets are held back, at most 30s.
     pub delay: Span,
 }
 
@@ -173,7 +173,7 @@ impl fmt::Display for NetDuplicate {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NetCorrupt {
-    /// The share of the node's outgoing packets in which one bit is flipped. The receiver's checksums detect the damage.
+    /// The share of the node's outgoing packets in which one bit is flipped. It must be below 100%.
     pub share: Share,
 }
 

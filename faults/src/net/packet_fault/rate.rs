@@ -15,9 +15,10 @@ use crate::net::impairment::{
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NetRate {
-    /// The limit on the node's bandwidth in each direction that is affected, including packet headers.
+    /// The limit on the node's bandwidth in each direction that is affected, including packet headers. The minimum is 1KB/s. You
+    /// can also write bits, as in 10Mbit/s.
     pub rate: ByteRate,
-    /// The longest time that a packet may be queued. Packets that would wait longer are dropped.
+    /// The longest time that a packet may be queued, at most 30s. Packets that would wait longer are dropped.
     #[serde(default = "default_queue")]
     pub queue: Span,
     /// Whether what the node sends (`out`, the default), what it receives (`in`) or `both` are limited.

@@ -156,7 +156,7 @@ fn a_quota_works_within_the_budget_and_is_restored() {
 
 #[test]
 fn weights_share_the_cpu() {
-    // No budget: on some kernels a quota with a short period defeats weights (see docs/reference/faults/cpu.contention.md).
+    // No budget: on some kernels a quota with a short period defeats weights (see faults/src/kinds/cpu_contention.rs).
     let Some(fixture) = Fixture::new("weight", None) else {
         return;
     };
