@@ -18,7 +18,7 @@ use crate::Question;
 const MAX_METRICS: usize = 12;
 
 /// The system's own metrics, which are recorded every second and drawn in the timeline. The source must return one line per
-/// metric: in the text format of Prometheus, or a name and a number with spaces, a colon or an equals sign between them.
+/// metric: in the text format of Prometheus, or a name and a number with spaces, a colon, a vertical bar or an equals sign between them.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct OwnMetrics {

@@ -20,7 +20,7 @@ pub struct Question {
     /// Headers to send with `http`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub headers: BTreeMap<String, String>,
-    /// With `http`: the status code that a yes must have. Any other code then means no, instead of counting as no answer.
+    /// The status code that a page must have to mean yes. Any other code then means no, instead of counting as no answer.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub status: Option<u16>,
     /// A fixed answer, with placeholders. For example, `{text: "{index}", is: "1"}` is true for the first member.

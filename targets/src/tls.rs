@@ -5,20 +5,22 @@ use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
 
 /// How clients use TLS. The files are in PEM format. Those below `{data}` are read from the members in each trial, and all others
-/// from the machine on which you start depbench.
+/// from the machine on which you start depbench. A relative path starts at the experiment file, and a file may have up to 16 KiB.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct TlsSpec {
-    /// The file of the CA that signed the members' certificates. By default, each node trusts its system's CAs.
+    /// The file of the CA that signed the members' certificates, or of a self-signed certificate itself.
+    /// By default, each node trusts its system's CAs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
-    /// The file of the clients' certificate.
+    /// The file of the clients' certificate. If it is below `{data}`, the load uses that of the first member.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cert: Option<String>,
-    /// The file of the clients' private key.
+    /// The file of the clients' private key, which must not be encrypted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
     /// The name in a member's certificate, such as `db{index}.example.com`. The default is its address.
+    /// It must be a subject alternative name, because the common name does not count.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub server_name: Option<String>,
     /// Whether the members' certificates are verified. The default is true.

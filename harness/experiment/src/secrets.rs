@@ -19,13 +19,13 @@ use super::load::read_up_to;
 /// A secret must fit into the job of a load worker several times.
 const MAX_SECRET_BYTES: u64 = 16 << 10;
 
-/// Where the controller finds the value of a secret.
+/// Where the controller finds the value of a secret. A value is a text of up to 16 KiB.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", deny_unknown_fields)]
 pub enum SecretSource {
     /// The environment variable with this name.
     Env(String),
-    /// The file at this path, without its last line break.
+    /// The file at this path, without its final line breaks. A relative path starts at the experiment file.
     File(String),
     /// depbench writes this into the results, for a secret that was spelt out in the experiment.
     Inline {

@@ -41,13 +41,14 @@ pub struct CommandTarget {
     #[serde(deserialize_with = "driver_name::read")]
     #[schemars(schema_with = "driver_name::schema")]
     pub driver: DriverKind,
-    /// With `driver: http`: the requests, and what their answers mean.
+    /// The requests that `driver: http` sends, and what their responses mean.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http: Option<HttpSpec>,
-    /// With `driver: adapter`: the program that performs the operations.
+    /// The program that performs the operations for `driver: adapter`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub adapter: Option<AdapterSpec>,
-    /// How depbench's clients log in.
+    /// How depbench's clients log in. With `driver: http`, the login is also sent with questions and metrics whose host is
+    /// `{address}`. A request's own `Authorization` header takes precedence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub login: Option<Login>,
     /// Makes depbench's clients use TLS. It also applies to questions and metrics at `https://`.
@@ -61,7 +62,7 @@ pub struct CommandTarget {
     /// Declares which members confirm that a read is up to date. The results point out if the compared systems differ in this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reads: Option<ReadGuarantee>,
-    /// A note for readers of the results, which is shown below tables and figures.
+    /// A note of up to 400 characters for readers of the results, which is shown below tables and figures.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
     /// The number of servers to run on, starting with the first. The default is all servers.
@@ -76,13 +77,13 @@ pub struct CommandTarget {
     /// Named lists with one entry per member, such as the peer addresses. Use them as `{NAME}`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub lists: BTreeMap<String, MemberList>,
-    /// Files to write before the start, by their path below `{data}`.
+    /// Files to write before the start, by their path below `{data}`. A file that begins with `#!` is made executable.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub files: BTreeMap<String, String>,
     /// Variables that are added to the environment of all programs.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, String>,
-    /// For servers that refuse to run as root: the account as which the programs see themselves. It does not confine them.
+    /// The account under which the programs appear to run, for servers that refuse to run as root. It does not confine them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// What `{folder}` stands for. The default is the folder of the experiment file. Over SSH, an absolute path is one on
@@ -92,20 +93,22 @@ pub struct CommandTarget {
     /// A program that runs to its end on each member before `start`, for example to make an empty database.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub prepare: Vec<String>,
-    /// The program and its arguments. It must stay in the foreground.
+    /// The server's program and its arguments. It must stay in the foreground. This field is required unless `compose` is set.
     #[schemars(length(min = 1))]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub start: Vec<String>,
-    /// The Compose project that runs the system, in place of `start`. The other commands then run inside a member's container.
+    /// The Compose project that runs the system, in place of `start`, `prepare`, `files`, `user`, `members` and `version`.
+    /// The other commands then run inside a member's container.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub compose: Option<ComposeSpec>,
     /// Checks whether a member is ready. By default it is ready once its `port` accepts connections.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ready: Option<Question>,
-    /// How long it may take until all members are ready, and again until one of them leads.
+    /// The time limit for each of these steps: all members become ready, a leader appears, the members form one group, and writes
+    /// wait for a follower.
     #[serde(default = "start_within")]
     pub start_within: Span,
-    /// A program that makes the members a group: it runs once, on the first one, when all are ready.
+    /// A program that joins the members into a group. It runs once, on the first member, when all are ready.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub form: Vec<String>,
     /// Secrets that `form` prints, such as a token. Later questions, `stop` and the load use them as `{secret:NAME}`.
@@ -133,7 +136,7 @@ pub struct CommandTarget {
     /// The system's own metrics, which are recorded every second.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metrics: Option<crate::OwnMetrics>,
-    /// A program that stops a member. By default the member is sent SIGTERM.
+    /// A program that stops a member. By default the member is sent SIGTERM. It is killed if it still runs 3 s later.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stop: Vec<String>,
     /// A program that prints the version, for the results.

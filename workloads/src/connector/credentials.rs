@@ -42,7 +42,9 @@ pub struct Login {
     /// The password, or a reference such as `{secret:NAME}`. It stays out of the results either way.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub password: Option<String>,
-    /// With PostgreSQL, MySQL and MongoDB: the database in which the load writes to `kv`.
+    /// The database in which the load writes to `kv`. For PostgreSQL it must exist, and the default is the user's name. For MySQL it
+    /// is created if necessary, and the default is `depbench`. For MongoDB it also holds the user; by default the user is in `admin`
+    /// and the data in `depbench`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub database: Option<String>,
 }

@@ -46,9 +46,9 @@ pub enum StatusLines {
     Ycsb,
     /// The status lines of go-ycsb; for one every second add `--interval 1`.
     GoYcsb,
-    /// The status lines of redis-benchmark and valkey-benchmark.
+    /// The status lines of redis-benchmark 6.2 or later, and of valkey-benchmark. Do not use `--csv`.
     RedisBenchmark,
-    /// The status lines of memtier_benchmark.
+    /// The status lines of memtier_benchmark. Do not use `--cluster-mode`.
     Memtier,
     /// The status lines of pgbench with `-P 1`.
     Pgbench,

@@ -21,6 +21,7 @@ pub struct ComposeSpec {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub ports: BTreeMap<String, NonZeroU16>,
     /// The folders in a member's container that are put on its node's disk, in addition to the volumes that only this member uses.
+    /// If services share such a folder, each member gets its own copy.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub data: Vec<String>,
     /// The bound folders that begin empty instead of being copied, by their paths in the containers.

@@ -9,7 +9,7 @@ use crate::spec::Workload;
 const MAX_CLIENTS: u32 = 256;
 
 /// A program that gets operations as lines on its standard input, and answers each on its standard output. It runs on the
-/// client nodes, once for each client. The only placeholder in its texts is `{folder}`.
+/// client nodes, once for each client. Its texts can use `{folder}` and secrets, but no other placeholders.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AdapterSpec {

@@ -22,6 +22,7 @@ pub struct HttpSpec {
 }
 
 /// A request. `{key}`, `{value}`, `{key_base64}` and `{value_base64}` are filled in, and escaped as their place requires.
+/// It can have only one of `body`, `json` and `form`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct HttpRequest {
@@ -29,10 +30,10 @@ pub(super) struct HttpRequest {
     pub(super) method: String,
     /// The path with its query, such as `/v1/kv/{key}?raw`.
     pub(super) path: String,
-    /// Further headers.
+    /// Additional headers, which may override `Host` and `Content-Type`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) headers: BTreeMap<String, String>,
-    /// A body in which nothing is escaped.
+    /// A body of the type `application/octet-stream`, in which nothing is escaped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) body: Option<String>,
     /// A body in JSON, written as one text. Placeholders stand inside its strings.
@@ -52,7 +53,7 @@ pub(super) struct HttpValue {
     pub(super) json: Option<String>,
     /// Whether the value is encoded in base64.
     pub(super) base64: bool,
-    /// Whether an answer without a value means that the key was not found. Otherwise it is an error.
+    /// Whether a missing, null or empty value means that the key was not found. Otherwise it is an error.
     pub(super) optional: bool,
 }
 
