@@ -17,24 +17,28 @@ use super::phases::MAX_TRIAL_LENGTH;
 use super::{Cell, Spec};
 
 /// A fault phase in which the faults are switched on and off many times. Each pair has one window with the faults and one without,
-/// in random order, so that other changes on the machines are not mistaken for an effect of the faults.
+/// in random order, so that other changes on the machines are not mistaken for an effect of the faults. All faults of the phase
+/// are switched together, so they cannot have their own `at`, `for` or `schedule`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Paired {
-    /// The number of pairs of windows. With `measure`, it is the minimum.
+    /// The number of pairs of windows, at least 3. With `measure`, it is the minimum.
     #[serde(default = "default_windows")]
     pub windows: NonZeroU32,
-    /// The length of a window with the faults: at least 500ms, in steps of 100ms.
+    /// The length of a window with the faults. It must be a multiple of 100ms and at least 500ms. With a load program, it must be
+    /// a whole number of seconds and at least 2s.
     #[serde(default = "default_length")]
     pub on: Span,
-    /// The length of a window without the faults.
+    /// The length of a window without the faults. It has the same limits as `on`.
     #[serde(default = "default_length")]
     pub off: Span,
-    /// The time at the start of each window that is not measured. The default is a fifth of the shorter window.
+    /// The time at the start of each window that is not measured. The default is a fifth of the shorter window. If switching the
+    /// faults takes longer, that time is excluded too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub washout: Option<Span>,
-    /// After the pairs, the faults stay active for this long, to show whether a lasting fault does more harm. `0s` skips this
-    /// step.
+    /// After the pairs, the faults stay active for this long, to show whether a lasting fault does more harm. The default is 20s,
+    /// and the minimum is 8s. `0s` skips the hold, and then `on` must be at least 2s. The hold is also skipped if it is no longer
+    /// than `on`, or if `on` is at least 2s and the recovery phase has a fault.
     #[serde(default = "default_hold", skip_serializing_if = "is_default_hold")]
     pub hold: Span,
 }

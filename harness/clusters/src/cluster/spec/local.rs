@@ -19,9 +19,9 @@ const MIN_DISK_SIZE: Bytes = node::loopdisk::LoopDiskSpec::MIN_SIZE;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LocalSpec {
-    /// The number of server nodes. Each runs one member of the target.
+    /// The number of server nodes, from 1 to 99. Each runs one member of the target.
     pub servers: NonZeroU8,
-    /// The number of nodes that generate the load.
+    /// The number of client nodes, from 1 to 99. The load is divided among them.
     #[serde(default = "one")]
     pub clients: NonZeroU8,
     /// How the nodes are isolated from each other.
@@ -64,12 +64,13 @@ pub enum ModeSpec {
 #[derive(Debug, Clone, Copy, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum BudgetSpec {
-    /// An equal part of half the machine, so that servers never compete with each other nor with the clients.
+    /// The servers divide half of the machine equally, or half of a container's CPU quota. Each gets at least 0.1cpu.
     #[default]
     Auto,
-    /// No budget for CPU or disk: the whole machine is shared. For measurements of speed, not of faults.
+    /// There is no budget for CPU or disk. Use this to measure how fast a system is without faults.
     None,
-    /// Each server node gets this amount of CPU.
+    /// Each server node gets this amount of CPU, at least 0.1cpu. This requires mode `root`. depbench does not check that the
+    /// machine has enough CPUs.
     Each(Cpus),
     /// Like `auto`, but no more than this on a large machine.
     #[serde(rename = "at_most")]
@@ -90,12 +91,13 @@ impl BudgetSpec {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum PinSpec {
-    /// `split` without budgets, `none` with them.
+    /// The CPUs are split only if there are no budgets.
     #[default]
     Auto,
     /// Every node may use every CPU.
     None,
-    /// Servers on the first half of the CPUs, clients and all else on the second.
+    /// The servers run on the first half of the cores, and everything else on the second. The hyperthreads of a core stay in the
+    /// same half, but count as separate CPUs for the budgets.
     Split,
 }
 
@@ -103,7 +105,7 @@ pub enum PinSpec {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum DiskSpec {
-    /// A disk of its own for every server, of this size, where the mode allows it.
+    /// Each server gets an ext4 file system of this size, at least 64MiB, on a loop device with direct I/O. This requires root.
     Own(Bytes),
     /// A directory on the disk of the state directory.
     Shared,

@@ -26,25 +26,29 @@ const MAX_LATENCY: Span = Span::seconds(1);
 #[derive(Debug, Clone, Copy, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MachineSpec {
-    /// The CPU time of the server and the programs that contend with it.
+    /// The CPU time of the server and the programs that contend with it, at least 0.1cpu. It requires root.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cpu: Option<Cpus>,
-    /// The memory limit of the server and the programs that contend with it, including the page cache.
+    /// The memory limit of the server and the programs that contend with it, including the page cache. It must be at least 16MiB,
+    /// and requires root. A server that needs more swaps or is killed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memory: Option<Bytes>,
-    /// The disk limit in bytes per second. It applies to reads and writes separately.
+    /// The disk limit in bytes per second, at least 4KiB/s. It applies to reads and writes separately, and requires root.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_throughput: Option<ByteRate>,
-    /// The disk limit in operations per second. It applies to reads and writes separately.
+    /// The disk limit in operations per second, at least 2/s. It applies to reads and writes separately, and requires root. A
+    /// synced write usually takes two operations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_iops: Option<Rate>,
-    /// How much longer each sync of the server takes than on the real disk.
+    /// A delay of up to 1s that is added to each sync of the server. It requires FUSE.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_latency: Option<Span>,
-    /// How much longer a packet takes from any node to any other, one way; local clusters only.
+    /// A delay of up to 1s for every packet between two nodes, including client nodes. A round trip grows by twice this amount.
+    /// It requires `iptables`, NFQUEUE and a local cluster in mode `root` or `user`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub link_latency: Option<Span>,
-    /// The congestion control of the servers' TCP connections, instead of this machine's; local clusters only.
+    /// The congestion control of the servers' TCP connections. The default is the host's. It requires a local cluster in mode
+    /// `root` or `user`, and the host must list it in `net.ipv4.tcp_allowed_congestion_control`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub congestion_control: Option<CongestionControl>,
 }

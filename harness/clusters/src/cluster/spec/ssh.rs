@@ -38,7 +38,8 @@ pub struct SshSpec {
     /// The part of its machine that each server may use. The default is the whole machine.
     #[serde(default, skip_serializing_if = "MachineSpec::is_empty")]
     pub machine: MachineSpec,
-    /// The numbers of the cores that each server is bound to, such as `[0]`. The default is all cores.
+    /// The numbers of the cores that each server is bound to, such as `[0]`. The default is all cores. With root, the programs of
+    /// contention faults are bound to them too. Without a `cpuset` controller, only those of `cpu.contention` are.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub cores: BTreeSet<u32>,
     /// Local paths of depbench builds for nodes with a different architecture, keyed by the node's `uname -m`:
@@ -49,8 +50,8 @@ pub struct SshSpec {
     /// resumed.
     #[serde(default = "five_minutes")]
     pub rejoin_within: Span,
-    /// How long a node keeps its faults and servers without hearing from the controller. A shorter stall is survived; after
-    /// a longer one the node undoes everything and is lost for this trial.
+    /// How long a node keeps its faults and servers without hearing from the controller, from 3s to 5m. After that, the node
+    /// undoes everything and is lost for this trial.
     #[serde(default = "default_lease")]
     pub lease: Span,
     /// Further files and directories of this machine that every node needs, such as the modules that a script imports. The
@@ -71,7 +72,8 @@ pub struct SshNode {
     /// Whether the machine is a server, a client or both. If it is both, the load generator competes with the server that is
     /// measured.
     pub roles: BTreeSet<SshRole>,
-    /// The address at which the other nodes reach this one. The default is the address that the controller connected to.
+    /// The address on which the server listens, and at which the other nodes reach it. The default is the address at which sshd
+    /// accepted the controller's connection.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_address: Option<IpAddr>,
     /// The network interface to the other nodes, such as `eth1`. The default is the interface that has `data_address`.
@@ -113,7 +115,7 @@ pub struct Mkfs {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum FileSystem {
-    /// ext4, created with `mkfs.ext4`.
+    /// The ext4 file system. The node needs `mkfs.ext4` and `blkid`, and formatting may take up to 15 minutes.
     #[default]
     Ext4,
 }
@@ -146,8 +148,8 @@ pub struct SshLogin {
     /// How to become root, which most faults require. The default is `sudo`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub r#become: Option<Become>,
-    /// The path of a depbench that is installed on the node. By default this program is uploaded to the account's cache directory,
-    /// once per build.
+    /// The path of a depbench that is installed on the node. It must be the same build as the controller, or as the entry of
+    /// `programs` for its architecture. By default depbench is uploaded to the account's cache directory, once per build.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program: Option<PathBuf>,
     /// The directory for data, logs and the undo journal. The default is `/var/lib/depbench` for root, and under the home
