@@ -40,13 +40,14 @@ const MAX_RETRIES: u8 = 10;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Workload {
-    /// The number of clients, each with at most one request in flight. In the open loop this bounds the requests in flight.
+    /// The number of clients, up to 100000. Each has at most one request in flight, even in an open loop.
     pub clients: NonZeroU32,
-    /// The number of connections, at most one per client. Clients that share a connection pipeline their requests on it.
+    /// The number of connections, up to 10000 and at most one per client. Clients that share a connection pipeline their
+    /// requests.
     pub connections: NonZeroU32,
     /// The share of requests that are writes. Requests that are not covered by `write`, `insert`, `modify` or `scan` are reads.
     pub write: Share,
-    /// Size of a value, at most 1MiB.
+    /// The size of a value, from 1B to 1MiB.
     pub value: Bytes,
     /// Which keys are written and read.
     pub keys: Keys,
@@ -58,7 +59,7 @@ pub struct Workload {
     /// built-in systems have sessions; Copilot's clients always use them.
     pub exactly_once: bool,
     /// How often a client sends a request again after an error or a timeout, at most 10. Only the last failure counts as an
-    /// error, and the latency includes all attempts.
+    /// error, and the latency includes all attempts. Retries go before new requests, and add to the rate of an open loop.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retries: Option<u8>,
     /// Clients of the leader stay with a member until a request fails there, even if another member has become the leader.
@@ -71,10 +72,10 @@ pub struct Workload {
     /// The number of keys to check for linearizability. Every operation on them is recorded, and they are read once more at the
     /// end. Requires values of at least 16B.
     pub sample_keys: u32,
-    /// Share of the requests that write a new key.
+    /// The share of requests that write a new key. The results count them as writes. ZooKeeper does not support them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub insert: Option<Share>,
-    /// Share of the requests that read a key and then write it.
+    /// The share of requests that read a key and then write it. The two steps are not atomic.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub modify: Option<Share>,
     /// Range scans, which read several consecutive keys.
@@ -87,13 +88,13 @@ pub struct Workload {
     /// Varies the size of the values, with `value` as the maximum.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub value_sizes: Option<ValueSizes>,
-    /// The number of keys to write before the warm-up, starting with the first key.
+    /// The number of keys to write before the warm-up, starting with the first key. The keys of `sample_keys` are skipped.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub preload: Option<u64>,
-    /// Closed loop: the mean of the random time that a client waits after each answer.
+    /// In a closed loop, the mean of the exponentially distributed pause between a client's requests.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub think: Option<Span>,
-    /// Each connection is closed and reopened after this time.
+    /// Each connection is closed and reopened after this time, which is at least 10ms. No request is lost.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reconnect_every: Option<Span>,
     /// Searches for the rate or the number of clients before the trials.
@@ -102,7 +103,7 @@ pub struct Workload {
     /// With `find`: the load at which the trials run. The default is 100% of the load that was found.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub load: Option<LoadLevel>,
-    /// Open loop: steps and ramps of the rate, in the order of time.
+    /// The changes to the rate of an open loop, in chronological order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rate_changes: Vec<RateChange>,
 }

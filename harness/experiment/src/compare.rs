@@ -28,7 +28,8 @@ pub struct CompareSpec {
     pub candidate: Parameters,
     /// By how much a metric of the candidate may be worse.
     pub tolerance: Share,
-    /// The metrics that are judged. The default is throughput, and also p50 if the load has a fixed rate.
+    /// The metrics that are judged. The default is throughput, and also p50 with an open loop, `load` or `think`. Without this
+    /// field, a candidate is also worse if its p50 or p99 has certainly more than doubled.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub metrics: Vec<Metric>,
     /// Whether the sides run at the same time on two clusters, where the machine allows that.

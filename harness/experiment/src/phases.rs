@@ -18,7 +18,8 @@ const MIN_PHASE_LENGTH: Span = Span::seconds(1);
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Phases {
-    /// The load runs, but is not yet included in the results.
+    /// The load runs, but is not yet included in the results. If depbench's own clients write, this phase begins when the first
+    /// write has succeeded. `0s` skips it.
     #[serde(default = "warmup")]
     pub warmup: Span,
     /// The phase without faults, with which the later phases are compared.

@@ -19,7 +19,8 @@ use super::{Case, CompareSpec, Phases, SecretSource, Sweep};
 #[serde(deny_unknown_fields)]
 #[schemars(title = "Experiment of depbench")]
 pub struct Spec {
-    /// The name of the experiment, which is also used for its result directory.
+    /// The name of the experiment, which is also used for its result directory. It has up to 40 letters, digits, dots, dashes and
+    /// underscores.
     pub name: ExperimentName,
     /// What the experiment is about, shown in the report.
     #[serde(default, skip_serializing_if = "Option::is_none")]

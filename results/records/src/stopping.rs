@@ -12,10 +12,12 @@ use vocab::units::{Share, Span};
 pub struct StoppingRule {
     /// The condition on which the measurement stops.
     pub until: Goal,
-    /// The time limit for each cell.
+    /// The time limit for each cell, which the two sides of `compare` share. With paired windows, it applies to each trial. A
+    /// cell also stops after three invalid trials in a row.
     #[serde(default = "longest")]
     pub longest: Span,
-    /// The approximate time limit for all cells together. Cells that finish early leave their time to the others.
+    /// The approximate time limit for all cells together. Cells that finish early leave their time to the others. The planned
+    /// trials and windows always run, and a cell without paired windows gets at least three trials.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub total: Option<Span>,
 }
@@ -28,7 +30,7 @@ fn longest() -> Span {
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", deny_unknown_fields)]
 pub enum Goal {
-    /// Stops when all expectations hold or one is violated.
+    /// Stops when all expectations hold or one is violated, and `compare`, if present, has a verdict.
     Decided,
     /// Stops when every comparison in the figures' claims is decided, even if one of them has already failed.
     Claims,

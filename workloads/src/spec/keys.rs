@@ -8,7 +8,7 @@ use vocab::units::Share;
 /// At this skew, one key already gets 99.9 % of the requests.
 const MAX_THETA: f64 = 10.0;
 
-/// Which keys are written and read; a key is `key:` and twelve digits.
+/// Which keys are written and read. A key consists of `key:` and twelve digits, which limits their number.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", deny_unknown_fields)]
 pub enum Keys {

@@ -44,9 +44,9 @@ pub enum Ycsb {
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Scans {
-    /// The share of requests that are scans.
+    /// The share of requests that are scans. They work with etcd, MongoDB, TiDB, RethinkDB, PostgreSQL and Galera.
     pub share: Share,
-    /// The largest number of keys in a scan. Each scan reads between 1 and this many.
+    /// The largest number of keys in a scan. Each scan reads between 1 and this many, and may return at most 4MB.
     #[serde(default = "default_longest")]
     pub longest: NonZeroU32,
 }

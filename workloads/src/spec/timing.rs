@@ -27,7 +27,7 @@ pub enum Mode {
     /// is not left out. A request due while all clients are busy is sent late; when it has not been sent within `timeout`, it is
     /// dropped.
     Open {
-        /// The total number of requests per second.
+        /// The total rate of all clients, up to 5000000/s.
         rate: Rate,
         /// How the requests are spaced in time.
         #[serde(default)]

@@ -10,13 +10,14 @@ use vocab::units::Span;
 
 use super::{Absence, Expectation, Limit};
 
-/// With `of`, how a phase must compare with the baseline of the same trial; in paired windows, how those with the faults must
-/// compare with those without. With `never`, trouble that the fault must not cause.
+/// A condition that the results must meet. It either sets a bound on the metric in `of`,
+/// or forbids the symptom in `never`.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "Expectation")]
 pub struct ExpectEntry {
-    /// What is compared.
+    /// The metric that is judged. `errors`, `outage` and `recovery` take only `at_most`. Paired windows cannot measure `outage`,
+    /// `p99-median`, `p99-p95` or `p99-time-weighted`.
     pub of: Option<Metric>,
     /// The lower limit: a ratio to the baseline such as `0.9x` or `90%`, or a value such as `150/s`.
     pub at_least: Option<Limit>,
@@ -31,9 +32,9 @@ pub struct ExpectEntry {
     /// The phase that is compared: `fault` or `recovery`.
     #[serde(default = "super::fault")]
     pub during: Phase,
-    /// Of which target it is expected; of every one otherwise.
+    /// Restricts the expectation to this target. By default it applies to all targets.
     pub target: Option<String>,
-    /// Instead of a comparison: what must not happen.
+    /// A symptom that the fault must not cause. Use it instead of `of`.
     pub never: Option<Symptom>,
 }
 

@@ -55,7 +55,7 @@ pub struct ClaimSpec {
     /// A more lenient bound that short runs can decide. A claim that meets only this one "holds within the wider margin".
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accept: Option<Factor>,
-    /// Compares each cell with the one that has these labels instead, and not with its own baseline.
+    /// Divides each cell's value by that of the cell which has these labels and is otherwise the same. This requires two trials.
     #[serde(default, skip_serializing_if = "Parameters::is_empty")]
     pub against: Parameters,
     /// With `against`: of the cells that differ only in this label, the one with the highest value stands for all.
@@ -64,7 +64,8 @@ pub struct ClaimSpec {
     /// Of the cells that differ only in this label, one that meets the bound is enough.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub for_some: Option<String>,
-    /// Compares each cell with the straight line between those with the least and the greatest number in this label.
+    /// Compares each cell with the straight line between those with the least and the greatest number in this label. Give both
+    /// bounds, because growth that speeds up lies below the line. A flat or falling line passes too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub linear_in: Option<String>,
     /// Selects other cells as `where` does. Their ratio is shown beside the verdict, and is not judged.
@@ -81,11 +82,11 @@ pub struct ClaimSpec {
 string_enum! {
     /// What a claim without a number is about.
     pub enum Observation {
-        /// A member ends by itself under the faults.
+        /// A member crashes under the faults. One crash confirms this, and eight trials without a crash refute it.
         Crash = "crash",
         /// Members wait for the published kinds of quorum, and for no others.
         Quorums = "quorums",
-        /// The probes prove the faults.
+        /// The probes verify that the faults took effect.
         Proof = "proof",
     }
 }

@@ -23,12 +23,12 @@ pub struct FigureSpec {
     /// The title of the figure.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
-    /// The panels, from left to right with four in each row.
+    /// Up to 16 panels, from left to right with four in each row.
     pub panels: Vec<PanelSpec>,
     /// The published measurement that the figure is compared with.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub published: Option<PublishedSpec>,
-    /// What the publication claims. Without any, each panel claims to have the shape of the published one.
+    /// Up to 100 claims of the publication. Without any, each panel claims to have the shape of the published one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub claims: Vec<ClaimSpec>,
 }
@@ -59,10 +59,11 @@ pub struct PanelSpec {
     /// Draws only the cells with these labels. Each label takes one value or a list.
     #[serde(default, skip_serializing_if = "Parameters::is_empty")]
     pub r#where: Parameters,
-    /// The labels that tell bars of a group, curves or lines apart.
+    /// The labels that distinguish up to 14 lines, curves or bars of a group. If the series differ only in their faults, the
+    /// values without the fault are drawn too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub series: Vec<String>,
-    /// The labels that make groups of bars, places along a line, or rows of a table.
+    /// The labels that define up to 24 groups of bars, positions along a line, or rows of a table.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub by: Vec<String>,
     /// The metric on the horizontal axis, for `curves`.
@@ -74,7 +75,7 @@ pub struct PanelSpec {
     /// The columns of a `table`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub columns: Vec<Metric>,
-    /// In `bars`, the ratio to the baseline of the same trial.
+    /// In `bars`, draws the ratio to the baseline of the same trial, with its 95 % interval.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub relative: bool,
     /// The axes that are logarithmic.
@@ -83,10 +84,11 @@ pub struct PanelSpec {
     /// In `waits`, adds the clients, which wait for the leader once a request.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub clients_at_leader: bool,
-    /// What a publication says in words, where it gives no data.
+    /// The range that a publication states, if it gives no data. It is judged only if the figure has no `claims`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub claim: Option<Claim>,
-    /// The factor by which a ratio may differ from the published one and still count as the same shape.
+    /// The factor by which a ratio may differ from the published one and still count as the same shape. The default is 1.25 for
+    /// throughput, 1.5 for the mean and the median, and 2 for the p99.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub within: Option<Factor>,
 }
@@ -100,13 +102,13 @@ string_enum! {
         Curves = "curves",
         /// `y` against the labels of `by`.
         Lines = "lines",
-        /// The distribution of latency.
+        /// The cumulative distribution of the latency of all requests, up to the p99.
         Cdf = "cdf",
         /// The metrics of `columns`.
         Table = "table",
         /// Each cell's faults, and what their probes measured.
         Faults = "faults",
-        /// The slowness propagation graph, with a group for each trial.
+        /// The slowness propagation graph, which shows who waited for whom in up to 12 trials.
         Waits = "waits",
     }
 }
