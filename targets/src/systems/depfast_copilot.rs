@@ -23,11 +23,12 @@ pub struct DepfastCopilot {
     pub durability: Durability,
     /// How long a pilot's committed entry waits for entries of the other pilot before the pilot takes those entries over.
     pub takeover: Span,
-    /// How long a pilot that has proposed waits for the other one's proposal (ping-pong batching).
+    /// How long a pilot that has proposed waits for the other one's proposal (ping-pong batching). While followers are slow,
+    /// it may wait up to 20 times longer.
     pub batching: Span,
     /// The interval between a replica's heartbeats.
     pub heartbeat: Span,
-    /// A pilot that is silent for this long loses its role.
+    /// A pilot that is silent for this long loses its role. It must be at least three heartbeat intervals.
     pub suspicion: Span,
     /// How many servers must agree to commit a write in one round. The default is `all-but-one`.
     // An older build at `path` does not know the option.

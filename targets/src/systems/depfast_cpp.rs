@@ -14,12 +14,13 @@ use crate::{Durability, Layout, LoadProblem, MemberCommand, MemberTask, ReadGuar
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct DepfastCpp {
-    /// The checkout in which it was built, on the servers and the client node; required.
+    /// The checkout with `build/deptran_server` and the `src/deptran/rcc_rpc.h` of the same build. It is required, and must
+    /// exist on every node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
     /// The replication protocol that the servers run.
     pub protocol: CppProtocol,
-    /// How many rows each server creates at its start, at least as many as the load has keys.
+    /// The number of rows that each server creates when it starts. It must be at least the number of keys in the workload.
     pub rows: u32,
     /// For `raft`, `fsync` syncs the log and `memory` discards it. `copilot` writes no log.
     pub durability: Durability,

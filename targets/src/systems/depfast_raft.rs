@@ -17,13 +17,14 @@ pub struct DepfastRaft {
     pub path: Option<String>,
     /// Where a write is stored by the time it is acknowledged.
     pub durability: Durability,
-    /// A follower starts an election if it has not heard from a leader for a random time between this value and twice this value.
+    /// A follower starts an election if it has not heard from a leader for a random time between this value and twice this
+    /// value. It must be at least three heartbeat intervals.
     pub election_timeout: Span,
     /// The interval between the heartbeats of an idle leader.
     pub heartbeat: Span,
     /// How the leader ensures that a read is up to date.
     pub reads: Reads,
-    /// Whether a leader that finds itself slow (starved of CPU, slow flushes) hands leadership to a healthy follower.
+    /// Whether a leader that detects that it is slow transfers its leadership to a follower.
     pub mitigation: bool,
 }
 

@@ -21,21 +21,20 @@ const PEER_PORT: u16 = 2380;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Etcd {
-    /// The program; without it, `etcd` on the node's PATH.
+    /// The path of the server program. The default is `etcd` on the node's PATH.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
-    /// etcd's `--heartbeat-interval`, whole milliseconds.
+    /// Sets `--heartbeat-interval`. It must be a whole number of milliseconds, and at least 1ms.
     pub heartbeat: Span,
-    /// etcd's `--election-timeout`, whole milliseconds, at most 50s.
+    /// Sets `--election-timeout`. It must be a whole number of milliseconds, from five heartbeat intervals to 50s.
     pub election_timeout: Span,
-    /// Whether a member asks if it could win before it stands for election (`--pre-vote`), so that a slow one does not
-    /// depose the leader. Without it, as the version has it: no before etcd 3.5, yes since.
+    /// Sets `--pre-vote`, which makes a member check that it could win before it starts an election. A slow follower then
+    /// does not depose the leader. The default is etcd's own, which is off in 3.4 and on since 3.5.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pre_vote: Option<bool>,
-    /// The members that clients connect to.
+    /// The members that clients connect to: `all`, `leader` or the name of a node.
     pub endpoints: Endpoints,
-    /// `fsync`: the log is synced before a write is acknowledged; `memory`: it is written and never synced
-    /// (`--unsafe-no-fsync`, since etcd 3.4.10).
+    /// With `memory`, etcd writes its log but never syncs it (`--unsafe-no-fsync`, since etcd 3.4.10).
     pub durability: Durability,
 }
 

@@ -18,7 +18,7 @@ const PORT: u16 = 8800;
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Libpaxos {
-    /// The folder of the build, with `sample/replica` and `evpaxos/libevpaxos.so`; required.
+    /// The directory that contains `sample/replica` and `evpaxos/libevpaxos.so`. It is required.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
 }

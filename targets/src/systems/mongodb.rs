@@ -22,12 +22,13 @@ const CLIENT_PORT: u16 = 27017;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Mongodb {
-    /// The program; without it, `mongod` on the node's PATH.
+    /// The path of the server program. The default is `mongod` on the node's PATH.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
-    /// How long a secondary waits for the primary before it stands for election, 500ms to 60s.
+    /// How long a secondary waits for the primary before it starts an election (`electionTimeoutMillis`). It must be from
+    /// 500ms to 60s.
     pub election_timeout: Span,
-    /// `fsync`: a majority syncs its journal before a write is acknowledged; `memory`: it does so later.
+    /// With `memory`, a majority acknowledges a write without first syncing the journal.
     pub durability: Durability,
 }
 

@@ -18,11 +18,11 @@ pub struct Postgres {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum SynchronousStandbys {
-    /// `ANY`: those that answer soonest.
+    /// A commit waits for the standbys that reply soonest.
     #[default]
     #[serde(alias = "ANY")]
     Any,
-    /// `FIRST`: the first ones in the order of the servers, as long as they are connected.
+    /// A commit waits for the first connected standbys in the order of the servers, even if they are slow.
     #[serde(alias = "FIRST")]
     First,
 }

@@ -19,7 +19,7 @@ pub struct Redis {
     /// The path of the server program. The default is `redis-server` on the node's PATH.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
-    /// `fsync`: an append-only file synced before each reply; `memory`: no file at all.
+    /// With `fsync`, Redis syncs an append-only file before each reply. With `memory`, it writes no file.
     pub durability: Durability,
 }
 

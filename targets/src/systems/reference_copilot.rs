@@ -18,14 +18,15 @@ use crate::{
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ReferenceCopilot {
-    /// The folder with the programs `master` and `server` of the build; required.
+    /// The directory that contains the programs `master` and `server`. It is required.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
     /// The replication protocol that the servers run.
     pub protocol: Protocol,
-    /// `fsync`: the replicas sync their log (`-durable`); `memory`: they write none, as in the paper.
+    /// With `fsync`, the replicas sync their log (`-durable`). With `memory`, they write no log, as in the paper.
     pub durability: Durability,
-    /// Whether a trial waits until a pilot takes over for a slow one within 10 ms.
+    /// Whether the load waits until fast takeover is on, with which a pilot takes over the other one's work when it is 10 ms
+    /// late. The default is `always`.
     #[serde(skip_serializing_if = "FastTakeover::is_default")]
     pub fast_takeover: FastTakeover,
 }

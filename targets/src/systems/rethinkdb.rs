@@ -22,7 +22,7 @@ pub struct Rethinkdb {
     /// The path of the server program. The default is `rethinkdb` on the node's PATH.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
-    /// The members that clients connect to.
+    /// The members that clients connect to: `all`, `leader` or the name of a node.
     pub endpoints: Endpoints,
     /// The durability of the table: `fsync` selects RethinkDB's `hard`, and `memory` selects `soft`.
     pub durability: Durability,

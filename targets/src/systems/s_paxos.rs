@@ -42,10 +42,10 @@ const START: &str = "mkfifo input && exec java -Xmx1g -Djava.net.preferIPv4Stack
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct SPaxos {
-    /// The folder with `jpaxos.jar`; required.
+    /// The directory that contains `jpaxos.jar`, the archive of the compiled classes. It is required.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
-    /// The members that clients connect to.
+    /// The members that clients connect to: `all`, `leader` or the name of a node.
     pub endpoints: Endpoints,
 }
 

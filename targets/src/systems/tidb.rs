@@ -34,11 +34,12 @@ const LOCAL_BLOCK_CACHE: Bytes = Bytes(1 << 30);
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Tidb {
-    /// The folder with `pd-server`, `tikv-server` and `tidb-server`; without it, they are on the node's PATH.
+    /// The directory that contains `pd-server`, `tikv-server` and `tidb-server`. By default, they are looked up on the
+    /// node's PATH.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
-    /// The block cache of each TiKV, which also sets its memory limit to 5/3 of this. The default is 1GiB in a local cluster, and
-    /// TiKV's own 45 % of the memory over SSH.
+    /// The block cache of each TiKV, which also sets its memory limit to 5/3 of this. It must be less than a node's memory.
+    /// The default is 1GiB in a local cluster, and TiKV's own 45 % of the memory over SSH.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub block_cache: Option<Bytes>,
 }

@@ -28,20 +28,19 @@ const MAX_KEYS: u64 = 1_000_000;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Zookeeper {
-    /// The Java program; without it, `java` on the node's PATH.
+    /// The path of the Java program. The default is `java` on the node's PATH.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
-    /// Where ZooKeeper's classes are, as `java -cp` takes it; by default those of Debian's package.
+    /// The location of ZooKeeper's classes, as `java -cp` takes it. The default suits Debian's package.
     pub classpath: String,
-    /// The most that a member's Java heap may take.
+    /// The maximum heap size of each member (`-Xmx`). It must be at least 64MiB.
     pub heap: Bytes,
-    /// ZooKeeper's `tickTime`, whole milliseconds. The leader sends a heartbeat every half tick, and drops a follower that
-    /// is five ticks behind.
+    /// Sets `tickTime`, in whole milliseconds from 10ms to 60s. The leader sends two heartbeats per tick, and drops a
+    /// follower that is five ticks behind.
     pub tick: Span,
-    /// The members that clients connect to.
+    /// The members that clients connect to: `all`, `leader` or the name of a node.
     pub endpoints: Endpoints,
-    /// `fsync`: the log is synced before a write is acknowledged; `memory`: it is written and never synced
-    /// (`forceSync=no`).
+    /// With `memory`, ZooKeeper writes its log but never syncs it (`forceSync=no`).
     pub durability: Durability,
 }
 
