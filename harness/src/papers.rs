@@ -52,7 +52,7 @@ macro_rules! shipped {
     ($($name:literal),+) => {
         &[$(PaperFigure {
             name: $name,
-            file: include_str!(concat!("../../experiments/papers/", $name, ".yaml")),
+            file: include_str!(concat!("../papers/", $name, ".yaml")),
         }),+]
     };
 }

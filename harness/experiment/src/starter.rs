@@ -9,10 +9,7 @@ pub const TEXT: &str = include_str!("starter.yaml");
 /// A file that a starter needs beside it: its name and its content.
 type Script = (&'static str, &'static str);
 
-const STORE: Script = (
-    "example_store.py",
-    include_str!("../../../experiments/tutorial/store.py"),
-);
+const STORE: Script = ("example_store.py", include_str!("../example_store.py"));
 const ADAPTER: Script = (
     "example_adapter.py",
     include_str!("starter/example_adapter.py"),

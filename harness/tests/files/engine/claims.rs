@@ -145,7 +145,7 @@ fn draw_as_published(trial: &mut TrialAnalysis, random: &mut StdRng, left: f64) 
         return;
     };
     let start = format!("depfast-raft,{},follower,{fault},", labels["replicas"]).replace('"', "");
-    let mut rows = include_str!("../../../../results/published/atc22.csv").lines();
+    let mut rows = include_str!("../../../../results/verdict/published/atc22.csv").lines();
     let row = rows.find_map(|row| row.strip_prefix(&start)).unwrap();
     let values: Vec<f64> = row.split(',').map(|value| value.parse().unwrap()).collect();
     for phase in &mut trial.phases {

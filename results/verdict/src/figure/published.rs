@@ -9,14 +9,14 @@ use super::FigureSpec;
 
 /// The built-in data sets by name. Each file begins by citing its source.
 const SHIPPED: [(&str, &str); 3] = [
-    ("atc22", include_str!("../../../published/atc22.csv")),
+    ("atc22", include_str!("../../published/atc22.csv")),
     (
         "depfast-waits",
-        include_str!("../../../published/depfast-waits.csv"),
+        include_str!("../../published/depfast-waits.csv"),
     ),
     (
         "smr-table1",
-        include_str!("../../../published/smr-table1.csv"),
+        include_str!("../../published/smr-table1.csv"),
     ),
 ];
 
