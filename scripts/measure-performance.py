@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs experiments/performance with one release build, and writes the results into docs/evidence/performance.md.
+"""Runs experiments/performance with one release build, and stores the results in docs/evidence/data.
 
 Run it as root on an idle machine, with the programs of the other systems on the PATH.
 The exit code is 1 if a measurement is missing. Everything else is still measured and written.
@@ -12,7 +12,9 @@ import sys
 import time
 from pathlib import Path
 
-from performance import accuracy, page, tables
+from manual import origin
+from manual.measurement import Measurement
+from performance import accuracy, tables
 from performance.runner import NotMeasured, Runner
 
 SECTIONS = {
@@ -21,10 +23,7 @@ SECTIONS = {
     "systems": tables.systems,
     "faults": accuracy.measure,
     "servers": tables.servers,
-    "drivers": tables.drivers,
 }
-NEED_OLD_BUILD = {"servers", "drivers"}
-PAGE = Path(__file__).resolve().parent.parent / "docs/evidence/performance.md"
 
 
 def program(name: str) -> Path:
@@ -50,38 +49,32 @@ def parse_options() -> argparse.Namespace:
     add("--effort", type=float, default=1.0, help="multiplies the numbers of trials and windows (default: 1)")
     add("--resume", action="store_true", help="continue this build's runs, and repeat their invalid trials")
     add("--out", type=absolute, default="runs", metavar="DIR", help="where to keep the runs (default: runs)")
-    add("--page", type=absolute, default=PAGE, help="the page to update (default: docs/evidence/performance.md)")
     options = parser.parse_args()
-    if NEED_OLD_BUILD.intersection(options.only) and not (options.old and options.old_commit):
-        parser.error("the tables `servers` and `drivers` require --old and --old-commit")
+    if "servers" in options.only and not (options.old and options.old_commit):
+        parser.error("the table `servers` requires --old and --old-commit")
     if not 0 < options.effort <= 100:
         parser.error("--effort must be above 0 and at most 100")
     if os.geteuid() != 0:
         parser.error("CPU budgets require root")
-    try:
-        for section in options.only:
-            page.split(options.page, section)
-    except (OSError, ValueError) as error:
-        parser.error(str(error))
     return options
 
 
-def caption(options: argparse.Namespace, runner: Runner, section: str) -> str:
-    command = f"scripts/measure-performance.py DEPBENCH --commit {options.commit}"
-    if section in NEED_OLD_BUILD:
+def command_line(options: argparse.Namespace, section: str) -> str:
+    command = "scripts/measure-performance.py DEPBENCH --commit COMMIT"
+    if section == "servers":
         command += f" --old OLD --old-commit {options.old_commit}"
     if section == "systems" and options.reference_copilot:
         command += " --reference-copilot DIR"
     if options.effort != 1:
         command += f" --effort {options.effort:g}"
-    version = runner.call("--version").stdout.strip()
-    return f"Machine: {page.machine()}. Build: {version}, commit {options.commit}.\nCommand: `{command} --only {section}`."
+    return f"{command} --only {section}"
 
 
 def main() -> int:
     options = parse_options()
     runner = Runner(options.depbench, options.old, options.reference_copilot, options.out, options.effort, options.resume)
     print(f"The runs and their logs are in {runner.directory}.", flush=True)
+    version = origin.version(runner.call("--version").stdout.split()[1], options.commit)
     problems: list[str] = []
     for section in options.only:
         started = time.monotonic()
@@ -90,9 +83,12 @@ def main() -> int:
         except NotMeasured as reason:
             problems.append(f"{section} was left unchanged: {reason}")
             continue
-        page.replace(options.page, section, f"{table}\n\n{caption(options, runner, section)}")
-        print(f"\n{table}\n\nWrote `{section}` after {time.monotonic() - started:.0f} s.\n", flush=True)
+        command = command_line(options, section)
+        measurement = Measurement(version, options.commit, origin.machine(), command, table.head, table.rows, table.notes)
+        measurement.write(section)
+        print(f"\n{measurement.markdown(section)}\n\nWrote `{section}` after {time.monotonic() - started:.0f} s.\n", flush=True)
         problems += table.gaps
+    print("Run scripts/generate-manual.py to update the pages.")
     for problem in problems:
         print(f"missing: {problem}", file=sys.stderr)
     return 1 if problems else 0

@@ -7,6 +7,16 @@ from .markdown import anchor, table
 
 Schema = dict[str, Any]
 SCALARS = {"string": "text", "integer": "whole number", "number": "number", "boolean": "`true` or `false`"}
+QUANTITIES = {
+    "Span": "time",
+    "Bytes": "size",
+    "ByteRate": "size per second",
+    "Share": "share",
+    "Weight": "weight",
+    "Factor": "factor",
+    "Rate": "rate",
+    "Cpus": "CPU",
+}
 
 
 def reference(schema: Schema) -> str:
@@ -71,7 +81,8 @@ class Sections:
 
     def value(self, schema: Schema, path: str) -> str:
         if "$ref" in schema:
-            return self.value(self.definitions[schema["$ref"].rpartition("/")[2]], path)
+            name = schema["$ref"].rpartition("/")[2]
+            return QUANTITIES.get(name) or self.value(self.definitions[name], path)
         parts = alternatives(schema)
         if schema.get("properties") or ("oneOf" in schema and all("description" in part for part in parts)):
             return self.link(schema, path)
@@ -87,4 +98,4 @@ class Sections:
         if kind == "object":
             values = schema.get("additionalProperties", True)
             return f"names with values ({self.value(values, path)})" if isinstance(values, dict) else "map" if values else "`{}`"
-        return f"like {literal(schema['examples'][0])}" if "examples" in schema else SCALARS[kind]
+        return SCALARS[kind]

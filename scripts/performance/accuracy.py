@@ -2,8 +2,8 @@
 
 from collections import defaultdict
 
-from .page import Table, brief
 from .runner import NotMeasured, Row, Runner, read_csv
+from .table import Table, brief
 
 
 def measure(runner: Runner) -> Table:

@@ -1,20 +1,21 @@
 """Copies the numbers of depbench's result files into the tables of the page."""
 
-from dataclasses import replace
 from xml.etree import ElementTree
 
-from .page import Table, number
-from .runner import VERDICTS, NotMeasured, Row, Run, Runner, read_csv
+from manual.measurement import Cell, estimate, number, shown
+
+from .runner import NotMeasured, Row, Run, Runner
+from .table import Table
 
 ROLE = "faults.slow.on.role"
 THROUGHPUT = {"phase": "baseline", "metric": "throughput"}
 
 
-def with_interval(row: Row, column: str, prefix: str = "") -> str:
+def with_interval(row: Row, column: str, prefix: str = "") -> Cell:
     fields = [row[column], row[f"{prefix}low"], row[f"{prefix}high"]]
     if not all(fields):
         raise NotMeasured("too few measurements were valid to give an interval")
-    return "{} [{}, {}]".format(*(number(float(field)) for field in fields))
+    return estimate(*fields)
 
 
 def speed(runner: Runner) -> Table:
@@ -28,7 +29,7 @@ def speed(runner: Runner) -> Table:
             for metric in ("throughput", "p99"):
                 table.add(with_interval(run.rows("estimates.csv", cell, phase="baseline", metric=metric)[0], "median"))
             if cell in raft.values():
-                table.add(1)
+                table.add("1")
             else:
                 table.add(with_interval(run.rows("ratios.csv", raft[labels["load"]], reference=cell, **THROUGHPUT)[0], "ratio"))
     return table
@@ -40,10 +41,10 @@ def add_effect(table: Table, run: Run, cell: str, row: Row) -> None:
     times = [float(seconds) for trial in trials if (seconds := trial["time_to_leader_change_s"])]
     throughput = with_interval(row, "rps_ratio", "rps_ratio_")
     if "pairs" in row and times:
-        throughput += " " + table.note("The leader changed during the trial, so the windows are not comparable.")
+        throughput = shown(throughput) + " " + table.note("The leader changed, so the windows are not comparable.")
     elif "pairs" in row and float(row["rps_ratio_low"]) == 0 < float(row["rps_ratio"]):
-        link = "[outlasted its windows](../method/windows.md#when-a-fault-outlasts-its-window)"
-        throughput += " " + table.note(f"The interval is open: the fault may have {link}.")
+        link = "[outlasted its windows](../method/measuring.md#when-a-fault-outlasts-its-window)"
+        throughput = shown(throughput) + " " + table.note(f"The interval is open: the fault may have {link}.")
     table.add(throughput)
     table.add(with_interval(row, "p99_ratio", "p99_ratio_"))
     table.add(f"in {len(times)} of {len(trials)} trials, within {number(max(times))} s" if times else "no")
@@ -61,7 +62,7 @@ def slow_member(runner: Runner) -> Table:
         table.row("leader", labels["fault"], "on")
         with table.columns(3):
             add_effect(table, run, cell, run.rows("summary.csv", cell, phase="fault", operation="all")[0])
-    table.rows.sort()
+    table.rows.sort(key=str)
     return table
 
 
@@ -88,23 +89,4 @@ def servers(runner: Runner) -> Table:
                 run.rows("summary.csv", f"{target},side={side}")
             checks = ElementTree.parse(run.directory / "junit.xml").iterfind(f".//testcase[@classname='{target}']")
             table.add("; ".join("".join(check.itertext()) for check in checks))
-    return table
-
-
-def drivers(runner: Runner) -> Table:
-    assert runner.old_program
-    old, new = replace(runner, program=runner.old_program, out=runner.directory).run("drivers"), runner.run("drivers")
-    out, metric = new.directory / "comparison", "baseline.throughput"
-    options = (f"--metric={metric}", "--tolerance=10%", f"--out={out}")
-    process = runner.call("compare", old.directory, new.directory, *options)
-    if process.returncode not in VERDICTS:
-        raise NotMeasured(process.stderr[-300:])
-    changes = {row["cell"]: row for file in out.glob("figures/changes*.csv") for row in read_csv(file, metric=metric)}
-    table = Table("server", "clients", "throughput, new ÷ old", "verdict at a tolerance of 10 %")
-    for cell, labels in new.cells().items():
-        table.row(f"`{labels['target']}`", labels["clients"])
-        with table.columns(2):
-            if cell not in changes:
-                raise NotMeasured("one of the builds has no valid trial")
-            table.add(with_interval(changes[cell], "ratio"), changes[cell]["verdict"].replace("cannot tell", "undecided"))
     return table

@@ -1,0 +1,73 @@
+#!/usr/bin/env python3
+"""Writes the generated parts of the manual from the schema and from the measurements in docs/evidence/data."""
+
+import argparse
+import json
+import sys
+from pathlib import Path
+
+from manual import fields, markdown, papers
+from manual.measurement import DATA, Measurement, number
+
+ROOT = Path(__file__).resolve().parent.parent
+
+
+def speed_headline() -> str:
+    speed = Measurement.read("speed")
+
+    def ratio(load: str) -> str:
+        """Compares with whichever of etcd's settings was faster."""
+        cells = [row[-1] for row in speed.rows if row[0] == load and "etcd" in str(row[1])]
+        values = [cell[0] for cell in cells if isinstance(cell, list) and cell[0]]
+        if not values:
+            raise ValueError(f"speed.json has no ratio to etcd for {load}")
+        return number(min(values))
+
+    return (
+        f"With synced writes, DepFast-Raft of {speed.build()} has {ratio('1 client')} times the throughput of etcd "
+        f"with one client,\n{ratio('64 clients')} times with 64 clients, and {ratio('512 clients')} times with 512."
+    )
+
+
+PARTS = {
+    "fields": lambda: fields.reference(json.loads((ROOT / "experiments/depbench.schema.json").read_text("utf-8"))),
+    "papers": papers.overview,
+    "papers-headline": papers.totals,
+    "speed-headline": speed_headline,
+}
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument("--check", action="store_true", help="write nothing, and fail if a page differs from its data")
+    mode.add_argument("--papers", nargs=2, metavar=("DIR", "COMMIT"), help="first store what `reproduce` of COMMIT wrote to DIR")
+    options = parser.parse_args()
+    if options.papers:
+        papers.record(Path(options.papers[0]), options.papers[1])
+    unused = set(PARTS) | {path.stem for path in DATA.glob("*.json")}
+
+    def generate(name: str) -> str:
+        unused.discard(name)
+        return PARTS[name]() if name in PARTS else Measurement.read(name).markdown(name)
+
+    problems = []
+    for page in [ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md"))]:
+        old = page.read_text("utf-8")
+        try:
+            new = markdown.fill(old, generate)
+        except (OSError, ValueError) as error:
+            problems.append(f"{page.relative_to(ROOT)} cannot be generated: {error}")
+            continue
+        if new != old and options.check:
+            problems.append(f"{page.relative_to(ROOT)} differs from its data. Run scripts/generate-manual.py.")
+        elif new != old:
+            page.write_text(new, "utf-8")
+    problems += [f"No page has a place for `{name}`." for name in sorted(unused)]
+    for problem in problems:
+        print(problem, file=sys.stderr)
+    return 1 if problems else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

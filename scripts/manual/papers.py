@@ -1,0 +1,56 @@
+"""The results of `depbench reproduce`, with one measurement for each figure of a paper."""
+
+import csv
+import json
+import re
+from datetime import datetime
+from pathlib import Path
+
+from . import origin
+from .markdown import table
+from .measurement import DATA, Cell, Measurement, shown
+
+COLUMNS = ["minutes", "same shape", "confirmed", "failed", "undecided"]
+VERDICTS = [("holds", "better than published"), ("does not hold",), ("undecided",)]
+
+
+def record(series: Path, commit: str) -> None:
+    """Stores the figures that one `reproduce` has measured on this machine."""
+    with (series / "claims.csv").open(newline="", encoding="utf-8") as file:
+        comparisons = list(csv.DictReader(file))
+    for name in {row["figure"] for row in comparisons}:
+        run, rows = series / name, [row for row in comparisons if row["figure"] == name]
+        environment = json.loads((run / "environment.json").read_text("utf-8"))
+        began = datetime.fromisoformat(environment["began"][:19] + "+00:00").timestamp()
+        ended = max(path.stat().st_mtime for path in run.glob("trials/*/*/trial.json"))
+        shape = re.search(r"same shape: (yes|no)\b", (run / f"figures/figure-{name}.md").read_text("utf-8").partition("\n")[0])
+        summary: list[Cell] = [f"{(ended - began) / 60:.2g}", shape[1] if shape else "open"]
+        summary += [str(sum(row["verdict"] in words for row in rows)) for words in VERDICTS]
+        version, command = origin.version(environment["program"]["version"], commit), f"depbench reproduce {name}"
+        Measurement(version, commit, origin.machine(), command, COLUMNS, [summary]).write(f"papers/{name}")
+        with (DATA / f"papers/{name}.csv").open("w", newline="", encoding="utf-8") as file:
+            writer = csv.DictWriter(file, list(rows[0]), lineterminator="\n")
+            writer.writeheader()
+            writer.writerows(rows)
+
+
+def figures() -> dict[str, list[str]]:
+    names = [path.stem for path in DATA.glob("papers/*.json")]
+    names.sort(key=lambda name: re.sub(r"\d+", lambda digits: digits[0].zfill(3), name))
+    return {name: [shown(cell) for cell in Measurement.read(f"papers/{name}").rows[0]] for name in names}
+
+
+def overview() -> str:
+    rows = ([f"[`{name}`](data/papers/{name}.json)", *row] for name, row in figures().items())
+    return f"{table(['figure', *COLUMNS], rows)}\n\n{totals()}"
+
+
+def totals() -> str:
+    _, shapes, *counts = zip(*figures().values())
+    confirmed, failed, undecided = (sum(map(int, column)) for column in counts)
+    return (
+        f"On two cores, the answer to whether a figure has the paper's shape is yes for {shapes.count('yes')} figures, "
+        f"no for {shapes.count('no')}, and open for {shapes.count('open')}.\n"
+        f"Of their {confirmed + failed + undecided} comparisons, {confirmed} were confirmed, {failed} failed, "
+        f"and {undecided} stayed undecided."
+    )
