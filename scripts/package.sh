@@ -2,9 +2,11 @@
 # Builds depbench for installing elsewhere, with completions, manual pages, experiments and playbooks:
 #   dist/depbench-VERSION-ARCH.tar.gz   unpack anywhere, or into /usr/local with --strip-components=1
 #   dist/depbench_VERSION_ARCH.deb      apt install ./dist/depbench_…
-# Needs Rust and a C compiler (whose `ar` packs the .deb).
+#   dist/depbench-VERSION-ARCH.sha256   their checksums
+# Needs Rust, git and a C compiler (whose `ar` packs the .deb).
 set -euo pipefail
 cd "$(dirname "$0")/.."
+source scripts/manual/copy.sh
 
 cargo build --release --locked
 program=$(cargo build --release --locked --message-format=json 2>/dev/null |
@@ -24,18 +26,11 @@ install -d "$share"/{bash-completion/completions,zsh/site-functions,fish/vendor_
 "$program" completions fish >"$share/fish/vendor_completions.d/depbench.fish"
 "$program" man "$share/man/man1" >/dev/null
 gzip -9n "$share"/man/man1/*
-cp -r experiments ansible "$share/depbench"
 
-# The manual keeps the repository's layout, and includes the source files that it links to.
 manual=$share/doc/depbench
-pages=(./*.md docs faults/README.md targets/*/README.md)
-cp -r --parents "${pages[@]}" LICENSE-* "$manual"
+copy_manual "$manual"
+mv "$manual"/{experiments,ansible} "$share/depbench"
 ln -s ../../depbench/{experiments,ansible} "$manual"
-grep -rHoP --include='*.md' '\]\(\K[^):#]+(?=[)#])' "${pages[@]}" | sort -u | while IFS=: read -r page link; do
-    [ -f "$manual/${page%/*}/$link" ] && continue
-    path=$(realpath --relative-to=. "${page%/*}/$link")
-    [ -L "$manual/${path%%/*}" ] || cp -r --parents "$path" "$manual"
-done
 # The pages of the experiments and the playbooks link back to the manual.
 find "$manual" -mindepth 1 -maxdepth 1 ! -type l -exec ln -sr -t "$share/depbench" {} +
 
@@ -73,4 +68,5 @@ echo 2.0 >"$work/debian-binary"
 deb=$PWD/dist/depbench_${version}_$debian.deb
 rm -f "$deb"
 (cd "$work" && ar rcD "$deb" debian-binary control.tar.gz data.tar.gz)
+(cd dist && sha256sum "$name.tar.gz" "${deb##*/}" >"$name.sha256")
 ls -l "dist/$name.tar.gz" "$deb"

@@ -21,6 +21,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: rustup component add clippy rustfmt
+      - run: scripts/generate-manual.py --check
       - run: cargo fmt --all --check
       - run: cargo clippy --workspace --all-targets --locked -- -D warnings
       - run: cargo doc --workspace --no-deps --locked
@@ -57,6 +58,9 @@ jobs:
       # The tests of Compose files use the runner's engine, and need a client for it.
       - run: apt-get update && apt-get install -y --no-install-recommends docker.io
         if: matrix.group == 'clusters'
+      # The checkout belongs to the runner's account, and the tests read its history as root.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/prepare-runner
       - run: scripts/test.sh ${{ matrix.group }}
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}

@@ -250,6 +250,10 @@ fn with_swap_space_of_its_own_a_server_that_grows_swaps_and_lives() {
         return;
     }
     let _swap = MachineLock::swap();
+    let swaps = || std::fs::read_to_string("/proc/swaps").unwrap();
+    if swaps().lines().count() > 1 {
+        return skip(test, Reason::Kernel("the machine has swap already"));
+    }
     let mut rig = Rig::with_budget(1.0);
     let toucher = common::example("fault_helper");
     rig.serve(shell(&format!(
@@ -278,7 +282,6 @@ fn with_swap_space_of_its_own_a_server_that_grows_swaps_and_lives() {
     assert_eq!(judged(&fault, &before, &during), Effect::Confirmed);
     assert!(value(&during, "memory_usage") <= 31e6);
     let device = detail.rsplit(' ').next().unwrap();
-    let swaps = || std::fs::read_to_string("/proc/swaps").unwrap();
     assert!(swaps().contains(device));
     fault.clear().unwrap();
     assert_eq!(rig.applied(), applied);

@@ -101,19 +101,17 @@ fn a_broken_link_would_be_noticed() {
     assert!(!resolves(&page, "docs/no-such-page.md"));
 }
 
+/// The index is also the book's table of contents, and the book leaves out every other page.
 #[test]
-fn every_page_of_the_manual_is_in_an_index() {
-    let mut listed = BTreeSet::new();
-    for index in ["README.md", "reference/faults.md", "reference/targets.md"] {
-        let index = repository("docs").join(index);
-        for link in links(&fs::read_to_string(&index).unwrap()) {
-            listed.extend(index.parent().unwrap().join(link).canonicalize().ok());
-        }
-        listed.insert(index.canonicalize().unwrap());
-    }
-    for page in pages(&repository("docs")) {
+fn every_page_is_in_the_index() {
+    let index = repository("docs/README.md");
+    let mut listed = links(&fs::read_to_string(index).unwrap());
+    listed.extend(["README.md", "../README.md"].map(str::to_owned));
+    let resolve = |link: &String| repository("docs").join(link).canonicalize().ok();
+    let listed = BTreeSet::from_iter(listed.iter().filter_map(resolve));
+    for page in pages(&repository("")) {
         let page = page.canonicalize().unwrap();
-        assert!(listed.contains(&page), "{} is in no index", page.display());
+        assert!(listed.contains(&page), "the index lacks {}", page.display());
     }
 }
 
