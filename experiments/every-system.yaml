@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=depbench.schema.json
 #
 # This experiment measures thirteen systems under the same load and the same faults. All of them sync writes to disk,
-# although Galera does so only on the member that receives the write. docs/reference/targets.md says where to get the systems. If you
+# although Galera does so only on the member that receives the write. docs/reference/targets/databases.md says where to get the systems. If you
 # lack one, remove it wherever it is named below. One trial of every cell takes about 23 minutes in total on two cores.
 
 name: every-system

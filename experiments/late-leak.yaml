@@ -3,7 +3,7 @@
 # This example has a bug that short windows cannot detect. The toy store below acknowledges a write when one of its two
 # followers has it, and keeps the write until both have it. Once a follower is ten seconds behind, the leader searches its
 # backlog on every write. That never happens in windows of half a second, so they show no effect. It does happen when the
-# fault is held after the windows, and depbench then continues with long windows (see docs/method/windows.md).
+# fault is held after the windows, and depbench then continues with long windows (see docs/method/measuring.md).
 #
 # The run is meant to fail, after two to three minutes. It requires Python 3. To remove the bug, add:
 #     --set targets.toy-store.env.LATE_S=1000

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=depbench.schema.json
 #
-# This example requires the program `rethinkdb` (see docs/reference/targets/rethinkdb.md).
+# This example requires the program `rethinkdb` (see docs/reference/targets/databases.md).
 
 name: rethinkdb
 description: RethinkDB while one follower has 5 % of its usual CPU time.

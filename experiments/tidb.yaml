@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=depbench.schema.json
 #
 # This example requires the programs `pd-server`, `tikv-server` and `tidb-server`, and several cores for each node. The
-# target has never been run with a real TiDB (see docs/reference/targets/tidb.md).
+# target has never been run with a real TiDB (see docs/reference/targets/databases.md).
 
 name: tidb
 description: TiDB while one follower has 5 % of its usual CPU time.

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=depbench.schema.json
 #
 # This example measures Vault's key-value engine on its integrated Raft storage. Vault starts sealed, and creates its token
-# only when it is initialised, so `form` passes that token on (see docs/guides/secrets.md). It requires the program `vault` and
+# only when it is initialised, so `form` passes that token on (see docs/guides/logins.md). It requires the program `vault` and
 # Python 3, and was tested with version 2.0.1. Requests are not encrypted, so keep it on a private network.
 #
 # `depbench explain experiments/vault.yaml --set workload.write=100%` finds that a write waits for one round trip to one of the

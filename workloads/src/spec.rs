@@ -100,7 +100,8 @@ pub struct Workload {
     /// Searches for the rate or the number of clients before the trials.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub find: Option<LoadGoal>,
-    /// With `find`: the load at which the trials run. The default is 100% of the load that was found.
+    /// With `find`: the load at which the trials run. The default is 100% of the load that was found. A fixed rate
+    /// skips the search.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub load: Option<LoadLevel>,
     /// The changes to the rate of an open loop, in chronological order.

@@ -29,7 +29,8 @@ pub struct CompareSpec {
     /// By how much a metric of the candidate may be worse.
     pub tolerance: Share,
     /// The metrics that are judged. The default is throughput, and also p50 with an open loop, `load` or `think`. Without this
-    /// field, a candidate is also worse if its p50 or p99 has certainly more than doubled.
+    /// field, a candidate is also worse if its p50 or p99 has certainly more than doubled. You can choose among
+    /// `throughput`, `mean`, `p50` and the four forms of `p99`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub metrics: Vec<Metric>,
     /// Whether the sides run at the same time on two clusters, where the machine allows that.

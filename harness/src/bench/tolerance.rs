@@ -23,10 +23,10 @@ use crate::flags;
 
 mod experiments;
 
-/// The share of the system's own peak that is offered.
+/// The share of the highest rate without a queue that is offered.
 const OFFERED: f64 = 0.7;
 
-/// Measures how each fault on one server affects the clients, at 70 % of the system's peak throughput.
+/// Measures how each fault on one server affects the clients, at 70 % of the highest rate at which requests do not queue.
 ///
 /// Each fault is switched on and off in paired windows. The summary shows the ratios of throughput and p99 with their 95 %
 /// intervals, and whether each is inside its bound, outside it, or undecided.

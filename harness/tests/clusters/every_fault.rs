@@ -13,8 +13,9 @@ use crate::support::{skip_fault, wait_until_none};
 
 /// Returns the examples from the documentation page of the fault type `name`.
 fn examples(name: &str) -> Vec<FaultType> {
+    let family = name.split('.').next().unwrap().replace("net", "network");
     let page = format!(
-        "{}/../docs/reference/faults/{name}.md",
+        "{}/../docs/reference/faults/{family}.md",
         env!("CARGO_MANIFEST_DIR")
     );
     let text = std::fs::read_to_string(&page).unwrap();
@@ -23,7 +24,8 @@ fn examples(name: &str) -> Vec<FaultType> {
     let kinds: Vec<FaultType> = blocks
         .filter(|block| block.starts_with("name:"))
         .map(|block| from_text(&page, block.to_owned()).unwrap_or_else(|error| panic!("{error}")))
-        .flat_map(|experiment| experiment.spec.faults)
+        .flat_map(|experiment| experiment.cells)
+        .flat_map(|cell| cell.faults)
         .map(|fault| fault.kind)
         .filter(|kind| kind.name() == name)
         .collect();

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use experiment::{Experiment, from_text};
 
-use crate::{links, repository, right};
+use crate::{assert_has, links, repository, right};
 
 /// Parses the examples of a page that are complete experiments, and ignores the fragments.
 fn experiments(page: &Path) -> Vec<Experiment> {
@@ -55,30 +55,22 @@ fn the_workflow_and_the_contributing_guide_list_every_group_of_tests() {
 }
 
 #[test]
-fn every_fault_has_a_page_with_a_valid_example() {
+fn every_fault_has_a_section_with_a_valid_example() {
+    let fields = std::fs::read_to_string(repository("docs/reference/fields.md")).unwrap();
     for fault in faults::list() {
-        let page = repository(&format!("docs/reference/faults/{}.md", fault.name));
-        let examples = experiments(&page);
-        let uses_fault = |example: &Experiment| {
-            let faults = &example.spec.faults;
-            faults.iter().any(|used| used.kind.name() == fault.name)
-        };
-        assert!(examples.iter().any(uses_fault), "{}", page.display());
+        let name = fault.name;
+        let family = name.split('.').next().unwrap().replace("net", "network");
+        let page = repository(&format!("docs/reference/faults/{family}.md"));
+        let cells = experiments(&page).into_iter().flat_map(|found| found.cells);
+        let mut used = cells.flat_map(|cell| cell.faults);
+        assert!(used.any(|used| used.kind.name() == name), "{name}");
         let text = std::fs::read_to_string(&page).unwrap();
+        assert_has(&text, &[&format!("\n## {name}\n"), "\n## Proof\n"]);
+        let heading = format!("## `faults.type.{name}`\n");
+        let mut sections = fields.split("\n#");
+        let section = sections.find(|section| section.starts_with(&heading));
         for parameter in &fault.parameters {
-            let row = format!("| `{}` |", parameter.name);
-            assert!(text.contains(&row), "{}: no {row}", page.display());
-        }
-        // The network faults share a page for their common sections.
-        let common = repository("docs/reference/faults/network.md");
-        let text = if fault.name.starts_with("net.") {
-            text + &std::fs::read_to_string(common).unwrap()
-        } else {
-            text
-        };
-        for heading in ["Backends", "Proof", "Undo", "In the papers"] {
-            let heading = format!("\n## {heading}\n");
-            assert!(text.contains(&heading), "{}: no{heading}", page.display());
+            assert_has(section.expect(name), &[&format!("| `{}` |", parameter.name)]);
         }
     }
 }

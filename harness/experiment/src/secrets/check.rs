@@ -45,7 +45,7 @@ pub(crate) fn check(spec: &Spec, index: usize, problems: &mut Problems) {
                 Some(source) if is_inline(source) => continue,
                 _ if !field.takes_secrets() || matches!(field.keys()[..], [_, _, "version"]) => (
                     "this field cannot use a secret".to_owned(),
-                    "docs/guides/secrets.md lists the fields that can",
+                    "docs/guides/logins.md lists the fields that can",
                 ),
                 Some(_) => continue,
                 None if !passed.contains_key(name) => (

@@ -7,7 +7,7 @@
 #   {capacity}  the highest rate of requests          {warmup}    the time to warm up under the light load below
 #   {election}  the part of a failover until another member leads
 #   {crowd}     as many clients as the driver can keep waiting
-#   {file}      each kind of file that the leader syncs, in a scenario of its own
+#   {file}      each of up to four kinds of file that the leader syncs, in a scenario of its own
 #
 # Every symptom that a trial shows is a suspect. `never` lists those that the scenario must also rule out to count as fine.
 
