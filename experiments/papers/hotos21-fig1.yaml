@@ -9,7 +9,7 @@ targets: [{mongodb: {}}, {tidb: {}}, {rethinkdb: {endpoints: leader}}]
 skip_impossible: true
 workload: {clients: 32, connections: 32, keys: {uniform: {count: 10000}}, preload: 10000}
 # paper: workload: {clients: 256, connections: 256, keys: {uniform: {count: 500000}}, preload: 500000, find: {leader_cpu: 75%}}
-phases: {warmup: 2s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 60s}}
+phases: {warmup: 2s, baseline: 15s, paired: {on: 500ms, off: 500ms, hold: 60s}}
 # paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 # paper: faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
