@@ -93,17 +93,20 @@ impl DiskWindow {
         !statfs(&self.dir).is_ok_and(|found| found.filesystem_type() == BTRFS_SUPER_MAGIC)
     }
 
-    /// Returns the highest rate that the limit permits over this window. It allows for the kernel's bursts, and for one
-    /// average operation that was already waiting when the window began.
+    /// Returns the highest rate that an intact limit can show over this window. It allows for the kernel's bursts, for one
+    /// average operation that was already waiting when the window began, and for the writes that are waiting now.
+    ///
+    /// cgroup v1 has already counted those writes, and the disk's counter cannot correct that while the file system's
+    /// journal or another process writes as much.
     pub(super) fn allowed(&self, limit: DiskLimit) -> Reading {
-        let seconds = seconds_since(self.start);
+        let (seconds, mean) = (seconds_since(self.start), self.mean_operation());
+        let waiting = self.group.stat(SERVER).writeback_bytes.unwrap_or(0) as f64;
         let within = |rate: f64, waited: f64| rate + (rate * 2.0 * SLICE + waited) / seconds;
         match limit {
-            DiskLimit::Bytes(bytes) => {
-                ALLOWED_RATE.reading(within(bytes as f64, self.mean_operation()))
-            }
+            DiskLimit::Bytes(bytes) => ALLOWED_RATE.reading(within(bytes as f64, mean + waiting)),
             DiskLimit::Operations(operations) => {
-                ALLOWED_OPERATIONS.reading(within(f64::from(operations), 1.0))
+                let waiting = if mean > 0.0 { waiting / mean } else { 0.0 };
+                ALLOWED_OPERATIONS.reading(within(f64::from(operations), 1.0 + waiting))
             }
         }
     }

@@ -1,5 +1,8 @@
 //! Tests disk faults on real disks, with one loop device per node.
 
+use std::fs::File;
+use std::os::unix::fs::FileExt;
+
 use depbench_faults::{FaultContext, Reading};
 use node::blockdev::WholeDisk;
 use node::cgroup::{CgroupMode, Child, Scope};
@@ -58,6 +61,36 @@ fn limits_are_enforced_and_lifted() {
         assert!(value(&during, "disk_write_rate") < 128e3 * 1.25);
         let during = limited("{disk.iops: {rate: 40/s}}", 480 << 10);
         assert!(value(&during, "disk_operations") < 40.0 * 1.25);
+    });
+}
+
+#[test]
+fn writes_that_still_wait_for_the_limit_are_no_leak() {
+    with_disks("waiting writes", || {
+        let mut rig = Rig::with_disk(1.0);
+        let dir = rig.disk_dir();
+        // Scattered pages, like those of a database file, become many small operations.
+        rig.serve(shell(&format!(
+            "cd {}; while :; do for n in $(seq 0 2 254); do \
+             dd if=/dev/zero of=db bs=64k seek=$n count=1 conv=notrunc 2>/dev/null; done; sync -d db; done",
+            dir.display()
+        )));
+        let other = File::create(dir.join("other")).unwrap();
+        let write_beside = || {
+            other.write_all_at(&vec![1; 8 << 20], 0).unwrap();
+            other.sync_data().unwrap();
+        };
+        write_beside();
+        // Overwriting needs no journal, in which the two files would wait for each other.
+        wait_until_written(&rig, 16 << 20);
+        let mut fault = rig.prepare("{disk.throughput: {rate: 512KB/s}}");
+        let before = fault.probe().unwrap();
+        fault.inject().unwrap();
+        wait_until_written(&rig, 4 << 20);
+        write_beside();
+        let during = fault.probe().unwrap();
+        println!("{during:?}");
+        assert_eq!(judged(&fault, &before, &during).invalid_reason(), None);
     });
 }
 

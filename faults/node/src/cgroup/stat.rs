@@ -31,6 +31,8 @@ pub struct CgroupStat {
     pub throttled_ns: Option<u64>,
     /// Memory held now, page cache included, in bytes.
     pub memory_bytes: Option<u64>,
+    /// The bytes of the page cache that are on their way to a disk. Only cgroup v1 is asked for them.
+    pub writeback_bytes: Option<u64>,
     /// Page faults that had to read from disk.
     pub major_faults: Option<u64>,
     /// The number of processes that the OOM killer ended.
@@ -66,6 +68,7 @@ impl CgroupStat {
         }
         if let Some(text) = read(dir, "memory.stat") {
             self.major_faults = keyed(&text, "total_pgmajfault");
+            self.writeback_bytes = keyed(&text, "total_writeback");
         }
         if let Some(text) = read(dir, "memory.oom_control") {
             self.oom_kills = keyed(&text, "oom_kill");
