@@ -70,7 +70,10 @@ fn every_fault_has_a_section_with_a_valid_example() {
         let mut sections = fields.split("\n#");
         let section = sections.find(|section| section.starts_with(&heading));
         for parameter in &fault.parameters {
-            assert_has(section.expect(name), &[&format!("| `{}` |", parameter.name)]);
+            assert_has(
+                section.expect(name),
+                &[&format!("| `{}` |", parameter.name)],
+            );
         }
     }
 }

@@ -14,10 +14,7 @@ const SHIPPED: [(&str, &str); 3] = [
         "depfast-waits",
         include_str!("../../published/depfast-waits.csv"),
     ),
-    (
-        "smr-table1",
-        include_str!("../../published/smr-table1.csv"),
-    ),
+    ("smr-table1", include_str!("../../published/smr-table1.csv")),
 ];
 
 /// This equals the maximum number of cells in an experiment.
