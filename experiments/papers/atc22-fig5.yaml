@@ -9,7 +9,7 @@ targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
 workload: {clients: 340}
 # The tail latency of DepFast-Raft takes several seconds to settle, and a poor baseline would withhold a pass. # quick only
-phases: {warmup: 8s, baseline: 4s, paired: {on: 500ms, off: 500ms, hold: 8s}}
+phases: {warmup: 8s, baseline: 15s, paired: {on: 500ms, off: 500ms, hold: 8s}}
 # paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 # paper: faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]

@@ -49,8 +49,8 @@ def totals() -> str:
     _, shapes, *counts = zip(*figures().values())
     confirmed, failed, undecided = (sum(map(int, column)) for column in counts)
     return (
-        f"On two cores, the answer to whether a figure has the paper's shape is yes for {shapes.count('yes')} figures, "
-        f"no for {shapes.count('no')}, and open for {shapes.count('open')}.\n"
+        f"We measured {len(shapes)} figures on two cores. The shape was the paper's in {shapes.count('yes')}, "
+        f"differed in {shapes.count('no')}, and remained open in {shapes.count('open')}.\n"
         f"Of their {confirmed + failed + undecided} comparisons, {confirmed} were confirmed, {failed} failed, "
         f"and {undecided} stayed undecided."
     )
