@@ -11,6 +11,6 @@ copy_manual "$work/src"
 cp docs/book.toml "$work"
 {
     printf '# Summary\n\n[Introduction](README.md)\n[Contents](docs/README.md)\n\n'
-    sed -n '/^## /,${s/^#//; s|](|](docs/|; s|docs/\.\./||; p}' docs/README.md
+    sed -n '/^## /,$ {s/^#//; s|](|](docs/|; s|docs/\.\./||; p}' docs/README.md
 } >"$work/src/SUMMARY.md"
 mdbook build "$work" --dest-dir "$PWD/dist/book"

@@ -29,9 +29,8 @@ use crate::{
     RoleAnswers, RoleQuestion, Status, StatusError, StatusFuture, Target, WriteGuarantee, status,
 };
 
-/// Any system, described by the commands that start it. In all strings, `{name}`, `{address}`, `{port}`, `{index}` (from 1) and
-/// `{data}` are replaced by the member's values, `{count}` by the number of members, and `{NAME}` by an entry of `lists`. Commands
-/// are not passed through a shell.
+/// Any system, described by the commands that start it. Its commands, files and questions can use placeholders such as
+/// `{address}`, `{port}`, `{data}` and `{folder}`. Commands are not passed through a shell.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CommandTarget {
@@ -71,7 +70,7 @@ pub struct CommandTarget {
     /// The largest supported number of members. An experiment with more is rejected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_members: Option<NonZeroU32>,
-    /// The members that clients connect to, if all of them take requests. The default is all members.
+    /// The members that clients connect to: `all`, which is the default, `leader` or the name of a node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoints: Option<Endpoints>,
     /// Named lists with one entry per member, such as the peer addresses. Use them as `{NAME}`.
