@@ -181,7 +181,12 @@ fn a_bound_has_a_side_and_the_worst_case_decides() {
             },
             Undecided,
         ),
-        ("at_least: 0.4x", impossible, Impossible),
+        ("at_least: 0.4x", impossible.clone(), Impossible),
+        (
+            "at_most: 0.4x, where: {target: etcd}, for_some: replicas",
+            impossible,
+            Undecided,
+        ),
         ("at_least: 0.4x, where: {replicas: 9}", TOLERANT, Undecided),
         ("at_most: 0.4x, where: {target: etcd}", leaves(0.2), Fails),
         (

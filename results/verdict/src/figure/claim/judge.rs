@@ -120,10 +120,16 @@ impl<'a> ClaimJudge<'a> {
                 ),
             )
         };
-        let best = all.into_iter().min_by(|a, b| {
+        let has_failure = all.iter().any(|found| found.verdict == ClaimVerdict::Fails);
+        let mut best = all.into_iter().min_by(|a, b| {
             let by_verdict = rank(a).cmp(&rank(b));
             by_verdict.then(distance(a).total_cmp(&distance(b)))
         })?;
+        // A skipped comparison does not count against its figure, so it must not stand for cells that ran and failed.
+        if has_failure && best.verdict == ClaimVerdict::Impossible {
+            best.verdict = ClaimVerdict::Undecided;
+            best.found = format!("it fails in every case that ran, and one is {}", best.found);
+        }
         Some(ClaimComparison { cells, ..best })
     }
 
