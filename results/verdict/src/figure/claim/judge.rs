@@ -128,7 +128,10 @@ impl<'a> ClaimJudge<'a> {
         // A skipped comparison does not count against its figure, so it must not stand for cells that ran and failed.
         if has_failure && best.verdict == ClaimVerdict::Impossible {
             best.verdict = ClaimVerdict::Undecided;
-            best.found = format!("it fails in every case that ran, and one is {}", best.found);
+            best.found = format!(
+                "it fails in every case that ran, and another case is {}",
+                best.found
+            );
         }
         Some(ClaimComparison { cells, ..best })
     }
