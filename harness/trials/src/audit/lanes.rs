@@ -1,9 +1,11 @@
 //! Decides how many light trials run side by side.
 
+use std::cmp::Reverse;
 use std::num::NonZeroU8;
 
 use node::cpus::HostCpus;
 use node::procfs::MachineMemory;
+use results::stats::MedianRange;
 
 use super::evidence::{Evidence, Observation};
 
@@ -15,6 +17,8 @@ const MAX_LANES: usize = 8;
 const OVERHEAD: f64 = 1.35;
 /// A fault may let the members grow to this multiple of their memory.
 const MEMORY_RESERVE: u64 = 3;
+/// Other work is estimated from this many trials, because a single one may have met a burst.
+const RECENT_TRIALS: usize = 5;
 
 /// The room for clusters.
 #[derive(Debug, Clone, Copy)]
@@ -42,16 +46,15 @@ impl Lanes {
             (Lanes::Fitting { cpus, memory }, Some(each)) => (cpus, memory, each),
             (_, None) => return 1,
         };
-        let measured = evidence
-            .executed()
-            .filter_map(|trial| Some((trial, trial.footprint?)));
-        let latest = measured.max_by_key(|(trial, _)| trial.time.end);
+        let mut latest = Vec::from_iter(evidence.executed());
+        latest.sort_by_key(|trial| Reverse(trial.time.end));
         let needed = OVERHEAD * each.cpus;
-        let others = latest.map_or(0.0, |(trial, used)| {
-            used.busy_cpus
-                - OVERHEAD * used.cpus
-                - (evidence.concurrency(trial) - 1) as f64 * needed
+        let others = latest.iter().filter_map(|trial| {
+            let used = trial.footprint?;
+            let neighbours = (evidence.concurrency(trial) - 1) as f64 * needed;
+            Some(used.busy_cpus - OVERHEAD * used.cpus - neighbours)
         });
+        let others = MedianRange::of(others.take(RECENT_TRIALS)).map_or(0.0, |all| all.median);
         let by_cpu = (MAX_UTILISATION * cpus - others.max(0.0)) / needed;
         let by_memory = memory / (MEMORY_RESERVE * each.memory).max(1);
         (by_cpu as usize)
