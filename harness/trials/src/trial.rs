@@ -56,6 +56,7 @@ mod windows;
 mod workers;
 
 pub use attempt::{AfterTrial, Attempt, MAX_TRIAL_ATTEMPTS, Trial, run};
+pub(crate) use error::NO_READS;
 pub use error::TrialError;
 pub use events::TrialUpdate;
 pub use explain::{Inquiry, delay_of};

@@ -15,8 +15,6 @@ string_enum! {
         Impossible = "impossible",
         /// The members did not start, did not get ready, or are not the system that was described.
         SetupFailed = "setup-failed",
-        /// Writes were acknowledged before the load, but every read failed.
-        NoReads = "no-reads",
         /// A member ended by itself.
         MemberEnded = "member-ended",
         /// A disk or a store was full.

@@ -18,6 +18,7 @@ use super::judge::gap_of;
 use super::profile::{MIN_FAILOVER, Profile};
 use super::scenario::Scenario;
 use super::subject::{Subject, slug};
+use crate::trial::NO_READS;
 
 /// The lengths of the warmup trials, in seconds. The second is only used if the system needs more than half of the first
 /// to warm up.
@@ -167,14 +168,16 @@ impl<'a> Survey<'a> {
                 .map_or(seconds, |time| time.duration().as_secs() + 1);
             self.healthy = Some(trial);
             let has_adapter = self.subject.target().driver_settings().adapter.is_some();
-            match trial.invalid {
+            match &trial.invalid {
                 // An adapter need not implement reads, and only a trial shows whether it does.
-                Some((InvalidCause::NoReads, _)) if has_adapter && !self.profile.only_writes => {
+                Some((InvalidCause::SetupFailed, reason))
+                    if reason.contains(NO_READS) && has_adapter && !self.profile.only_writes =>
+                {
                     (self.profile.only_writes, self.profile.checks_history) = (true, false);
                     self.limits.push("The adapter answered no read, so the load only wrote, and wrong data was not looked for.".to_owned());
                     return self.warmup();
                 }
-                Some((InvalidCause::SetupFailed | InvalidCause::NoReads, _)) => break,
+                Some((InvalidCause::SetupFailed, _)) => break,
                 None if 2 * self.profile.warmup <= seconds => break,
                 _ => {}
             }

@@ -4,6 +4,9 @@ use vocab::ids::NodeName;
 
 use super::Objection;
 
+/// The reason of [`TrialError::NotReadBack`] contains these words if no read was answered at all.
+pub(crate) const NO_READS: &str = "every read of it failed";
+
 /// An error that prevents a trial from producing results.
 #[derive(Debug, thiserror::Error)]
 pub enum TrialError {
@@ -62,8 +65,6 @@ pub enum TrialError {
     /// Reads did not return what had been written.
     #[error("a write to {target} cannot be read back: {reason}")]
     NotReadBack {
-        /// Whether no read was answered at all.
-        lacks_reads: bool,
         /// The system under test.
         target: String,
         /// The results of the reads, and a remedy.

@@ -30,9 +30,6 @@ impl Objection {
 impl From<&TrialError> for Objection {
     fn from(error: &TrialError) -> Objection {
         let cause = match error {
-            TrialError::NotReadBack {
-                lacks_reads: true, ..
-            } => InvalidCause::NoReads,
             TrialError::Start { .. }
             | TrialError::Denied { .. }
             | TrialError::NotFormed { .. }

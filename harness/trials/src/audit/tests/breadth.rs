@@ -142,8 +142,8 @@ fn a_leaderless_queue_gets_each_scenario_once() {
         &["frozen", "peer-deaf", "loses-leader", "packets-lost"],
         None,
         |id, trial| {
-            trial.invalid =
-                (id == "learn-warm-up-6s").then(|| (InvalidCause::NoReads, String::new()));
+            trial.invalid = (id == "learn-warm-up-6s")
+                .then(|| (InvalidCause::SetupFailed, crate::trial::NO_READS.to_owned()));
         },
     );
     assert_eq!(

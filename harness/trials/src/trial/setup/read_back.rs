@@ -11,7 +11,7 @@ use vocab::units::Span;
 
 use super::client::{ProbeClient, Requests};
 use super::{Evidence, Proof, Setup};
-use crate::trial::TrialError;
+use crate::trial::{NO_READS, TrialError};
 
 /// How long a write may take to become visible, unless the target declares that its reads can be stale.
 const VISIBILITY_TIMEOUT: Span = Span::seconds(10);
@@ -90,17 +90,13 @@ impl Setup<'_> {
             return Ok(Evidence::Lacking(client.with_last_error(&reason)));
         }
         let reads = match last_read {
-            None => client.with_last_error("every read of it failed"),
+            None => client.with_last_error(NO_READS),
             Some((_, Some(found))) => format!("reads of it returned {found}, which no client wrote. Check how the value is taken from the reply, and that it is not compressed or encoded"),
             Some((Output::Value(None), _)) => "reads of it found nothing. Either the read request looks in the wrong place, or the system does not keep what it acknowledges".to_owned(),
             Some(_) => "reads of it returned a value that was not written to it".to_owned(),
         };
         let reason =
             format!("{acknowledged} writes of one key were acknowledged in {within}, but {reads}");
-        Err(TrialError::NotReadBack {
-            lacks_reads: last_read.is_none(),
-            target,
-            reason,
-        })
+        Err(TrialError::NotReadBack { target, reason })
     }
 }
