@@ -9,8 +9,6 @@ use crate::trial_data::TrialData;
 /// The resources that a trial used under its load. It assumes that all nodes share one machine.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct Footprint {
-    /// The CPUs that the nodes used.
-    pub cpus: f64,
     /// The CPUs that were busy on the whole machine, or that its hypervisor took away.
     pub busy_cpus: f64,
     /// The sum of the members' highest memory usage, in bytes.
@@ -27,28 +25,20 @@ impl Footprint {
                 .or_default()
                 .push(sample);
         }
-        let of = |scope| series.values().filter(move |all| all[0].scope == scope);
-        let used = |scope| {
-            of(scope)
-                .filter_map(|all| cpus(all, |sample| sample.cpu_ns))
-                .sum::<f64>()
-        };
-        let busy = |sample: &NodeSample| {
-            Some(sample.machine_cpu_ns? + sample.machine_steal_ns.unwrap_or(0))
-        };
         Some(Footprint {
-            // Without cgroups, only the servers and the clients are counted.
-            cpus: used(SampleScope::Node)
-                .max(used(SampleScope::Server) + used(SampleScope::Client)),
-            busy_cpus: series.values().find_map(|all| cpus(all, busy))?,
-            memory: of(SampleScope::Server)
+            busy_cpus: series.values().find_map(|all| busy_cpus(all))?,
+            memory: series
+                .values()
+                .filter(|all| all[0].scope == SampleScope::Server)
                 .filter_map(|all| all.iter().filter_map(|sample| sample.memory_bytes).max())
                 .sum(),
         })
     }
 }
 
-fn cpus(samples: &[&NodeSample], nanos: impl Fn(&NodeSample) -> Option<u64>) -> Option<f64> {
+fn busy_cpus(samples: &[&NodeSample]) -> Option<f64> {
+    let nanos =
+        |sample: &NodeSample| Some(sample.machine_cpu_ns? + sample.machine_steal_ns.unwrap_or(0));
     let [first, .., last] = samples else {
         return None;
     };

@@ -11,8 +11,9 @@
 #
 # Every symptom that a trial shows is a suspect. `never` lists those that the scenario must also rule out to count as fine.
 
-# The load is light, so that only waiting can halve its throughput, and a busy machine cannot.
-workload: {clients: 8, think: 40ms, write: 50%, keys: {uniform: {count: 16}}, sample_keys: 16, timeout: 2s}
+# The load is light, so that only waiting can halve its throughput, and a busy machine cannot. Six clients spread evenly
+# over three members.
+workload: {clients: 6, think: 40ms, write: 50%, keys: {uniform: {count: 16}}, sample_keys: 16, timeout: 2s}
 
 scenarios:
   - name: disk-hangs

@@ -10,15 +10,13 @@ use results::stats::MedianRange;
 use super::evidence::{Evidence, Observation};
 
 /// The trials may fill the machine to this share on average. The rest absorbs their bursts.
-const MAX_UTILISATION: f64 = 0.8;
+const MAX_UTILISATION: f64 = 0.85;
 /// All clusters share one disk, and each reserves space on it.
 const MAX_LANES: usize = 8;
-/// The controller, the agents and the kernel add about a third to the CPU time of the nodes.
-const OVERHEAD: f64 = 1.35;
 /// A fault may let the members grow to this multiple of their memory.
 const MEMORY_RESERVE: u64 = 3;
-/// Other work is estimated from this many trials, because a single one may have met a burst.
-const RECENT_TRIALS: usize = 5;
+/// The cost of a trial is estimated from this many, because some have a heavy load, and others serve nothing.
+const RECENT_TRIALS: usize = 9;
 
 /// The room for clusters.
 #[derive(Debug, Clone, Copy)]
@@ -39,7 +37,7 @@ impl Lanes {
         }
     }
 
-    /// The number of trials like the `healthy` one that fit beside the other work that the latest trials met.
+    /// The number of trials that fit, given the memory of the `healthy` one and how busy the latest ones kept the machine.
     pub(super) fn count(self, healthy: Option<&Observation>, evidence: &Evidence) -> usize {
         let (cpus, memory, each) = match (self, healthy.and_then(|trial| trial.footprint)) {
             (Lanes::Fixed(count), _) => return count.get().into(),
@@ -48,14 +46,12 @@ impl Lanes {
         };
         let mut latest = Vec::from_iter(evidence.executed());
         latest.sort_by_key(|trial| Reverse(trial.time.end));
-        let needed = OVERHEAD * each.cpus;
-        let others = latest.iter().filter_map(|trial| {
-            let used = trial.footprint?;
-            let neighbours = (evidence.concurrency(trial) - 1) as f64 * needed;
-            Some(used.busy_cpus - OVERHEAD * used.cpus - neighbours)
+        // Other work counts as the trials' own. The estimate thus starts low, and rises from batch to batch until the machine is full.
+        let costs = latest.iter().filter_map(|trial| {
+            Some(trial.footprint?.busy_cpus / evidence.concurrency(trial) as f64)
         });
-        let others = MedianRange::of(others.take(RECENT_TRIALS)).map_or(0.0, |all| all.median);
-        let by_cpu = (MAX_UTILISATION * cpus - others.max(0.0)) / needed;
+        let cost = MedianRange::of(costs.take(RECENT_TRIALS)).map_or(cpus, |all| all.median);
+        let by_cpu = MAX_UTILISATION * cpus / cost;
         let by_memory = memory / (MEMORY_RESERVE * each.memory).max(1);
         (by_cpu as usize)
             .min(by_memory as usize)

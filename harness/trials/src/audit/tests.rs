@@ -90,6 +90,9 @@ fn audit_of(
             let trials = evidence.0.entry(cell.id.clone()).or_default();
             let mut trial = sound_trial(cell, trials.len() as u32 + 1);
             flaw(cell.id.as_str(), &mut trial);
+            if let Some(used) = &mut trial.footprint {
+                used.busy_cpus *= cells.len() as f64;
+            }
             trial.time = now..now + cell.phases.total().duration() + trial.overhead;
             trials.push(trial);
         }

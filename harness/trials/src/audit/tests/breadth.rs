@@ -234,7 +234,7 @@ fn an_accepted_finding_that_is_gone_is_mentioned() {
 
 #[test]
 fn only_first_trials_under_a_light_load_share_an_idle_machine() {
-    for (busy_cpus, memory, lanes) in [(0.25, 0, 4), (0.25, 1 << 30, 2), (1.9, 0, 1)] {
+    for (busy_cpus, memory, lanes) in [(0.4, 0, 4), (0.77, 0, 2), (0.4, 1 << 30, 2), (1.9, 0, 1)] {
         let only = [
             "leader-disk-hangs",
             "frozen",
@@ -244,11 +244,7 @@ fn only_first_trials_under_a_light_load_share_an_idle_machine() {
             "retry-storm",
         ];
         let (audit, batches) = audit_of(ETCD, &only, None, |id, trial| {
-            trial.footprint = Some(Footprint {
-                cpus: 0.24,
-                busy_cpus,
-                memory,
-            });
+            trial.footprint = Some(Footprint { busy_cpus, memory });
             if id == "leader-deaf" {
                 serve(trial, 0.0);
             }
@@ -259,7 +255,7 @@ fn only_first_trials_under_a_light_load_share_an_idle_machine() {
         for batch in &batches {
             for cell in batch {
                 assert!(
-                    (seen.insert(&cell.id) && cell.workload.clients.get() == 8) || batch.len() == 1,
+                    (seen.insert(&cell.id) && cell.workload.clients.get() == 6) || batch.len() == 1,
                     "{}",
                     cell.id
                 );
