@@ -61,6 +61,7 @@ pub(super) fn stops_when_dead(dead: &[&LateService]) -> bool {
 impl Check {
     pub(super) const SERVICE: Check = Check::Never(Symptom::WorseThanDead);
     pub(super) const OUTAGE: Check = Check::Never(Symptom::StaysDown);
+    pub(super) const MEMORY: Check = Check::Never(Symptom::MemoryGrowth);
     pub(super) const ELECTION: Check = Check::Never(Symptom::NeedlessElection);
 
     pub(super) fn name(self) -> &'static str {

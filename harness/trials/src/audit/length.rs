@@ -113,3 +113,11 @@ impl Scenario {
         })
     }
 }
+
+/// The trials that can speak for the memory. Once it has levelled off under a longer fault, the shorter ones only show a buffer filling.
+pub(super) fn without_early_growth<'a>(trials: &[&'a Observation]) -> Vec<&'a Observation> {
+    let all = || trials.iter().copied();
+    let level = all().filter(|trial| Check::MEMORY.sighting(trial, &[]) == Sighting::Absent);
+    let enough = level.map(|trial| trial.fault).max().unwrap_or_default();
+    all().filter(|trial| trial.fault >= enough).collect()
+}

@@ -368,7 +368,13 @@ fn a_buffer_gets_time_to_reach_its_bound() {
             symptoms.insert(Symptom::MemoryGrowth, Sighting::Seen(String::new()));
         }
     });
-    assert_eq!(order.last().unwrap().phases.fault, Some(Span::seconds(50)));
+    let backlogs = order
+        .iter()
+        .filter(|cell| cell.id.as_str() == "follower-backlog");
+    assert_eq!(
+        Vec::from_iter(backlogs.filter_map(|cell| cell.phases.fault)),
+        [25, 50].map(Span::seconds)
+    );
     assert_eq!(audit.verdict(), BoundVerdict::Inside);
 }
 

@@ -9,6 +9,7 @@ use vocab::ids::Role;
 use super::{Assessment, Purpose};
 use crate::audit::evidence::{MAX_ATTEMPTS, Observation};
 use crate::audit::judge::{Check, Standing, Tally, gap_of};
+use crate::audit::length::without_early_growth;
 use crate::audit::scenario::{Scenario, without_faults, without_recovery};
 
 /// If less than this share of the service remains with a dead member, the reference gets more trials, because an unlucky
@@ -129,15 +130,12 @@ impl<'a> Assessment<'a> {
             Check::History | Check::Crash => true,
         };
         let mut tallies = Vec::from_iter(checks(scenario).map(|check| {
-            let mut tally = Tally::of(
-                check,
-                if check == Check::SERVICE {
-                    telling
-                } else {
-                    trials
-                },
-                dead,
-            );
+            let relevant = match check {
+                Check::SERVICE => telling,
+                Check::MEMORY => &without_early_growth(trials),
+                _ => trials,
+            };
+            let mut tally = Tally::of(check, relevant, dead);
             tally.happens_anyway = check == Check::ELECTION && self.evidence.has_unstable_leader();
             tally
         }));
@@ -236,7 +234,7 @@ impl<'a> Assessment<'a> {
                 &|trial| trial.baseline_rps >= STEADY_THROUGHPUT * typical.baseline_rps,
                 "the system stayed slow, but it did not sustain this load for that long without a fault either",
             ),
-            Check::Never(Symptom::MemoryGrowth) => (
+            Check::MEMORY => (
                 &|trial| {
                     latest
                         .diagnosis
