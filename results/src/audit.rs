@@ -18,7 +18,7 @@ string_enum! {
     pub enum Harm {
         /// The recorded history is not linearizable.
         WrongData = "wrong-data",
-        /// A member without a fault crashed.
+        /// A member crashed that had no fault, or whose fault had ended.
         Crash = "crash",
         /// Memory keeps growing, or the system or the member does not recover.
         LastingDamage = "lasting-damage",

@@ -123,6 +123,8 @@ pub struct Diagnosis {
     pub log_lines: Vec<String>,
     /// The members that had a fault, each with whether it led before.
     pub slow: Vec<(vocab::ids::NodeName, bool)>,
+    /// The members of which a process ended after their last fault was cleared.
+    pub late_exits: Vec<vocab::ids::NodeName>,
     /// The distinct roles that the members had when the load began. Results of earlier versions have none.
     pub roles: Vec<Role>,
     /// Whether no slow member had any traffic in the baseline, so that the fault may have had nothing to act on.
@@ -169,6 +171,7 @@ impl Diagnosis {
             causes,
             beyond_noise: harm::beyond_noise(&scene),
             blind: scene.blind(),
+            late_exits: late_exits(trial),
             has_early_election: has_election_before(scene.faults.start),
             late_service: LateService::of(&scene),
             peer_traffic: scene.slow.first().map_or(0.0, |node| {
@@ -190,4 +193,26 @@ impl Diagnosis {
             ),
         }
     }
+}
+
+fn late_exits(trial: &TrialData) -> Vec<vocab::ids::NodeName> {
+    let (mut cleared, mut exits) = (BTreeSet::new(), Vec::new());
+    let mut events = Vec::from_iter(&trial.events);
+    events.sort_by_key(|event| event.at);
+    for event in events {
+        let Some(node) = &event.node else { continue };
+        match event.kind {
+            EventKind::FaultCleared => {
+                cleared.insert(node);
+            }
+            EventKind::FaultCommanded => {
+                cleared.remove(node);
+            }
+            EventKind::ProcessExited | EventKind::OomKill if cleared.contains(node) => {
+                exits.push(node.clone());
+            }
+            _ => {}
+        }
+    }
+    exits
 }

@@ -167,6 +167,15 @@ scenarios:
     phases: {baseline: 5s, fault: 25s}
     never: [worse-than-dead, memory-growth]
 
+  # It misses more entries than leaders usually keep at hand, so it must catch up from their disk or from a snapshot.
+  - name: falls-behind
+    roles: [follower]
+    workload: {clients: 40, think: 40ms, keys: {uniform: {count: 1000}}, timeout: 2s}
+    writes: 12000
+    faults: [{type: {process.pause: {}}}]
+    phases: {fault: 20s, recovery: 10s}
+    never: [worse-than-dead, stays-behind]
+
   # Its link is several times faster than the writes, but a copy of all data takes a while.
   - name: catches-up
     roles: [follower]

@@ -93,6 +93,16 @@ impl Check {
                     crash.last_words.trim_end_matches('.')
                 ))
             }
+            // During its fault, a member may abort on purpose, which makes it a dead one.
+            (Check::Crash, _, Some(crash), _)
+                if trial.diagnosis.late_exits.contains(&crash.node) =>
+            {
+                Sighting::Seen(format!(
+                    "{} crashed after its fault had ended: {}.",
+                    crash.node,
+                    crash.last_words.trim_end_matches('.')
+                ))
+            }
             (.., Some((_, reason))) => Sighting::Undecided(reason.clone()),
             (Check::History, Some(HistoryVerdict::Unknown { reason }), ..) => {
                 Sighting::Undecided(format!("the history could not be checked: {reason}"))

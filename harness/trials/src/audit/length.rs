@@ -44,6 +44,13 @@ impl Scenario {
             .any(|symptom| symptom.phase() == Phase::Recovery && self.has_hint(trials, symptom));
         let phases = &mut self.cell.phases;
         phases.fault = phases.fault.map(|_| fault.into());
+        if self.writes > 0 && fault > planned && !planned.is_zero() {
+            // A system that needs longer for the writes also needs longer to send them again.
+            let factor = fault.div_duration_f64(planned);
+            phases.recovery = phases
+                .recovery
+                .map(|length| Span::seconds((factor * length.as_secs_f64()).ceil() as u64));
+        }
         if recovers_slowly {
             // The judged part of the longer recovery begins after the first one had ended.
             phases.recovery = phases.recovery.map(|length| (2 * length.duration()).into());

@@ -276,3 +276,43 @@ fn a_baseline_that_neighbours_slowed_down_hides_no_loss() {
     });
     assert_eq!(findings(&audit), [("leader-deaf", Harm::Slowdown, 3, 3)]);
 }
+
+#[test]
+fn a_crash_is_a_finding_unless_the_member_still_has_its_fault() {
+    const ID: &str = "follower-falls-behind";
+    for (node, is_late, verdict) in [
+        ("s1", false, BoundVerdict::Outside),
+        ("s2", true, BoundVerdict::Outside),
+        ("s2", false, BoundVerdict::Undecided),
+    ] {
+        let (audit, _) = audit(&[ID], None, |id, trial| {
+            if id == ID {
+                trial.invalid = Some((InvalidCause::MemberEnded, String::new()));
+                trial.diagnosis.slow = vec![("s2".parse().unwrap(), false)];
+                trial
+                    .diagnosis
+                    .late_exits
+                    .extend(is_late.then(|| node.parse().unwrap()));
+                trial.crash = Some(results::Crash {
+                    node: node.parse().unwrap(),
+                    cause: String::new(),
+                    last_words: String::new(),
+                });
+            }
+        });
+        assert_eq!(audit.verdict(), verdict, "{node} {is_late}");
+    }
+}
+
+#[test]
+fn a_slow_system_gets_more_time_to_catch_up() {
+    let (audit, order) = audit(&["falls-behind"], None, |_, trial| {
+        service(trial).writes /= 4;
+    });
+    let phases = &order.last().unwrap().phases;
+    assert_eq!(
+        [phases.fault, phases.recovery],
+        [100, 50].map(|seconds| Some(Span::seconds(seconds)))
+    );
+    assert_eq!(audit.verdict(), BoundVerdict::Inside);
+}
