@@ -1,9 +1,11 @@
 //! Derives the findings so far, and the trials that are still wanted, from the evidence alone.
 //!
-//! This file lists the scenarios of a system, `checks` judges each of them, and `finding` describes what was confirmed.
+//! This file lists the scenarios of a system, `checks` judges each of them, `variations` tries other forms of those that were
+//! fine, and `finding` describes what was confirmed.
 
 mod checks;
 mod finding;
+mod variations;
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -20,12 +22,6 @@ use super::profile::Profile;
 use super::scenario::{Scenario, in_words};
 use super::subject::{Subject, slug};
 use super::survey::Survey;
-use crate::plan::ShuffleRng;
-
-/// With this many variations of a scenario, the factors of a range of one to five lie about a quarter apart.
-const MAX_VARIATIONS: usize = 8;
-/// Steps of the golden ratio cover a range evenly, however early they stop.
-const GOLDEN_STEP: f64 = 0.618_034;
 
 /// Why a trial is wanted, from the most urgent to the least.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -221,6 +217,7 @@ impl<'a> Assessment<'a> {
                 let placement = Placement { file, ..placement };
                 let scenario = self.scenario(placement, profile, &result.id);
                 let result = self.examine(result, scenario);
+                let result = self.soften(result, placement, profile);
                 let result = self.vary(result, placement, profile);
                 self.audit.scenarios.push(result);
             }
@@ -280,48 +277,6 @@ impl<'a> Assessment<'a> {
             Err(gap) => gap,
         };
         result.findings.sort_by_key(|finding| finding.harm);
-        result
-    }
-
-    /// Tries a scenario that was fine with other times. The first variation that is suspect takes its place, under the same name.
-    fn vary(
-        &mut self,
-        mut result: ScenarioResult,
-        placement: Placement<'_>,
-        profile: &Profile,
-    ) -> ScenarioResult {
-        let is_fine = |result: &ScenarioResult| {
-            result.findings.is_empty() && result.coverage == Coverage::Complete
-        };
-        let Some([from, to]) = placement.template.vary.filter(|_| is_fine(&result)) else {
-            return result;
-        };
-        let start =
-            ShuffleRng::new(self.subject.experiment.spec.seed).draw() as f64 / u64::MAX as f64;
-        let mut profile = profile.clone();
-        for number in 1..=MAX_VARIATIONS {
-            profile.stretch =
-                from * (to / from).powf((start + GOLDEN_STEP * number as f64).fract());
-            let Ok(scenario) = self.scenario(
-                placement,
-                &profile,
-                &format!("varied-{}-{number}", result.id),
-            ) else {
-                continue;
-            };
-            let trials = self.evidence.trials(&scenario.cell.id);
-            if trials.is_empty() {
-                self.want(Purpose::Vary(number), scenario.cell, scenario.is_light);
-            } else if checks::has_suspect(&scenario, trials) {
-                let varied = self.examine(result.clone(), Ok(scenario));
-                if !is_fine(&varied) {
-                    return varied;
-                }
-                result.variations += 1;
-            } else if trials[0].invalid.is_none() {
-                result.variations += 1;
-            }
-        }
         result
     }
 }

@@ -103,6 +103,11 @@ impl Check {
                     crash.last_words.trim_end_matches('.')
                 ))
             }
+            (_, _, Some(crash), Some(_)) => Sighting::Undecided(format!(
+                "{} crashed: {}",
+                crash.node,
+                crash.last_words.trim_end_matches('.')
+            )),
             (.., Some((_, reason))) => Sighting::Undecided(reason.clone()),
             (Check::History, Some(HistoryVerdict::Unknown { reason }), ..) => {
                 Sighting::Undecided(format!("the history could not be checked: {reason}"))

@@ -177,6 +177,13 @@ impl Scenario {
         (fault.kind, fault.find) = (fault.severity(severity)?, None);
         Some(cell)
     }
+
+    /// The whole scenario at such a severity.
+    pub(super) fn softened(mut self, severity: f64) -> Option<Scenario> {
+        self.cell.faults = self.at_severity(severity)?.faults;
+        self.document["faults"][0]["type"] = json!(self.cell.faults[0].kind);
+        Some(self)
+    }
 }
 
 /// A cell that ends with its fault, which is enough to judge the service.

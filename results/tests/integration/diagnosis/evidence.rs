@@ -368,3 +368,26 @@ fn only_writes_that_gain_the_delay_have_waited_for_the_slow_member() {
         );
     }
 }
+
+#[test]
+fn an_exit_is_late_only_once_its_member_is_free_of_the_fault() {
+    use EventKind::{FaultCommanded, OomKill, ProcessExited};
+
+    for (events, is_late) in [
+        (&[(25.0, ProcessExited, 1)][..], true),
+        (&[(25.0, OomKill, 1)], true),
+        (&[(15.0, ProcessExited, 1)], false),
+        (&[(25.0, ProcessExited, 3)], false),
+        (
+            &[(22.0, FaultCommanded, 1), (25.0, ProcessExited, 1)],
+            false,
+        ),
+    ] {
+        let cell = cell(1, None, |_| Moment {
+            events,
+            ..steady(1000)
+        });
+        let late = &cell.trials[0].diagnosis.late_exits;
+        assert_eq!(late, is_late.then(|| node(1)).as_slice(), "{events:?}");
+    }
+}

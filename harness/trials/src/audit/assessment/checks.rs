@@ -148,8 +148,13 @@ impl<'a> Assessment<'a> {
         let redundant = is_confirmed(Check::SERVICE)
             .then_some(Check::OUTAGE)
             .or(is_confirmed(Check::OUTAGE).then_some(Check::SERVICE));
+        // A crash ends its trial, so it is the whole answer if every trial has one.
+        let always_crashes = tallies
+            .iter()
+            .any(|tally| tally.check == Check::Crash && tally.seen.len() == trials.len());
         tallies.retain(|tally| {
-            Some(tally.check) != redundant && (is_required(tally.check) || !tally.seen.is_empty())
+            let is_open = is_required(tally.check) && !always_crashes;
+            Some(tally.check) != redundant && (is_open || !tally.seen.is_empty())
         });
         tallies
     }

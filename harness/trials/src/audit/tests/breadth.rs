@@ -301,6 +301,10 @@ fn a_crash_is_a_finding_unless_the_member_still_has_its_fault() {
             }
         });
         assert_eq!(audit.verdict(), verdict, "{node} {is_late}");
+        assert_eq!(
+            audit.scenarios[0].has_gap(),
+            verdict == BoundVerdict::Undecided
+        );
     }
 }
 
@@ -315,4 +319,36 @@ fn a_slow_system_gets_more_time_to_catch_up() {
         [100, 50].map(|seconds| Some(Span::seconds(seconds)))
     );
     assert_eq!(audit.verdict(), BoundVerdict::Inside);
+}
+
+#[test]
+fn a_fault_that_gets_the_leader_replaced_is_also_tried_in_milder_forms() {
+    const ID: &str = "leader-cpu-slow";
+    // The leader is harmful from the first severity, and is replaced from the second.
+    for (harmful, replaced, is_found) in [
+        (0.4, 0.9, true),
+        (0.2, 0.4, true),
+        (0.7, 0.9, true),
+        (0.6, 0.6, false),
+    ] {
+        let (audit, _) = audit(&[ID], None, |id, trial| {
+            let severity: f64 = match id.strip_prefix("softened-leader-cpu-slow-") {
+                Some(number) => number.parse().unwrap(),
+                None if id == ID => 1.0,
+                None => return,
+            };
+            trial.diagnosis.slow = vec![("s1".parse().unwrap(), true)];
+            if severity >= replaced {
+                trial.leader_changed_after = Some(Span::seconds(2));
+            } else if severity >= harmful {
+                serve(trial, 0.2);
+            }
+        });
+        assert_eq!(
+            findings(&audit),
+            is_found.then_some((ID, Harm::Slowdown, 2, 2)).as_slice()
+        );
+        assert_eq!(audit.scenarios[0].coverage, Coverage::Complete);
+        assert_eq!(audit.scenarios[0].faults.contains("10 %"), !is_found);
+    }
 }
