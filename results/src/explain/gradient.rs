@@ -26,6 +26,10 @@ const COUNTING_WINDOWS: usize = 6;
 /// The share of the windows that must have a value. A higher share would let one stall of the machine prevent an estimate.
 const MIN_ANSWERED_SHARE: f64 = 0.75;
 
+/// For each this many windows, the highest and the lowest are set aside, so that one stall of the machine cannot keep a
+/// gradient undecided.
+const WINDOWS_PER_OUTLIER: usize = 6;
+
 /// The accepted probability that an interval misses the true gradient, which is the same as for a ratio.
 const ERROR_PROBABILITY: f64 = 0.05;
 
@@ -44,7 +48,7 @@ pub struct Gradient {
 /// The mean gradient of several windows.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Estimate {
-    /// The mean of the added latency divided by the delay.
+    /// The trimmed mean of the added latency divided by the delay.
     pub value: f64,
     /// The lower end of its 95 % interval.
     pub low: f64,
@@ -55,15 +59,22 @@ pub struct Estimate {
 impl Gradient {
     /// Returns `None` if too few windows have a value. Windows without answers may be the slow ones, so they must be rare.
     pub fn estimate(&self) -> Option<Estimate> {
-        let values: Vec<f64> = self.windows.iter().flatten().copied().collect();
+        let mut values: Vec<f64> = self.windows.iter().flatten().copied().collect();
         if values.len() < MIN_WINDOWS
             || (values.len() as f64) < MIN_ANSWERED_SHARE * self.windows.len() as f64
         {
             return None;
         }
-        let (value, variance) = moments(&values)?;
-        let count = values.len() as f64;
-        let reach = critical_value(ERROR_PROBABILITY, count - 1.0) * (variance / count).sqrt();
+        // This is a trimmed mean with Yuen's standard error, which is Student's while nothing is trimmed.
+        values.sort_by(f64::total_cmp);
+        let outliers = values.len() / WINDOWS_PER_OUTLIER;
+        let inner = &values[outliers..values.len() - outliers];
+        let (least, most) = (inner.first()?, inner.last()?);
+        let winsorised = Vec::from_iter(values.iter().map(|value| value.max(*least).min(*most)));
+        let (value, variance) = (moments(inner)?.0, moments(&winsorised)?.1);
+        let (count, kept) = (values.len() as f64, inner.len() as f64);
+        let error = (variance * (count - 1.0) / (kept * (kept - 1.0))).sqrt();
+        let reach = critical_value(ERROR_PROBABILITY, kept - 1.0) * error;
         Some(Estimate {
             value,
             low: value - reach,

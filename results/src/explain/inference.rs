@@ -304,6 +304,28 @@ pub(super) mod tests {
     }
 
     #[test]
+    fn one_stall_of_the_machine_changes_no_answer() {
+        for (stalled, error) in (0..12).flat_map(|window| [(window, 6.3), (window, -6.3)]) {
+            let mut windows = 0..;
+            let found = infer("123", |delayed| {
+                let is_stalled = windows.next() == Some(stalled);
+                Some(in_turn(&[(1, "3")], delayed) + error * f64::from(is_stalled))
+            });
+            assert_eq!(
+                (shape(&found), &found.unknown),
+                (vec![(1, set("3"))], &None)
+            );
+            assert_eq!(found.quorums[0].gradient.times(), Some(1));
+        }
+    }
+
+    #[test]
+    fn a_wait_in_every_other_window_is_not_taken_for_stalls() {
+        let mut gradients = [0.0, 1.0].into_iter().cycle();
+        assert!(infer("1", |_| gradients.next()).unknown.is_some());
+    }
+
+    #[test]
     fn special_members_are_found() {
         assert_found("2345", &[(1, "4")]);
         assert_found("23", &[(1, "2"), (1, "3")]);

@@ -28,6 +28,7 @@ use super::setup::Setup;
 use crate::plan::ShuffleRng;
 use client::Client;
 pub use delays::delay_of;
+use rounds::Entry;
 
 /// The delay is this many times the usual latency, so that concurrent work hides little of it.
 const DELAY_PER_LATENCY: f64 = 5.0;
@@ -276,16 +277,18 @@ impl Session<'_> {
             client.rest_for(self.client_node, delay).await?;
             // A client library may send a key to the member that owns it, whichever member it was given.
             let driver = inquiry.cell.target.target().driver();
-            if driver == DriverKind::Adapter
-                && let Some(owner) = self.other_entry(&path, client, delay).await?
-            {
+            let entry = match driver {
+                DriverKind::Adapter => self.entry(&path, client, delay).await?,
+                _ => Entry::Given,
+            };
+            if let Entry::Other(owner) = &entry {
                 if at_follower {
                     return Ok(());
                 }
                 path = RequestPath {
                     latency_ms: path.latency_ms,
                     delay_ms: path.delay_ms,
-                    ..unmeasured(driver, path.operation, owner, path.roles)
+                    ..unmeasured(driver, path.operation, owner.clone(), path.roles)
                 };
             }
             progress(&format!(
@@ -306,6 +309,16 @@ impl Session<'_> {
                 &mut path,
                 "no measurement was consistent; the members' logs may show why",
             );
+            // Round trips are counted from the entry, so they mean nothing without it.
+            if let Entry::Unknown(reason) = entry
+                && let Some(links) = path.components.get_mut(&Component::Link)
+            {
+                links.quorums.clear();
+                links.unknown.get_or_insert(format!(
+                    "the adapter may be using another member than {}, and the test for that was inconclusive ({reason})",
+                    path.entry
+                ));
+            }
         }
         self.qualify_flushes(&mut path, found.promised_flushes);
         found.requests.push(path);

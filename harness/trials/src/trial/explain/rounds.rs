@@ -23,6 +23,27 @@ const WINDOW: Duration = Duration::from_millis(300);
 /// A busy machine can spoil a single probe.
 const PROOF_TRIES: usize = 3;
 
+/// The member that answers the client.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Entry {
+    /// The one to which it was told to connect.
+    Given,
+    Other(NodeName),
+    /// It could not be found, for this reason.
+    Unknown(String),
+}
+
+impl Entry {
+    /// `answers` is the search among all members but the given one.
+    fn of(answers: &Inference) -> Entry {
+        match (&answers.quorums[..], &answers.unknown) {
+            (_, Some(reason)) => Entry::Unknown(reason.clone()),
+            ([only], _) if let [node] = Vec::from_iter(&only.of)[..] => Entry::Other(node.clone()),
+            _ => Entry::Given,
+        }
+    }
+}
+
 impl Session<'_> {
     /// Measures the components of a request path. The client must be running.
     pub(super) async fn search(
@@ -94,13 +115,13 @@ impl Session<'_> {
         }
     }
 
-    /// The member that answers the client, if that is not the one to which it was told to connect.
-    pub(super) async fn other_entry(
+    /// Finds out which member answers the client.
+    pub(super) async fn entry(
         &mut self,
         path: &RequestPath,
         client: &mut Client,
         delay: Span,
-    ) -> Result<Option<NodeName>, TrialError> {
+    ) -> Result<Entry, TrialError> {
         let others = path.roles.keys().filter(|node| **node != path.entry);
         let answers = Inference::among(others.cloned().collect());
         let mut probe = RequestPath {
@@ -108,10 +129,7 @@ impl Session<'_> {
             ..path.clone()
         };
         self.search(&mut probe, client, delay).await?;
-        Ok(match &probe.components[&Component::Answer].quorums[..] {
-            [only] if only.of.len() == 1 => only.of.first().cloned(),
-            _ => None,
-        })
+        Ok(Entry::of(&probe.components[&Component::Answer]))
     }
 
     /// The latency while a set is delayed, or while none is.
@@ -207,5 +225,25 @@ pub(super) fn give_up(path: &mut RequestPath, reason: &str) {
         if is_open(found) {
             found.unknown = Some(reason.to_owned());
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unclear_search_does_not_confirm_the_given_entry() {
+        let other: NodeName = "s3".parse().unwrap();
+        let entry = |gradient| {
+            let mut answers = Inference::among([other.clone()].into());
+            while let Some(set) = answers.advance().pop() {
+                answers.record(set, Some(gradient));
+            }
+            Entry::of(&answers)
+        };
+        assert_eq!(entry(0.0), Entry::Given);
+        assert_eq!(entry(1.0), Entry::Other(other.clone()));
+        assert!(matches!(entry(0.5), Entry::Unknown(_)));
     }
 }
