@@ -95,7 +95,7 @@ impl AdapterProcess {
             Ok(Ok(_)) => Err("the adapter must answer the line `ping` with `ok`".to_owned()),
             Ok(Err(failure)) => Err(failure.detail),
             Err(_) => Err(format!(
-                "the adapter did not answer the line `ping` within {START_TIMEOUT:?}: does it flush its output after each line?"
+                "the adapter did not answer the line `ping` within {START_TIMEOUT:?}: does it flush its output after each line? If it does, there may be more clients than this machine can start in that time"
             )),
         }
     }
