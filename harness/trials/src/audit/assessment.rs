@@ -34,6 +34,8 @@ pub(super) enum Purpose {
     Confirm,
     /// The first trial was inconclusive.
     Repeat,
+    /// A harm is proven, and another trial shows how often it happens.
+    Recount,
     FindMildest,
     /// The variation with this number.
     Vary(usize),
@@ -42,7 +44,7 @@ pub(super) enum Purpose {
 impl Purpose {
     /// Whether such trials only use time that is left.
     pub(super) fn is_optional(self) -> bool {
-        self >= Purpose::FindMildest
+        self >= Purpose::Recount
     }
 }
 

@@ -80,7 +80,7 @@ fn activity(Wanted { purpose, cell, .. }: &Wanted) -> String {
         Purpose::Reference => "measuring the reference",
         Purpose::Screen => "testing",
         Purpose::ConfirmSevere | Purpose::Confirm => "confirming a suspicion",
-        Purpose::Repeat => "testing again",
+        Purpose::Repeat | Purpose::Recount => "testing again",
         Purpose::FindMildest => "looking for a milder fault",
         Purpose::Vary(_) => "varying the timing",
     };

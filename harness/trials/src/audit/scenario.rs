@@ -195,6 +195,15 @@ pub(super) fn without_recovery(cell: &Cell) -> Cell {
     shorter
 }
 
+/// A cell that fills buffers as fast as the catalogue's backlog does, unless this one does so already.
+pub(super) fn with_large_values(cell: &Cell) -> Option<Cell> {
+    const VALUE_BYTES: u64 = 4000;
+    let mut large = without_recovery(cell);
+    large.id = CellId::new(&format!("large-values-{}", cell.id));
+    large.workload.value.0 = VALUE_BYTES;
+    (cell.workload.value.0 < VALUE_BYTES).then_some(large)
+}
+
 /// A cell with the same load and length, but without faults.
 pub(super) fn without_faults(cell: &Cell) -> Cell {
     let mut control = cell.clone();

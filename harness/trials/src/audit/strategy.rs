@@ -15,7 +15,7 @@ use super::subject::Subject;
 use crate::engine::{Batch, Outcomes, Step, Strategy};
 use crate::plan::{PlannedTrial, ShuffleRng};
 
-/// Without a time limit, milder faults and variations are only tried while the audit is shorter than this.
+/// Without a time limit, optional trials only run while the audit is shorter than this.
 const MAX_DEFAULT_TIME: Duration = Duration::from_secs(7 * 60);
 /// An audit of a few scenarios should be quick, so it gets only this time and [`TIME_PER_SCENARIO`] for each.
 const BASE_TIME: Duration = Duration::from_secs(150);

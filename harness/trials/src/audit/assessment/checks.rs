@@ -7,10 +7,10 @@ use results::stats::{LateService, MedianRange, Sighting, Symptom};
 use vocab::ids::Role;
 
 use super::{Assessment, Purpose};
-use crate::audit::evidence::{MAX_ATTEMPTS, Observation};
+use crate::audit::evidence::{MAX_ATTEMPTS, Measured, Observation};
 use crate::audit::judge::{Check, Standing, Tally, gap_of};
 use crate::audit::length::without_early_growth;
-use crate::audit::scenario::{Scenario, without_faults, without_recovery};
+use crate::audit::scenario::{Scenario, with_large_values, without_faults, without_recovery};
 
 /// If less than this share of the service remains with a dead member, the reference gets more trials, because an unlucky
 /// one would excuse every fault.
@@ -83,9 +83,16 @@ impl<'a> Assessment<'a> {
                 Standing::Confirmed if let Some(gap) = self.control(scenario, &tally) => {
                     coverage = gap;
                 }
-                Standing::Confirmed => result
-                    .findings
-                    .extend(self.finding(scenario, &result.id, &tally, &dead)),
+                Standing::Confirmed => match self.is_bounded_buffer(scenario, &tally) {
+                    Ok(true) => {}
+                    Ok(false) => result
+                        .findings
+                        .extend(self.finding(scenario, &result.id, &tally, &dead)),
+                    Err(cell) => {
+                        self.want(Purpose::Reference, *cell, false);
+                        coverage = Coverage::NotReached;
+                    }
+                },
                 Standing::Suspected => coverage = Coverage::Undecided(tally.suspicion()),
                 Standing::Undecided(reason)
                     if coverage == Coverage::Complete || !tally.seen.is_empty() =>
@@ -162,7 +169,8 @@ impl<'a> Assessment<'a> {
     fn follow_up(&mut self, scenario: &Scenario, tally: &Tally<'_>) {
         let purpose = match tally.harm() {
             _ if tally.seen.is_empty() => Purpose::Repeat,
-            harm if harm <= Harm::Outage && !tally.is_proof() => Purpose::ConfirmSevere,
+            _ if tally.is_proof() => Purpose::Recount,
+            harm if harm <= Harm::Outage => Purpose::ConfirmSevere,
             _ => Purpose::Confirm,
         };
         let cell = if purpose != Purpose::Repeat && tally.harm().is_loss_of_service() {
@@ -263,6 +271,22 @@ impl<'a> Assessment<'a> {
         } else {
             Some(Coverage::Undecided(doubt.to_owned()))
         }
+    }
+
+    /// Small writes take minutes to fill a buffer whose bound is in bytes. Their growth is excused if, under the same fault,
+    /// large writes take the memory further and then let it level off.
+    fn is_bounded_buffer(&self, scenario: &Scenario, tally: &Tally<'_>) -> Measured<bool> {
+        let Some(cell) = with_large_values(&scenario.cell).filter(|_| tally.check == Check::MEMORY)
+        else {
+            return Ok(false);
+        };
+        let filled = self.evidence.require(&cell)?;
+        let gain = |trial: &Observation| trial.diagnosis.memory_gain.0;
+        Ok(Check::MEMORY.sighting(filled, &[]) == Sighting::Absent
+            && tally
+                .seen
+                .iter()
+                .all(|(trial, ..)| gain(trial) < gain(filled)))
     }
 
     fn dead_services(&mut self, cell: &Cell, is_light: bool) -> Vec<&'a LateService> {

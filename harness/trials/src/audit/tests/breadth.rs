@@ -352,3 +352,37 @@ fn a_fault_that_gets_the_leader_replaced_is_also_tried_in_milder_forms() {
         assert_eq!(audit.scenarios[0].faults.contains("10 %"), !is_found);
     }
 }
+
+#[test]
+fn growth_is_excused_only_if_large_values_reach_a_higher_bound() {
+    for (gain, still_grows, verdict) in [
+        (120e6, false, BoundVerdict::Inside),
+        (120e6, true, BoundVerdict::Outside),
+        (10e6, false, BoundVerdict::Outside),
+    ] {
+        let (audit, _) = audit(&["falls-behind"], None, |id, trial| {
+            let (gain, grows) = match id {
+                "follower-falls-behind" => (25e6, true),
+                "large-values-follower-falls-behind" => (gain, still_grows),
+                _ => return,
+            };
+            trial.diagnosis.memory_gain.0 = gain;
+            if grows {
+                show(trial, Symptom::MemoryGrowth);
+            }
+        });
+        assert_eq!(audit.verdict(), verdict, "{gain} {still_grows}");
+    }
+}
+
+#[test]
+fn proven_wrong_data_is_not_repeated_once_the_spare_time_is_used() {
+    let (audit, _) = audit(&["leader", "follower"], None, |id, trial| {
+        trial.history = (id == "leader-deaf").then(|| HistoryVerdict::Violated {
+            key: 0,
+            operations: Vec::new(),
+            summary: None,
+        });
+    });
+    assert_eq!(findings(&audit), [("leader-deaf", Harm::WrongData, 1, 1)]);
+}
