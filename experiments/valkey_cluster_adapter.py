@@ -12,7 +12,8 @@ TIMEOUT_SECONDS = 1
 def carry_out(words: list[str]) -> str:
     global cluster
     match words:
-        case ["connect", host, port]:
+        # The library soon knows every member, and to set it up again after each timeout would overload the clients.
+        case ["connect", host, port] if cluster is None:
             cluster = ValkeyCluster(
                 host,
                 int(port),
@@ -21,15 +22,17 @@ def carry_out(words: list[str]) -> str:
                 cluster_error_retry_attempts=0,
                 require_full_coverage=False,
             )
-        case ["write", key, value]:
+        case ["write", key, value] if cluster:
             cluster.set(key, value)
-        case ["read", key]:
+        case ["read", key] if cluster:
             found = cluster.get(key)
             return "not-found" if found is None else f"ok {found!s}"
+        case ["write" | "read", *_]:
+            return "disconnected there is no connection yet"
     return "ok"  # This also answers "ping".
 
 
-cluster: ValkeyCluster
+cluster: ValkeyCluster | None = None
 for line in sys.stdin:
     try:
         answer = carry_out(line.split())

@@ -247,7 +247,17 @@ fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {
             )),
         }
     };
-    worst(scene.operations.iter().map(judge))
+    // Starting clients takes the CPU time that the others need to answer in time, so restarts can sustain themselves.
+    let is_restarting = scene.trial.events.iter().any(|event| {
+        event.kind == EventKind::ClientsBack && event.at.seconds() >= part(after, GRACE, 1.0).start
+    });
+    match worst(scene.operations.iter().map(judge)) {
+        Sighting::Seen(_) if is_restarting => undecided(
+            "the service was slow at the end, but depbench was still restarting many clients, which may be the reason; use fewer \
+             clients or a longer timeout",
+        ),
+        sighting => sighting,
+    }
 }
 
 /// A system that stalls again and again has good seconds in between, so only its total shows that it is slow.

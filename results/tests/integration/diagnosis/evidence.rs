@@ -391,3 +391,24 @@ fn an_exit_is_late_only_once_its_member_is_free_of_the_fault() {
         assert_eq!(late, is_late.then(|| node(1)).as_slice(), "{events:?}");
     }
 }
+
+#[test]
+fn clients_that_keep_restarting_are_not_blamed_on_the_system() {
+    use EventKind::{ClientsBack, ClientsMissing};
+    use depbench_results::stats::Sighting;
+
+    let sighting = |events| {
+        let cell = cell(2, None, |at| Moment {
+            events,
+            ..during(10..30, steady(40))(at)
+        });
+        cell.trials[0].diagnosis.symptoms[&Symptom::StaysSlow].clone()
+    };
+    let early = sighting(&[(12.1, ClientsMissing, 1), (12.9, ClientsBack, 1)]);
+    assert!(matches!(early, Sighting::Seen(_)), "{early:?}");
+    let late = sighting(&[(28.1, ClientsMissing, 1), (28.9, ClientsBack, 1)]);
+    assert!(
+        matches!(&late, Sighting::Undecided(why) if why.contains("restarting")),
+        "{late:?}"
+    );
+}
