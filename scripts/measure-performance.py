@@ -14,7 +14,7 @@ from pathlib import Path
 
 from manual import origin
 from manual.measurement import Measurement
-from performance import accuracy, tables
+from performance import accuracy, generators, tables
 from performance.runner import NotMeasured, Runner
 
 SECTIONS = {
@@ -23,7 +23,9 @@ SECTIONS = {
     "systems": tables.systems,
     "faults": accuracy.measure,
     "servers": tables.servers,
+    "generators": generators.measure,
 }
+COMPARISONS = {"servers", "generators"}
 
 
 def program(name: str) -> Path:
@@ -50,8 +52,8 @@ def parse_options() -> argparse.Namespace:
     add("--resume", action="store_true", help="continue this build's runs, and repeat their invalid trials")
     add("--out", type=absolute, default="runs", metavar="DIR", help="where to keep the runs (default: runs)")
     options = parser.parse_args()
-    if "servers" in options.only and not (options.old and options.old_commit):
-        parser.error("the table `servers` requires --old and --old-commit")
+    if COMPARISONS & set(options.only) and not (options.old and options.old_commit):
+        parser.error("the tables `servers` and `generators` require --old and --old-commit")
     if not 0 < options.effort <= 100:
         parser.error("--effort must be above 0 and at most 100")
     if os.geteuid() != 0:
@@ -61,7 +63,7 @@ def parse_options() -> argparse.Namespace:
 
 def command_line(options: argparse.Namespace, section: str) -> str:
     command = "scripts/measure-performance.py DEPBENCH --commit COMMIT"
-    if section == "servers":
+    if section in COMPARISONS:
         command += f" --old OLD --old-commit {options.old_commit}"
     if section == "systems" and options.reference_copilot:
         command += " --reference-copilot DIR"

@@ -8,9 +8,9 @@ from pathlib import Path
 
 
 def version(reported: str, commit: str) -> str:
-    """Adds a `+` to the version that a program reports, unless its commit has the tag of that release."""
-    tags = subprocess.check_output(["git", "tag", "--points-at", commit], cwd=Path(__file__).parent, text=True)
-    return reported if f"v{reported}" in tags.split() else f"{reported}+"
+    """Adds a `+` to the version that a program reports, if the changelog of its commit has unreleased changes."""
+    changelog = subprocess.check_output(["git", "show", f"{commit}:CHANGELOG.md"], cwd=Path(__file__).parent)
+    return f"{reported}+" if b"## Unreleased" in changelog else reported
 
 
 def machine() -> str:
