@@ -6,7 +6,7 @@ import json
 import sys
 from pathlib import Path
 
-from manual import fields, markdown, papers
+from manual import audits, fields, markdown, papers
 from manual.measurement import DATA, Measurement, number
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -30,6 +30,7 @@ def speed_headline() -> str:
 
 
 PARTS = {
+    "audits-headline": audits.headline,
     "fields": lambda: fields.reference(json.loads((ROOT / "experiments/depbench.schema.json").read_text("utf-8"))),
     "papers": papers.overview,
     "papers-headline": papers.totals,
