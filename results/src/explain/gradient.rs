@@ -26,7 +26,7 @@ const COUNTING_WINDOWS: usize = 6;
 /// The share of the windows that must have a value. A higher share would let one stall of the machine prevent an estimate.
 const MIN_ANSWERED_SHARE: f64 = 0.75;
 
-/// For each this many windows, the highest and the lowest are set aside, so that one stall of the machine cannot keep a
+/// For each this many windows, the highest and the lowest may be set aside, so that one stall of the machine cannot keep a
 /// gradient undecided.
 const WINDOWS_PER_OUTLIER: usize = 6;
 
@@ -48,7 +48,7 @@ pub struct Gradient {
 /// The mean gradient of several windows.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Estimate {
-    /// The trimmed mean of the added latency divided by the delay.
+    /// The mean of the added latency divided by the delay.
     pub value: f64,
     /// The lower end of its 95 % interval.
     pub low: f64,
@@ -65,21 +65,12 @@ impl Gradient {
         {
             return None;
         }
-        // This is a trimmed mean with Yuen's standard error, which is Student's while nothing is trimmed.
         values.sort_by(f64::total_cmp);
-        let outliers = values.len() / WINDOWS_PER_OUTLIER;
-        let inner = &values[outliers..values.len() - outliers];
-        let (least, most) = (inner.first()?, inner.last()?);
-        let winsorised = Vec::from_iter(values.iter().map(|value| value.max(*least).min(*most)));
-        let (value, variance) = (moments(inner)?.0, moments(&winsorised)?.1);
-        let (count, kept) = (values.len() as f64, inner.len() as f64);
-        let error = (variance * (count - 1.0) / (kept * (kept - 1.0))).sqrt();
-        let reach = critical_value(ERROR_PROBABILITY, kept - 1.0) * error;
-        Some(Estimate {
-            value,
-            low: value - reach,
-            high: value + reach,
-        })
+        let plain = Estimate::trimmed(&values, 0)?;
+        let trimmed = Estimate::trimmed(&values, values.len() / WINDOWS_PER_OUTLIER)?;
+        // Without real outliers, trimming would only lose evidence.
+        let has_outliers = 2.0 * (trimmed.high - trimmed.low) < plain.high - plain.low;
+        Some(if has_outliers { trimmed } else { plain })
     }
 
     /// Whether measuring is finished, because the result is clear or a limit on the windows has been reached.
@@ -101,6 +92,22 @@ impl Gradient {
 }
 
 impl Estimate {
+    /// The mean of sorted values without `outliers` at each end. Its standard error is Yuen's, which is Student's if there are none.
+    fn trimmed(values: &[f64], outliers: usize) -> Option<Estimate> {
+        let inner = &values[outliers..values.len() - outliers];
+        let (least, most) = (inner.first()?, inner.last()?);
+        let winsorised = Vec::from_iter(values.iter().map(|value| value.max(*least).min(*most)));
+        let (value, variance) = (moments(inner)?.0, moments(&winsorised)?.1);
+        let (count, kept) = (values.len() as f64, inner.len() as f64);
+        let error = (variance * (count - 1.0) / (kept * (kept - 1.0))).sqrt();
+        let reach = critical_value(ERROR_PROBABILITY, kept - 1.0) * error;
+        Some(Estimate {
+            value,
+            low: value - reach,
+            high: value + reach,
+        })
+    }
+
     /// Returns whether the request waits, or `None` if the interval leaves that undecided.
     pub(super) fn waits(self) -> Option<bool> {
         (self.low > WAIT_THRESHOLD || self.high < WAIT_THRESHOLD)
