@@ -29,6 +29,7 @@ mod messages;
 mod model;
 mod moments;
 mod mutations;
+mod operator;
 mod order;
 mod pairs;
 mod pipelines;

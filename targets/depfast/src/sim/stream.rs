@@ -29,9 +29,14 @@ pub(super) struct Backlog {
     waker: Cell<Option<Waker>>,
 }
 
+/// Whether a listener still holds a backlog that the world holds too.
+fn is_open(backlog: &Rc<Backlog>) -> bool {
+    Rc::strong_count(backlog) > 1
+}
+
 pub(super) fn listen(world: &Rc<World>, node: NodeId, address: String) -> io::Result<Listener> {
     let mut listeners = world.listeners.borrow_mut();
-    if listeners.contains_key(&address) {
+    if listeners.get(&address).is_some_and(is_open) {
         return Err(io::ErrorKind::AddrInUse.into());
     }
     let waiting = RefCell::default();
@@ -54,6 +59,7 @@ pub(super) fn connect(
         .listeners
         .borrow()
         .get(address)
+        .filter(|backlog| is_open(backlog))
         .cloned()
         .ok_or(io::ErrorKind::ConnectionRefused)?;
     let server = backlog.node;

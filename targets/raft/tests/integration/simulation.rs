@@ -22,6 +22,7 @@ mod messages;
 mod mitigation;
 mod mutations;
 mod observer;
+mod operator;
 mod planted;
 mod scenarios;
 mod scene;

@@ -12,7 +12,7 @@ use depfast::{Env, NodeId, Rng, Stream};
 use kv::server::serve_clients;
 use kv::{ClientLimits, MemberEndpoints, Replica, ReplicaRole, ReplicaStatus};
 
-use super::operator::{Mistakes, WrongStart};
+use super::mistakes::{Mistakes, WrongStart};
 use super::pick;
 
 /// How the replicas of a group are configured and started.

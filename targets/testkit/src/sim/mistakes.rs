@@ -1,7 +1,8 @@
-//! A careless operator, and the rule that the mistakes have no effect on the group.
+//! Wrong options as one of the random faults, and the rule that no message of a refused replica is answered.
 //!
-//! The operator restarts members with wrong options, and starts *outsiders*: replicas on machines of their own, which may have
-//! the IDs and the addresses of members. Each mistake is undone before the next one.
+//! Members are restarted with wrong options, and *outsiders* are started: replicas on machines of their own, which may have the
+//! IDs and the addresses of members. Each mistake is undone before the next one, so that every message can be judged.
+//! The [random operator](super::operator) combines mistakes freely, and is judged by what the clients see.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,0 +1,133 @@
+//! A reader and a writer for each machine, who use it only while it serves the named group.
+
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
+use std::time::Duration;
+
+use depfast::{NodeId, Stream};
+use history::Operation;
+use vocab::time::TrialTime;
+
+use super::Operated;
+use super::site::{Site, machines};
+use crate::sim::any_magnitude;
+
+/// The key that holds the name of the group.
+pub(super) const NAME: &str = "name";
+/// Keys are overwritten, so that stale reads show, and then left alone, so that no later write hides a loss.
+const WRITES_PER_KEY: u64 = 4;
+/// The errors which promise that a command had no effect.
+const REFUSALS: [&str; 4] = ["-MOVED", "-CLUSTERDOWN", "-TRYAGAIN", "-MISCONF"];
+
+#[derive(Default)]
+pub(super) struct Recorder {
+    /// The writes that were refused are `None`.
+    operations: RefCell<Vec<Option<Operation>>>,
+    writes: Cell<u64>,
+    /// The key of the latest acknowledged write.
+    latest_key: Cell<u64>,
+    /// The machine that has acknowledged the latest write.
+    pub(super) leader: Cell<Option<NodeId>>,
+    /// The name of the group.
+    pub(super) name: Cell<u32>,
+    pub(super) is_paused: Cell<bool>,
+}
+
+impl Recorder {
+    pub(super) fn operations(&self) -> Vec<Operation> {
+        self.operations.borrow().iter().flatten().copied().collect()
+    }
+
+    pub(super) fn keys(&self) -> std::ops::RangeInclusive<u64> {
+        0..=self.writes.get() / WRITES_PER_KEY
+    }
+}
+
+impl<S: Operated> Site<S> {
+    pub(super) fn start_clients(self: &Rc<Self>) {
+        let think = Duration::from_millis(25)..self.usual.timeout;
+        // Every member of a store without a leader serves its clients.
+        let think = any_magnitude(&mut self.rng(), think) * if S::CAN_GROW { 1 } else { 4 };
+        for machine in machines() {
+            self.env
+                .spawn(Rc::clone(self).use_forever(machine, think, false));
+            self.env
+                .spawn(Rc::clone(self).use_forever(machine, think * 2, true));
+        }
+    }
+
+    async fn use_forever(self: Rc<Self>, machine: NodeId, think: Duration, writes: bool) {
+        let mut stream = None;
+        loop {
+            let pause = self.rng().duration(&(Duration::ZERO..think * 2));
+            self.sleep(pause).await;
+            if self.history.is_paused.get() {
+                stream = None;
+                continue;
+            }
+            if stream.is_none() {
+                stream = self.connect_to_group(machine).await;
+            }
+            let is_served = match &stream {
+                None => false,
+                Some(stream) if writes => self.write_and_look_back(machine, stream).await,
+                Some(stream) => self.read(stream, self.history.latest_key.get()).await,
+            };
+            stream = stream.filter(|_| is_served);
+        }
+    }
+
+    /// A deposed leader's answer is stale only right after its successor's first write.
+    async fn write_and_look_back(&self, machine: NodeId, stream: &Stream) -> bool {
+        let former = self.history.leader.get().filter(|former| *former != machine);
+        let is_written = self.write(machine, stream).await;
+        if let Some(former) = former.filter(|_| is_written && S::CAN_GROW)
+            && let Some(stream) = self.connect_to_group(former).await
+        {
+            self.read(&stream, self.history.latest_key.get()).await;
+        }
+        is_written
+    }
+
+    pub(super) async fn connect_to_group(&self, machine: NodeId) -> Option<Stream> {
+        let stream = self.connect(machine)?;
+        let name = self.ask(&stream, &["GET", NAME]).await?;
+        (name == self.history.name.get().to_string()).then_some(stream)
+    }
+
+    fn now(&self) -> TrialTime {
+        TrialTime::from_nanos(self.sim.now().as_nanos().cast_signed())
+    }
+
+    /// Returns whether the write was acknowledged.
+    pub(super) async fn write(&self, machine: NodeId, stream: &Stream) -> bool {
+        let (history, invoked) = (&self.history, self.now());
+        let value = history.writes.replace(history.writes.get() + 1);
+        let (key, position) = (value / WRITES_PER_KEY, history.operations.borrow().len());
+        let unknown = Operation::unknown_write(machine.0, key, value).took(invoked, invoked);
+        history.operations.borrow_mut().push(Some(unknown));
+        let words = ["SET", &key.to_string(), &value.to_string()];
+        let reply = self.ask(stream, &words).await.unwrap_or_default();
+        let recorded = &mut history.operations.borrow_mut()[position];
+        if reply == "OK" {
+            *recorded = Some(Operation::write(machine.0, key, value).took(invoked, self.now()));
+            history.latest_key.set(key);
+            history.leader.set(Some(machine));
+        } else if REFUSALS.iter().any(|refusal| reply.starts_with(refusal)) {
+            *recorded = None;
+        }
+        reply == "OK"
+    }
+
+    /// Returns whether the read was answered.
+    pub(super) async fn read(&self, stream: &Stream, key: u64) -> bool {
+        let invoked = self.now();
+        let reply = self.ask(stream, &["GET", &key.to_string()]).await;
+        let Some(reply) = reply.filter(|reply| !reply.starts_with('-')) else {
+            return false;
+        };
+        let read = Operation::read(0, key, reply.parse().ok()).took(invoked, self.now());
+        self.history.operations.borrow_mut().push(Some(read));
+        true
+    }
+}
