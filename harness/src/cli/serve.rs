@@ -1,5 +1,6 @@
 mod copilot;
 mod raft;
+mod rebuild;
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -25,6 +26,7 @@ pub(super) struct ServeArgs {
 enum ServedSystem {
     Raft(raft::RaftArgs),
     Copilot(copilot::CopilotArgs),
+    Rebuild(rebuild::RebuildArgs),
 }
 
 /// The options that replicas of both systems have. Those with an order of their own are shown last.
@@ -61,18 +63,12 @@ impl FromStr for MemberArg {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let has_port = |address: &str| {
-            let parts = address.rsplit_once(':');
-            parts.is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok())
-        };
         let parse = || {
             let (id, addresses) = text.split_once('=')?;
             let (peer, client) = addresses.split_once(',')?;
-            (has_port(peer) && has_port(client)).then_some(())?;
-            let (peer, client) = (peer.to_owned(), client.to_owned());
             Some(MemberArg {
                 id: id.parse().ok()?,
-                member: MemberEndpoints { peer, client },
+                member: MemberEndpoints::parse(peer, client)?,
             })
         };
         parse().ok_or_else(|| {
@@ -106,6 +102,7 @@ impl ServeArgs {
         match self.system {
             ServedSystem::Raft(args) => args.serve()?,
             ServedSystem::Copilot(args) => args.serve()?,
+            ServedSystem::Rebuild(args) => args.execute()?,
         }
         Ok(Exit::Pass)
     }

@@ -129,3 +129,54 @@ fn raft_restarts_with_the_members_that_it_has_added() {
     let _both = [serve(1, &members), serve(2, &members)];
     assert_eq!(ask(&clients, &["GET", "k"]), "v");
 }
+
+fn is_rebuilt_from_one_directory(system: &'static str, target: TargetSpec, role: Role) {
+    let lab = Lab::new(&format!("rebuild-{system}"));
+    let mut group = Group::start(&lab, system, target);
+    group.holder(role);
+    let clients = Vec::from_iter(group.clients().iter().map(ToString::to_string));
+    assert_eq!(ask(&clients, &["SET", "k", "old"]), "OK");
+    wait_for("the survivor has the key", || {
+        let info = Client::connect(&clients[0])?.try_ask(&["INFO"])?;
+        info.contains("keys:1\r\n").then_some(())
+    });
+    let own = group.arguments(0);
+    let members = &own[own.len() - 3..];
+    let run = |line: &str| {
+        let line = Vec::from_iter(line.split(' ').map(str::to_owned));
+        start(&lab, &[&line, members].concat())
+    };
+    let rebuild = "serve rebuild --from=replica-0 --into=new";
+    run(rebuild).end().expect(4).says(&["Stop it first"]);
+    (0..3).for_each(|index| group.kill(index));
+    let nowhere = run("serve rebuild --from=. --into=new").end();
+    nowhere.expect(4).says(&["not the data directory"]);
+    run(rebuild)
+        .end()
+        .expect(0)
+        .says(&["has 1 key", "are missing"]);
+    run(rebuild).end().expect(4).says(&["not empty"]);
+
+    // An old member comes back at its address, while two new ones form the majority.
+    let serve = |id: u32| run(&format!("serve {system} --id={id} --data=new/{id}"));
+    let (first, _second) = (serve(1), serve(2));
+    group.start_replica(2);
+    assert_eq!(ask(&clients[..2], &["GET", "k"]), "old");
+    assert_eq!(ask(&clients[..2], &["SET", "later", "new"]), "OK");
+    group.kill(2);
+    first.kill();
+    let _third = serve(3);
+    assert_eq!(ask(&clients[1..], &["GET", "later"]), "new");
+}
+
+#[test]
+fn raft_is_rebuilt_from_one_directory() {
+    let target = TargetSpec::DepfastRaft(DepfastRaft::default());
+    is_rebuilt_from_one_directory("raft", target, Role::Leader);
+}
+
+#[test]
+fn copilot_is_rebuilt_from_one_directory() {
+    let target = TargetSpec::DepfastCopilot(DepfastCopilot::default());
+    is_rebuilt_from_one_directory("copilot", target, Role::Pilot);
+}

@@ -11,6 +11,7 @@
 //! | [`roster`] | which log each member has |
 //! | `wal` | the log file |
 //! | `replica` | the coroutines of one replica |
+//! | [`rebuild`] | reading an old log, and writing the directories of a rebuilt group |
 //! | [`server`] | a replica with its client port, as a process runs it |
 
 pub mod batch;
@@ -29,6 +30,6 @@ pub mod wire;
 pub use config::{ClientLimits, Config, ConfigError, Durability, MemberEndpoints, Timing};
 pub use core::{FastQuorum, ReplicaId};
 pub use mutation::Mutation;
-pub use replica::Copilot;
+pub use replica::{Copilot, rebuild};
 pub use server::{ServeError, run, serve};
 pub use wal::{Damage, DamageKind};

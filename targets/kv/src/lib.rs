@@ -8,6 +8,7 @@
 //! | [`front`] | the Redis protocol: connections, commands, replies in order |
 //! | [`health`] | detectors for a replica that is slow itself |
 //! | [`owner`] | the ownership of a data directory |
+//! | [`rebuild`] | a new group from the one directory that has survived |
 //! | [`server`] | the set-up of a replica's process |
 //! | [`wal`] | what the write-ahead logs of the protocols have in common |
 //!
@@ -17,6 +18,7 @@ pub mod command;
 pub mod front;
 pub mod health;
 pub mod owner;
+pub mod rebuild;
 pub mod replica;
 pub mod server;
 pub mod store;

@@ -6,6 +6,7 @@ use depfast::NodeId;
 
 use crate::command::{Command, Query};
 use crate::front::Ticket;
+use crate::server::MemberEndpoints;
 
 /// A member of a replicated store.
 ///
@@ -65,15 +66,8 @@ pub trait Replica {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MemberChange {
     /// Adds a member, which must already be running with `--join`.
-    Add {
-        /// The new member's number, which the group must never have used before.
-        id: NodeId,
-        /// The address for peers, as `host:port`.
-        peer: String,
-        /// The address for clients, as `host:port`.
-        client: String,
-    },
-    /// Removes a member.
+    Add(NodeId, MemberEndpoints),
+    /// Removes a member, or cancels its addition.
     Remove(NodeId),
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::fmt;
 use std::io;
+use std::ops::RangeInclusive;
 use std::rc::Rc;
 use std::str::FromStr;
 
@@ -21,6 +22,25 @@ pub struct MemberEndpoints {
     pub peer: String,
     /// The address for clients, as `host:port`.
     pub client: String,
+}
+
+impl MemberEndpoints {
+    /// Returns `None` unless both addresses have the form `host:port`.
+    pub fn parse(peer: &str, client: &str) -> Option<Self> {
+        /// DNS allows no longer name.
+        const MAX_HOST_BYTES: usize = 255;
+        let is_address = |address: &str| {
+            address.rsplit_once(':').is_some_and(|(host, port)| {
+                (1..=MAX_HOST_BYTES).contains(&host.len())
+                    && port.len() <= "65535".len()
+                    && port.parse::<u16>().is_ok()
+            })
+        };
+        (is_address(peer) && is_address(client)).then(|| Self {
+            peer: peer.to_owned(),
+            client: client.to_owned(),
+        })
+    }
 }
 
 /// Whether a write is flushed to disk before it is acknowledged.
@@ -125,12 +145,19 @@ pub async fn admit(
     }
 }
 
-/// Begins a replica's identity for the handshake. Stores with different limits on sessions would diverge.
-pub fn identity(protocol: Protocol, version: u32, max_sessions: usize) -> Identity {
-    let mut identity = Identity::new(&protocol.to_string(), version..=version);
-    identity
-        .settings
-        .insert("the limit on sessions".into(), max_sessions.to_string());
+/// Begins a replica's identity for the handshake. Stores with different limits on sessions would diverge, and a write is not
+/// durable if one member of its majority has it only in memory.
+pub fn identity(
+    protocol: Protocol,
+    versions: RangeInclusive<u32>,
+    max_sessions: usize,
+    durability: Durability,
+) -> Identity {
+    let mut identity = Identity::new(&protocol.to_string(), versions);
+    identity.settings.extend([
+        ("the limit on sessions".into(), max_sessions.to_string()),
+        ("`--durability`".into(), durability.to_string()),
+    ]);
     identity
 }
 

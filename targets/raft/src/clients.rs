@@ -97,7 +97,11 @@ impl Replica for Raft {
             let state = self.state.borrow();
             (state.role(), state.leader, state.term())
         };
+        let is_stranger = to.is_some_and(|id| !self.group.borrow().contains_key(&id));
         match self.this.upgrade() {
+            _ if role == ReplicaRole::Leader && is_stranger => ticket.refuse(Refusal::Rejected(
+                "no member that votes has this ID. DF.MEMBER LIST shows the members",
+            )),
             Some(this) if role == ReplicaRole::Leader => {
                 ticket.ok();
                 self.env.spawn(async move {
@@ -114,8 +118,11 @@ impl Replica for Raft {
             id: *id,
             peer: member.peer.clone(),
             client: member.client.clone(),
-            voter: true,
+            voter: group.contains_key(id),
         };
-        group.iter().map(info).collect()
+        let mut members = Vec::from_iter(group.iter().map(info));
+        members.extend(self.learner.borrow().iter().map(|(id, at)| info((id, at))));
+        members.sort_by_key(|member| member.id);
+        members
     }
 }

@@ -39,7 +39,8 @@ impl Raft {
     pub(crate) async fn elect_forever(self: Rc<Self>) {
         loop {
             self.wait_for_election_timeout().await;
-            let may_campaign = self.may_campaign(&self.state.borrow());
+            let may_campaign =
+                self.may_campaign(&self.state.borrow()) && !self.keeps_earlier_promise();
             if may_campaign && let Some(campaign) = self.pre_vote().await {
                 self.count_votes(campaign).await;
             }
@@ -113,7 +114,7 @@ impl Raft {
         };
         state.leader = None;
         state.role_state = RoleState::Candidate;
-        let lsn = self.wal.append_hard_state(&state.hard);
+        let lsn = self.log_term(state);
         let votes = QuorumEvent::majority(&self.env, state.membership.group().len());
         self.ask_for_votes(state, &votes, ballot);
         if !state.membership.is_voter(self.me) {
@@ -228,8 +229,15 @@ impl Raft {
             RoleState::Leader(leading) => {
                 leading.is_heard(state.membership.group(), self.me, now, patience)
             }
-            RoleState::Follower | RoleState::Candidate => now.since(state.last_contact) < patience,
+            RoleState::Follower | RoleState::Candidate => {
+                now.since(state.last_contact) < patience || self.keeps_earlier_promise()
+            }
         }
+    }
+
+    /// Whether a leader may still rely on what this replica promised before it restarted.
+    fn keeps_earlier_promise(&self) -> bool {
+        self.env.now() < self.promise.inherited_until && !self.mutates(Mutation::ForgetPromise)
     }
 
     fn would_grant_vote(&self, state: &RaftState, request: &VoteRequest) -> bool {

@@ -5,7 +5,7 @@ use depfast::Responder;
 use depfast::wire::Wire;
 use kv::ReplicaRole;
 
-use crate::message::{AppendReply, AppendRequest, FollowerLog};
+use crate::message::{AppendReply, AppendRequest, FollowerLog, PROMISE_VERSION};
 use crate::replica::Raft;
 use crate::state::RaftState;
 use crate::storage::{Batch, DiskSpace, Record};
@@ -37,6 +37,8 @@ impl Raft {
             round: request.round,
             held,
             full: self.wal.space().get() == DiskSpace::Full,
+            promise: (self.rpc.handshake().version_of(from) >= Some(PROMISE_VERSION))
+                .then(|| self.promise.length()),
         };
         drop(state);
         self.reply_when_durable(respond, reply.encode());

@@ -25,15 +25,17 @@ use std::time::Duration;
 use depfast::Env;
 use depfast::handshake::{Identity, Incarnation, Mismatch, Observer};
 use depfast::wire::fields;
+use kv::owner::Protocol;
+use kv::rebuild::NewLogs;
 use kv::wal::Sidecar;
 
 use crate::config::{Config, Durability};
-use crate::membership::GroupMembers;
+use crate::membership::{self, GroupMembers};
+use crate::message::VERSIONS;
 use crate::replica::Raft;
 use crate::types::{ReplicaId, Term};
 
-/// The version of the messages and entries.
-const VERSION: u32 = 1;
+const FILE: &str = "raft.identity";
 /// The least epoch of a log that peers may know without its ID.
 pub(crate) const LISTED_EPOCH: u64 = 1;
 /// The bits of a log's ID that come from the address at which it began.
@@ -58,7 +60,7 @@ impl From<LostLog> for io::Error {
     }
 }
 
-/// The content of the file `raft.identity`. A replica that keeps its log in memory has no file, and its log has no ID.
+/// The content of the file `raft.identity`. A replica that keeps its log in memory has no file.
 #[derive(Clone, Default, PartialEq)]
 pub(crate) struct StoredIdentity {
     log: Incarnation,
@@ -80,13 +82,15 @@ impl StoredIdentity {
         group: &GroupMembers,
     ) -> io::Result<Sidecar<Self>> {
         if config.durability == Durability::Memory {
-            return Ok(Sidecar::in_memory(env));
+            let stored = Sidecar::in_memory(env);
+            stored.set(Self::first(env, config, false, group, &[]));
+            return Ok(stored);
         }
         let roster = Sidecar::<Vec<ReplicaId>>::open(env, "raft.roster")
             .await?
             .get();
         let first = Self::first(env, config, term > Term(0), group, &roster);
-        let stored = Sidecar::open_or_create(env, "raft.identity", first).await?;
+        let stored = Sidecar::open_or_create(env, FILE, first).await?;
         // Version 0.3.0 may also have run on this log after it got its ID.
         if roster.contains(&config.id) {
             stored.update(|stored| {
@@ -100,6 +104,18 @@ impl StoredIdentity {
         Ok(stored)
     }
 
+    /// Writes the identity of a member of a rebuilt group.
+    pub(crate) async fn create(env: &Env, id: ReplicaId, logs: &NewLogs) -> io::Result<()> {
+        let mut peer_logs = Vec::from_iter(logs.clone());
+        peer_logs.retain(|(peer, _)| *peer != id);
+        let identity = Self {
+            log: logs[&id],
+            peer_logs,
+            ..Self::default()
+        };
+        Sidecar::open_or_create(env, FILE, identity).await.map(drop)
+    }
+
     /// The identity of a log that is new, or that an earlier version has written.
     fn first(
         env: &Env,
@@ -111,9 +127,18 @@ impl StoredIdentity {
         let address = config.members.get(&config.id).map_or("", |own| &own.peer);
         let place = u64::from(crc32fast::hash(address.as_bytes())) << 32;
         let peers = group.keys().copied().filter(|id| *id != config.id);
+        // Experiments restart founders that keep their logs in memory. Their IDs therefore depend on nothing but their members,
+        // which still tells one group from another.
+        let number = match config.durability {
+            Durability::Memory if !group.is_empty() => {
+                let members = crc32fast::hash(&membership::to_bytes(group));
+                u64::from(members) << 1
+            }
+            Durability::Memory | Durability::Fsync => env.random_u64(),
+        };
         Self {
             log: Incarnation {
-                id: (place & ADDRESS_BITS) | (env.random_u64() & !ADDRESS_BITS) | 1,
+                id: (place & ADDRESS_BITS) | (number & !ADDRESS_BITS) | 1,
                 epoch: if has_term { LISTED_EPOCH } else { 0 },
             },
             peer_logs: (peers.clone().filter(|id| roster.contains(id)))
@@ -125,8 +150,12 @@ impl StoredIdentity {
     }
 
     pub(crate) fn announced(self, config: &Config, term: Term, group: &GroupMembers) -> Identity {
-        let mut identity =
-            kv::server::identity(kv::owner::Protocol::Raft, VERSION, config.max_sessions);
+        let mut identity = kv::server::identity(
+            Protocol::Raft,
+            VERSIONS,
+            config.max_sessions,
+            config.durability,
+        );
         identity.members.extend(group.keys());
         identity.has_history = term > Term(0);
         identity.log = self.log;
@@ -164,12 +193,10 @@ impl Raft {
             .clamp(first, first | 0xff_ffff);
         let log = Incarnation { id, epoch };
         self.rpc.handshake().update(|own| own.learn(learner, log));
-        if known.id != id {
-            // Otherwise a power cut could leave the group with a member that everybody refuses.
-            self.identity
-                .flushed(|stored| stored.peer_logs.contains(&(learner, log)))
-                .await;
-        }
+        // Otherwise a power cut could leave the group with a member that everybody refuses.
+        self.identity
+            .flushed(|stored| stored.peer_logs.contains(&(learner, log)))
+            .await;
     }
 
     pub(crate) fn stop_without_log(&self, witness: ReplicaId) {
@@ -187,6 +214,9 @@ impl Observer for Raft {
     }
 
     fn refused(&self, peer: ReplicaId, why: &Mismatch, is_own_choice: bool) {
+        if is_own_choice {
+            self.learner_refused(peer, why);
+        }
         let Mismatch::LostLog { member, known } = *why else {
             return;
         };

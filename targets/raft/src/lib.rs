@@ -11,9 +11,11 @@
 //! | `replica`, `state` | the parts of one replica, and its state between two steps |
 //! | `clients`, `peers`, `apply` | requests of clients, calls of peers, applying committed entries |
 //! | `election`, `follower`, `leader` | the three parts of the protocol |
+//! | `promise` | how long a follower refuses to vote, on which leases rest |
 //! | `identity`, `older_peers` | the handshake with peers, and working with versions that have none |
 //! | `mitigation` | a slow leader transfers its leadership |
 //! | `snapshot`, `install` | snapshots and log compaction; installing a leader's snapshot |
+//! | [`rebuild`] | reading an old log, and writing the directories of a rebuilt group |
 //! | [`server`] | a replica with its client port, as a process runs it |
 
 mod apply;
@@ -31,7 +33,9 @@ mod mitigation;
 mod mutation;
 mod older_peers;
 mod peers;
+mod promise;
 mod rate_limiter;
+pub mod rebuild;
 mod replica;
 pub mod server;
 mod snapshot;

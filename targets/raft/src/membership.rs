@@ -9,6 +9,10 @@
 //! 4.2.2). It needs a majority of the new group and does not count itself, like a leader that removes itself, so the majorities
 //! overlap as before. It steps down as soon as it has committed the removal.
 //!
+//! A membership is in force on a replica even while that replica is far behind. A learner that replayed the log would pass
+//! through the memberships of a predecessor with its ID, and could elect itself in one of them. So a learner gets no entry up to
+//! the latest change, but a snapshot that covers it. The first membership that names the learner is then its own addition.
+//!
 //! The log decides *who* is a member, but its addresses may be out of date. Those with which the replica was started take
 //! precedence until that member is removed. Majorities are counted by number, so they do not depend on this.
 
@@ -92,6 +96,11 @@ impl Membership {
     /// The group in force.
     pub(crate) fn group(&self) -> &GroupMembers {
         &self.groups.last().expect("never empty").1
+    }
+
+    /// An index at which the group in force already holds. It is that of the latest change, unless a snapshot covers that.
+    pub(crate) fn since(&self) -> LogIndex {
+        self.groups.last().expect("never empty").0
     }
 
     /// Whether a replica is a member that votes.

@@ -1,11 +1,18 @@
 //! The messages between replicas. Every message begins with its sender's term. Batches of entries follow an
 //! [`AppendRequest`] in the format in which they are stored.
 
+use std::time::Duration;
+
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use depfast::wire::{Wire, fields};
 
 use crate::storage::SnapshotMeta;
 use crate::types::{LogIndex, Term};
+
+/// The versions of the messages and entries that this replica speaks.
+pub(crate) const VERSIONS: std::ops::RangeInclusive<u32> = 1..=PROMISE_VERSION;
+/// The first version that can read [`AppendReply::promise`].
+pub(crate) const PROMISE_VERSION: u32 = 2;
 
 /// The number of the call that carries a [`VoteRequest`].
 pub const VOTE: u8 = 1;
@@ -88,6 +95,8 @@ pub struct AppendReply {
     pub held: FollowerLog,
     /// Whether the follower's disk is full.
     pub full: bool,
+    /// For how long the follower now refuses to vote. It is missing if either side runs version 0.4.0 or earlier.
+    pub promise: Option<Duration>,
 }
 
 /// The state of a follower's log relative to the leader's.
@@ -143,8 +152,27 @@ fields!(VoteRequest: term, ballot, last_index, last_term);
 fields!(VoteReply: term, granted);
 fields!(TimeoutNow: term, slow_leaders);
 fields!(AppendRequest: term, previous, previous_term, commit, round);
-fields!(AppendReply: term, round, held, full);
 fields!(SnapshotReply: term, expects);
+
+impl Wire for AppendReply {
+    fn put(&self, out: &mut BytesMut) {
+        (self.term, self.round, self.held, self.full).put(out);
+        if let Some(promise) = self.promise {
+            out.put_u64_le(u64::try_from(promise.as_nanos()).unwrap_or(u64::MAX));
+        }
+    }
+
+    fn take(from: &mut Bytes) -> Option<Self> {
+        let (term, round, held, full) = Wire::take(from)?;
+        Some(Self {
+            term,
+            round,
+            held,
+            full,
+            promise: from.try_get_u64_le().ok().map(Duration::from_nanos),
+        })
+    }
+}
 
 impl Wire for ElectionKind {
     fn put(&self, out: &mut BytesMut) {
@@ -273,12 +301,15 @@ mod tests {
             FollowerLog::UpTo(LogIndex(9)),
             FollowerLog::LacksFrom(LogIndex(10)),
         ] {
-            expect_read(AppendReply {
-                term,
-                round,
-                held,
-                full,
-            });
+            for promise in [None, Some(Duration::from_millis(500))] {
+                expect_read(AppendReply {
+                    term,
+                    round,
+                    held,
+                    full,
+                    promise,
+                });
+            }
         }
         for part in [Part::Chunk, Part::End] {
             let meta = SnapshotMeta {

@@ -29,4 +29,12 @@ pub enum Mutation {
     NoGenerations,
     /// Goes on as if it had a majority when a default timeout ends its wait for one.
     TimeoutAsMajority,
+    /// Sends a learner the log from wherever it lacks it, with the memberships of the past.
+    ReplayOldMembers,
+    /// Changes the members without asking whether the new majority answers.
+    UncheckedChange,
+    /// Bases its lease on its own election timeout, whatever the voters have promised.
+    OwnLease,
+    /// Forgets in a restart for how long it has promised not to vote.
+    ForgetPromise,
 }

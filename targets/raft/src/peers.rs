@@ -5,6 +5,7 @@ use std::rc::Rc;
 use bytes::Bytes;
 use depfast::{Responder, Service};
 
+use crate::leader::LeaderState;
 use crate::membership::GroupMembers;
 use crate::message::{APPEND, MEASURE, PING, SNAPSHOT, TIMEOUT_NOW, VOTE};
 use crate::mutation::Mutation;
@@ -49,7 +50,16 @@ impl Raft {
             .replace(GroupMembers::clone(state.membership.group()));
         self.members_changed.set(());
         let group = state.membership.group();
-        let is_fed = |id| matches!(&state.role_state, RoleState::Leader(leading) if leading.replicates_to(id));
+        let leading = match &state.role_state {
+            RoleState::Leader(leading) => Some(leading),
+            RoleState::Follower | RoleState::Candidate => None,
+        };
+        let learner = leading.and_then(LeaderState::learner);
+        let learner = learner.filter(|(id, _)| !group.contains_key(id));
+        let learner_id = learner.as_ref().map(|(id, _)| *id);
+        let is_fed =
+            |id| learner_id == Some(id) || leading.is_some_and(|leading| leading.replicates_to(id));
+        self.learner.replace(learner);
         // A former member's address may belong to its successor by now.
         for id in self.rpc.peers() {
             if !group.contains_key(&id) && !is_fed(id) {
@@ -58,8 +68,8 @@ impl Raft {
         }
         self.rpc.handshake().update(|own| {
             own.members = group.keys().copied().collect();
-            own.invited
-                .take_if(|(id, _)| group.contains_key(id) || !is_fed(*id));
+            let known = own.invited.filter(|(id, _)| Some(*id) == learner_id);
+            own.invited = known.or(learner_id.map(|id| (id, 0)));
         });
         for (id, member) in group.iter().filter(|(id, _)| **id != self.me) {
             self.rpc.add_peer(*id, &member.peer);

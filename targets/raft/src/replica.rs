@@ -8,6 +8,7 @@ use std::rc::{Rc, Weak};
 use depfast::rpc::Promises;
 use depfast::{Endpoint, Env, Rpc, ValueEvent};
 use kv::Store;
+use kv::owner::Owner;
 use kv::wal::Sidecar;
 
 use crate::config::{Config, MemberEndpoints, Reads, Timing};
@@ -15,6 +16,7 @@ use crate::identity::{FOUNDING_DELAY, StoredIdentity};
 use crate::membership::{self, GroupMembers, Membership};
 use crate::mutation::Mutation;
 use crate::peers::PeerService;
+use crate::promise::Promise;
 use crate::snapshot;
 use crate::state::{RaftState, RoleState};
 use crate::storage::{self, Batch, Log, LogSlice, Lsn, SnapshotMeta, Snapshots, Wal};
@@ -43,11 +45,14 @@ pub struct Raft {
     pub(crate) wal: Rc<Wal>,
     pub(crate) snapshots: Rc<Snapshots>,
     pub(crate) identity: Sidecar<StoredIdentity>,
+    pub(crate) promise: Promise,
     /// The older peers whose rosters this process has fetched.
     pub(crate) fetched_rosters: RefCell<BTreeSet<ReplicaId>>,
     pub(crate) state: RefCell<RaftState>,
     /// A copy of the members outside of the state, because the front end reads them while the state is borrowed.
     pub(crate) group: RefCell<GroupMembers>,
+    /// The replica that this leader is adding, which is kept outside of the state for the same reason.
+    pub(crate) learner: RefCell<Option<(ReplicaId, MemberEndpoints)>>,
     /// Signals that `group` may have changed.
     pub(crate) members_changed: ValueEvent<()>,
     /// Wakes the leader's coroutines: there may be work, or the replica has stepped down.
@@ -66,14 +71,14 @@ impl Raft {
     ///
     /// Fails if the log cannot be read or is damaged, or if the address for peers cannot be bound.
     pub async fn start(env: &Env, config: &Config) -> io::Result<Rc<Self>> {
-        Self::start_among(env, config, &config.members).await
+        Self::start_as(env, config, None).await
     }
 
-    /// Starts a replica whose group began with `founders`, which may differ from the members that it is given now.
-    pub(crate) async fn start_among(
+    /// Starts a replica. If its directory has an owner, that says how the replica began, whatever options it is given now.
+    pub(crate) async fn start_as(
         env: &Env,
         config: &Config,
-        founders: &BTreeMap<ReplicaId, MemberEndpoints>,
+        owner: Option<&Owner>,
     ) -> io::Result<Rc<Self>> {
         let snapshots = Snapshots::open(env, config.durability).await?;
         let latest = snapshots.latest();
@@ -88,14 +93,28 @@ impl Raft {
             None => Store::default(),
         };
         store.set_max_sessions(config.max_sessions);
+        let founders = match owner {
+            Some(owner) if !owner.has_joined(config.joins) => owner.members().clone(),
+            None if !config.joins => config.members.clone(),
+            _ => BTreeMap::new(),
+        };
         let membership =
             find_members(&wal, &recovered.log, latest.as_ref(), config, founders).await?;
         let (term, group) = (recovered.hard_state.term, membership.group());
         let identity = StoredIdentity::open(env, config, term, group).await?;
+        let promise = Promise::open(env, config).await?;
+        let endpoint = endpoint(config, &membership);
+        // A log that peers have met must not be restarted with other founders. If the address is wrong, nothing is recorded,
+        // so that it can still be corrected.
+        if let Some(owner) = owner.filter(|_| term == Term(0))
+            && env.listen(&endpoint.listen).await.is_ok()
+        {
+            owner.write(env).await?;
+        }
         let founds_alone = term == Term(0) && wal.is_persistent() && group.len() == 1;
         let applied = latest.map(|meta| meta.index).unwrap_or_default();
         let announced = identity.get().announced(config, term, group);
-        let rpc = Rpc::join_as(env, endpoint(config, &membership), announced).await?;
+        let rpc = Rpc::join_as(env, endpoint, announced).await?;
         let state = RaftState {
             hard: recovered.hard_state,
             log: recovered.log,
@@ -135,8 +154,10 @@ impl Raft {
             wal,
             snapshots,
             identity,
+            promise,
             fetched_rosters: RefCell::default(),
             group: RefCell::new(GroupMembers::clone(state.membership.group())),
+            learner: RefCell::default(),
             state: RefCell::new(state),
             members_changed: ValueEvent::new(env, ()),
             work: ValueEvent::new(env, ()),
@@ -255,13 +276,19 @@ impl Raft {
         lsn
     }
 
+    /// Logs the term that the replica has entered. From the first one on, the replica belongs to its group.
+    pub(crate) fn log_term(&self, state: &RaftState) -> Lsn {
+        self.rpc.handshake().update(|own| own.has_history = true);
+        self.wal.append_hard_state(&state.hard)
+    }
+
     /// Becomes a follower, in `term` if that is newer.
     pub(crate) fn become_follower(&self, state: &mut RaftState, term: Term) {
         if term > state.hard.term {
             state.hard.term = term;
             state.hard.voted_for = None;
             state.leader = None;
-            self.wal.append_hard_state(&state.hard);
+            self.log_term(state);
         }
         let was = std::mem::replace(&mut state.role_state, RoleState::Follower);
         if let RoleState::Leader(leading) = was {
@@ -301,18 +328,21 @@ async fn find_members(
     log: &Log,
     snapshot: Option<&SnapshotMeta>,
     config: &Config,
-    founders: &BTreeMap<ReplicaId, MemberEndpoints>,
+    founders: BTreeMap<ReplicaId, MemberEndpoints>,
 ) -> io::Result<Membership> {
     let known = snapshot.and_then(|meta| membership::decode(&meta.configuration));
-    let initial = || {
-        if config.joins {
-            BTreeMap::new()
-        } else {
-            founders.clone()
-        }
-    };
     let covered = snapshot.map_or(LogIndex::ZERO, |meta| meta.index);
-    let mut membership = Membership::new(covered, known.unwrap_or_else(initial));
+    let mut membership = Membership::new(covered, known.unwrap_or(founders));
+    scan_log(wal, log, |batch| {
+        membership.add_changes_in(batch);
+    })
+    .await?;
+    membership.set_addresses(config.members.clone());
+    Ok(membership)
+}
+
+/// Calls `see` with each batch of a log that is not changing.
+pub(crate) async fn scan_log(wal: &Wal, log: &Log, mut see: impl FnMut(&Batch)) -> io::Result<()> {
     let mut next = log.first_index();
     while next <= log.last() {
         let batches = match log.since(next, SCAN_BYTES) {
@@ -321,10 +351,9 @@ async fn find_members(
             LogSlice::Compacted => break,
         };
         for batch in &batches {
-            membership.add_changes_in(batch);
+            see(batch);
             next = batch.last().next();
         }
     }
-    membership.set_addresses(config.members.clone());
-    Ok(membership)
+    Ok(())
 }

@@ -52,8 +52,7 @@ pub async fn run(env: Env, config: Config) -> Result<(), ServeError> {
     let claimant = Owner::new(Protocol::Raft, id, &config.members, config.joins);
     let admitted = admit(&env, claimant, config.durability, listen).await;
     let owner = admitted.map_err(failed_to_start)?;
-    let founders = owner.as_ref().map_or(&config.members, Owner::members);
-    let raft = Raft::start_among(&env, &config, founders)
+    let raft = Raft::start_as(&env, &config, owner.as_ref())
         .await
         .map_err(failed_to_start)?;
     if let Some(owner) = owner {

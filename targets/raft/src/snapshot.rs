@@ -81,7 +81,7 @@ impl Raft {
     }
 
     /// Writes a snapshot of the currently applied state.
-    async fn take_snapshot(&self) -> io::Result<LogIndex> {
+    pub(crate) async fn take_snapshot(&self) -> io::Result<LogIndex> {
         let (meta, chunks) = {
             let state = self.state.borrow();
             let index = state.applied;

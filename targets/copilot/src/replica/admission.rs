@@ -18,7 +18,12 @@ const VERSION: u32 = 1;
 pub(super) const FAST_QUORUM: &str = "`--fast-quorum`";
 
 pub(super) fn identity(config: &Config, roster: &Roster) -> Identity {
-    let mut identity = kv::server::identity(Protocol::Copilot, VERSION, config.sizes.sessions);
+    let mut identity = kv::server::identity(
+        Protocol::Copilot,
+        VERSION..=VERSION,
+        config.sizes.sessions,
+        config.durability,
+    );
     let ids = Vec::from_iter(config.members.keys().map(|id| id.0.to_string()));
     identity.settings.extend([
         (

@@ -8,7 +8,7 @@ use bytes::{Bytes, BytesMut};
 use kv::Store;
 
 use super::state::CopilotState;
-use crate::core::{ExecutedDeps, Index, PerPilot, PilotRole, ViewState};
+use crate::core::{Acceptor, ExecutedDeps, Index, PerPilot, PilotRole, ViewState};
 use crate::executed::ExecutedCommands;
 use crate::machine::StateMachine;
 use crate::wire::{Wire, fields};
@@ -99,6 +99,21 @@ impl SnapshotHeader {
             digest: machine.digest,
             last_change: state.last_change.clone(),
             executed_deps: core.executed_deps().clone(),
+        }
+    }
+
+    /// The header with which a rebuilt group begins. Its store counts as the first entries, so that a later replacement gets it
+    /// in a snapshot.
+    pub(super) fn first(core: &Acceptor) -> Self {
+        Self {
+            views: PerPilot::new(|role| *core.view_state(role)),
+            executed: PerPilot::new(|_| Index(1)),
+            greatest_dep: Index(1),
+            executed_commands: ExecutedCommands::default(),
+            applied: 1,
+            digest: 0,
+            last_change: LastChange::at(PilotRole::Pilot, Index(1)),
+            executed_deps: PerPilot::default(),
         }
     }
 

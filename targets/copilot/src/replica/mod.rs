@@ -18,6 +18,7 @@ mod peers;
 mod pilot;
 mod propose;
 mod proxy;
+pub mod rebuild;
 mod recover;
 mod replace;
 mod round;

@@ -4,10 +4,10 @@ use std::cell::RefCell;
 use std::io;
 use std::rc::Rc;
 
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use depfast::rpc::Promises;
 use depfast::{Endpoint, Env, Rpc, ValueEvent};
-use kv::{Command, Query, Replica, ReplicaStatus, Ticket};
+use kv::{Command, Query, Replica, ReplicaStatus, Store, Ticket};
 
 use super::Copilot;
 use super::admission::identity;
@@ -64,16 +64,7 @@ impl Copilot {
                 roster
             }
         };
-        let mut machine = StateMachine::default();
-        let mut last_change = LastChange::default();
-        if let Some((header, store)) = recovered.state {
-            let unread = || io::Error::new(io::ErrorKind::InvalidData, UNREADABLE);
-            let header = SnapshotHeader::decode(header).ok_or_else(unread)?;
-            core.restore(&header.views, &header.executed, header.greatest_dep);
-            core.install_deps(&header.executed_deps);
-            machine = header.machine(store);
-            last_change = header.last_change;
-        }
+        let (machine, last_change) = restore(&mut core, recovered.state)?;
         let durably_executed = PerPilot::new(|role| core.log(role).executed());
         for record in recovered.records {
             core.replay(record);
@@ -205,6 +196,21 @@ impl Copilot {
         let state = self.state.borrow();
         look(&state.core, &state.machine)
     }
+}
+
+/// Gives the protocol's state and the state machine those of a checkpoint, if there is one.
+pub(super) fn restore(
+    core: &mut Acceptor,
+    checkpoint: Option<(Bytes, Store)>,
+) -> io::Result<(StateMachine, LastChange)> {
+    let Some((header, store)) = checkpoint else {
+        return Ok(Default::default());
+    };
+    let unread = || io::Error::new(io::ErrorKind::InvalidData, UNREADABLE);
+    let header = SnapshotHeader::decode(header).ok_or_else(unread)?;
+    core.restore(&header.views, &header.executed, header.greatest_dep);
+    core.install_deps(&header.executed_deps);
+    Ok((header.machine(store), header.last_change))
 }
 
 fn endpoint(config: &Config) -> Endpoint {

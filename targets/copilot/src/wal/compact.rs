@@ -133,6 +133,13 @@ impl Wal {
         result
     }
 
+    /// Makes a new log begin with `state`. The log must then be opened again before anything is appended.
+    pub(crate) async fn write_first_state(&self, state: Checkpoint) -> io::Result<()> {
+        let file = self.write_state(state).await?;
+        file.append(Bytes::new(), "last of the new log").await?;
+        rename_into_place(&self.env).await
+    }
+
     async fn replace_file(&self, state: Checkpoint) -> io::Result<()> {
         let (compaction, before) = (&self.compaction, self.compactions());
         let file = self.write_state(state).await?;

@@ -37,8 +37,8 @@ const NAME: &str = "copilot.log";
 /// The pause before a write to a full disk is repeated.
 const FULL_DISK_PAUSE: Duration = Duration::from_millis(100);
 /// The advice that is printed for a damaged log.
-const REMEDY: &str = "restore `copilot.log` from a copy made after it stopped, or empty the data directory and start the \
-                      replica with `--replace`; the others go on without it as long as they are a majority";
+const REMEDY: &str = "empty the data directory and start the replica with `--replace`; the others go on without it as long as \
+                      they are a majority";
 
 /// A log sequence number. When the log is flushed up to it, everything appended before it is durable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

@@ -74,7 +74,7 @@ impl Mismatch {
             Self::Replaced { member: NodeId(member) } => format!(
                 "member {member} has been replaced and runs on its earlier log. Stop that process, or start it with the data directory of the replacement"
             ),
-            Self::OtherGroup => "they are not in the same group. Check the addresses and the data directories of both. A member that joins a group must start with an empty directory".to_owned(),
+            Self::OtherGroup => "they are not in the same group. Check the addresses and the data directories of both, and give all founders of a group the same members. Any later member must start with an empty directory, and wait until the group adds it".to_owned(),
             Self::Unconfirmed { member: NodeId(member) } => format!(
                 "member {member} has a new log, and the group has not reached it at its address. Check that all members are running and have the same addresses"
             ),

@@ -14,13 +14,13 @@
 //! Founders share nothing but IDs and addresses, which other groups may have too. So a group is identified by the random IDs
 //! of its logs, which admitted nodes pass on to each other. Two nodes that know a common log are in one group. Other nodes
 //! may meet only if they disagree about no log. A node that knows the logs of most members is *established*, and then meets
-//! only members and the node that it invites. A node can be added to a group only if it has neither the state nor the members
-//! of another one.
+//! only members and the node that it invites. A founder, which has members from the start, meets only nodes with the same
+//! members. A node without members meets only the node that invites it, and only while it holds no state of another group.
 //!
 //! # Why this is safe
 //!
 //! A refusal only loses messages, which every protocol tolerates, and nothing is learned from a refused peer. A node learns
-//! a peer's log before it handles any frame from it, and tells its [`Observer`] in the same step. From then on that member's
+//! a member's log before it handles any frame from it, and tells its [`Observer`] in the same step. From then on that member's
 //! calls and answers come from that log, or from one that the protocol has put in its place.
 //!
 //! The handshake guards against mistakes, and authenticates nobody. It cannot recognise an old copy of a log, or the loss
@@ -211,7 +211,10 @@ impl Handshake {
                 if is_dialled == Some(true) && own.invited == Some((peer.id, 0)) {
                     own.invited = Some((peer.id, peer.identity.log.id));
                 }
-                let theirs = peer.log_of(peer.id).map(|log| (peer.id, log));
+                // Two groups may invite a node at once. If both noted its log, they would take each other for one group.
+                let is_undecided = own.invited.is_some() && peer.identity.members.is_empty();
+                let theirs = peer.log_of(peer.id).filter(|_| !is_undecided);
+                let theirs = theirs.map(|log| (peer.id, log));
                 for (id, log) in theirs.into_iter().chain(peer.identity.peer_logs.clone()) {
                     if id != meant.1 {
                         own.learn(id, log);

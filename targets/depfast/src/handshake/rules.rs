@@ -41,6 +41,7 @@ impl Meeting<'_> {
             ),
             (Check::Logs, self.on_both_sides(Self::wrong_log)),
             (Check::Group, self.on_both_sides(Self::stranger)),
+            (Check::Logs, self.on_both_sides(Self::passed_over)),
         ];
         let mut applied = found
             .into_iter()
@@ -143,6 +144,26 @@ impl Meeting<'_> {
         })
     }
 
+    /// While a node is being added, only the invited log answers for its ID. The replies of a predecessor that is still
+    /// running would otherwise count as its progress.
+    fn passed_over(&self) -> Option<Mismatch> {
+        let (member, log) = self.peer.identity.invited?;
+        (member == self.own.id && log != self.own.identity.log.id && !self.is_invited())
+            .then_some(Mismatch::Unconfirmed { member })
+    }
+
+    /// Whether this end has nothing but its configuration to show that it belongs with the peer, and that does not fit. Two
+    /// lists of founders would allow two majorities.
+    fn has_other_members(&self) -> bool {
+        let (own, peer) = (&self.own.identity, &self.peer.identity);
+        let fits = if own.members.is_empty() {
+            peer.members.is_empty() || peer.invited.is_some_and(|(id, _)| id == self.own.id)
+        } else {
+            peer.members.is_empty() || peer.members == own.members
+        };
+        own.log.has_id() && own.log.epoch == 0 && !fits
+    }
+
     /// The logs of the nodes that both ends know.
     fn common_logs(&self) -> impl Iterator<Item = (NodeId, Incarnation, Incarnation)> {
         let ids = self.own.identity.peer_logs.keys().chain([&self.own.id]);
@@ -178,6 +199,7 @@ impl Meeting<'_> {
         let is_joining = !has_members || !peer.identity.members.contains(&own.id);
         let is_taken = own.identity.has_history || (has_members && !own.identity.lists(peer.id));
         if (is_joining && peer.identity.lists(own.id) && is_taken)
+            || self.has_other_members()
             || third.any(|(_, own, theirs)| own.epoch == theirs.epoch)
             || (peer.is_established() && !peer.identity.lists(own.id))
         {

@@ -129,7 +129,7 @@ fn each_mismatch_is_refused_and_logged_once_at_both_ends() {
 fn only_a_node_without_another_group_can_be_added() {
     for (members, has_history, is_added) in [
         (&[][..], false, true),
-        (&[1, 2, 3], false, true),
+        (&[1, 2, 3], false, false),
         (&[], true, false),
         (&[1, 2, 3], true, false),
         (&[2], false, false),
@@ -145,5 +145,15 @@ fn only_a_node_without_another_group_can_be_added() {
             is_added,
             "{members:?}, {has_history}"
         );
+    }
+}
+
+#[test]
+fn founders_need_the_same_members() {
+    for (members, is_admitted) in [(&[1, 2, 3][..], true), (&[1, 2], false), (&[], false)] {
+        let mut late = member(20, &[]);
+        late.members = members.iter().copied().map(NodeId).collect();
+        let said = refusal(member(10, &[(3, 30)]), TWO, late);
+        assert_eq!(said.is_none(), is_admitted, "{members:?}");
     }
 }

@@ -57,12 +57,13 @@ impl FrontEnd {
         )
     }
 
-    /// Returns the members and their client addresses.
+    /// Returns the members that vote, and their client addresses.
     fn members(&self) -> Addresses {
         match self.replica.members() {
             known if known.is_empty() => self.addresses.clone(),
             known => known
                 .into_iter()
+                .filter(|member| member.voter)
                 .map(|member| (member.id, member.client))
                 .collect(),
         }

@@ -58,6 +58,13 @@ impl Protocol {
         }
     }
 
+    /// The protocol whose log is among these files, unless there is none or both have one.
+    pub fn of_log(files: &[String]) -> Option<Self> {
+        let has_log = |protocol: &Self| files.iter().any(|file| protocol.is_log(file));
+        let found = [Self::Raft, Self::Copilot].into_iter().find(has_log);
+        found.filter(|protocol| !has_log(&protocol.other()))
+    }
+
     /// Whether a file shows that this protocol uses its directory.
     fn has_written(self, file: &str) -> bool {
         self.is_log(file) || file == self.owner_file()
@@ -111,7 +118,7 @@ pub enum NotTheOwner {
     Joining,
     /// The replica has run in this directory, but its log is gone.
     #[error(
-        "the data directory has the file `{0}` but no log, so this replica has lost votes and writes that it may have acknowledged. Restore the log from a copy made after the replica stopped, or replace the member. To begin a new group, empty the directories of all members. Nothing was changed"
+        "the data directory has the file `{0}` but no log, so this replica has lost votes and writes that it may have acknowledged. Replace the member, because an earlier copy of its log would lack them too. To begin a new group, empty the directories of all members. Nothing was changed"
     )]
     LostLog(&'static str),
     /// The file that names the owner is damaged, or a later version has written it.
@@ -211,6 +218,12 @@ impl Owner {
         &self.members
     }
 
+    /// Whether the replica began without members, given whether it is now started with `--join`. Once the members have changed
+    /// the file no longer tells, but the log then names them.
+    pub fn has_joined(&self, joins: bool) -> bool {
+        self.membership == Membership::Joining || (self.membership == Membership::Changed && joins)
+    }
+
     /// Whether a group that the log has committed shows that the members have changed. A joining replica begins with none.
     pub fn is_changed_by(&self, group: &BTreeMap<NodeId, MemberEndpoints>) -> bool {
         let is_other = !self.members.keys().eq(group.keys());
@@ -285,8 +298,12 @@ impl Owner {
         Ok(Some(known.ok_or(NotTheOwner::Unreadable(name))?))
     }
 
-    /// A crash leaves the old file or the new one.
-    async fn write(&self, env: &Env) -> io::Result<()> {
+    /// Makes one attempt to [record](Self::record) the owner. A crash leaves the old file or the new one.
+    ///
+    /// # Errors
+    ///
+    /// Fails on a disk error.
+    pub async fn write(&self, env: &Env) -> io::Result<()> {
         if Self::read(env, self.protocol).await?.as_ref() == Some(self) {
             return Ok(());
         }

@@ -1,4 +1,8 @@
 //! Membership changes; see [`membership`](crate::membership).
+//!
+//! A change is in force as soon as it is in the log, and only the new majority can commit or undo it. So the leader proposes it
+//! only when that majority has answered a round that began after the request. Until then the change can fail or be cancelled
+//! without any effect.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -6,152 +10,183 @@ use std::time::Duration;
 
 use kv::{MemberChange, Refusal, Ticket};
 
-use super::{BatchedRequest, LeaderState, PendingMembership, Progress};
+use super::{BatchedRequest, LeaderState};
 use crate::config::MemberEndpoints;
 use crate::membership::GroupMembers;
+use crate::mutation::Mutation;
 use crate::replica::Raft;
 use crate::state::{RaftState, RoleState};
-use crate::types::{LogIndex, ReplicaId, Term};
+use crate::types::{ReplicaId, Term};
 
-/// The time without a reply after which a learner is abandoned.
-const LEARNER_TIMEOUT: Duration = Duration::from_secs(10);
+const NO_MAJORITY: &str = "a majority of the members that the group would have does not answer, so this change could stop the group for good. Start the missing members, or first remove those that are lost";
+
+/// A membership change that is not committed yet.
+pub(super) struct PendingChange {
+    /// The leader's round when it was requested, which tells it from the other changes of the term.
+    round: u64,
+    /// The member that is to be added.
+    learner: Option<(ReplicaId, MemberEndpoints)>,
+    /// The request, until it is proposed.
+    pub(super) ticket: Option<Ticket>,
+}
+
+/// Identifies a change across waits.
+#[derive(Clone, Copy)]
+pub(super) struct ChangeId {
+    pub(super) term: Term,
+    round: u64,
+}
+
+impl RaftState {
+    /// The leader's state, unless the change has ended or was proposed.
+    pub(super) fn preparing(&mut self, id: ChangeId) -> Option<&mut LeaderState> {
+        let leading = self.leader_state(id.term)?;
+        let change = leading.member_change.as_ref()?;
+        (change.round == id.round && change.ticket.is_some()).then_some(leading)
+    }
+}
+
+impl LeaderState {
+    pub(crate) fn learner(&self) -> Option<(ReplicaId, MemberEndpoints)> {
+        self.member_change.as_ref()?.learner.clone()
+    }
+
+    /// Whether this replica is being added, and that can still be cancelled.
+    pub(super) fn is_teaching(&self, id: ReplicaId) -> bool {
+        self.member_change.as_ref().is_some_and(|change| {
+            change.ticket.is_some() && change.learner.as_ref().map(|learner| learner.0) == Some(id)
+        })
+    }
+}
 
 impl Raft {
     /// Begins a change of the members.
     pub(crate) fn start_member_change(&self, change: MemberChange, ticket: Ticket) {
         let mut state = self.state.borrow_mut();
-        let group = GroupMembers::clone(state.membership.group());
-        let leader = state.leader;
-        let RoleState::Leader(leading) = &mut state.role_state else {
+        let mut group = BTreeMap::clone(state.membership.group());
+        let (term, leader) = (state.term(), state.leader);
+        let (RoleState::Leader(leading), Some(this)) = (&mut state.role_state, self.this.upgrade())
+        else {
             return ticket.refuse(Refusal::NotLeader(leader));
         };
+        if matches!(change, MemberChange::Remove(id) if leading.is_teaching(id)) {
+            self.abandon_change(&mut state, "the addition was cancelled by DF.MEMBER REMOVE");
+            return ticket.ok();
+        }
         if leading.member_change.is_some() {
             return ticket.refuse(Refusal::Rejected(
-                "another change of the members is under way",
+                "another change of the members is under way. Wait for it, or remove the learner to cancel its addition",
             ));
         }
         if !leading.has_committed_in_term || !group.contains_key(&self.me) {
             return ticket.refuse(Refusal::Busy);
         }
-        match change {
-            MemberChange::Add { id, peer, client } => {
-                let member = MemberEndpoints { peer, client };
-                match group.get(&id) {
-                    Some(known) if *known == member => ticket.ok(),
-                    Some(_) => ticket.refuse(Refusal::Rejected(
+        let learner = match change {
+            MemberChange::Add(id, member) => match group.insert(id, member.clone()) {
+                None => Some((id, member)),
+                Some(known) if known == member => return ticket.ok(),
+                Some(_) => {
+                    return ticket.refuse(Refusal::Rejected(
                         "a member of this number has other addresses: remove it first",
-                    )),
-                    None => self.add_learner(&mut state, id, member, ticket),
+                    ));
                 }
-            }
-            MemberChange::Remove(id) if !group.contains_key(&id) => ticket.ok(),
-            MemberChange::Remove(_) if group.len() == 1 => {
-                ticket.refuse(Refusal::Rejected("the last member cannot be removed"));
-            }
-            MemberChange::Remove(id) => {
-                let mut group = BTreeMap::clone(&group);
-                group.remove(&id);
-                self.propose_members(leading, &group, ticket);
-            }
-        }
+            },
+            MemberChange::Remove(id) => match group.remove(&id) {
+                None => return ticket.ok(),
+                Some(_) if group.is_empty() => {
+                    return ticket.refuse(Refusal::Rejected("the last member cannot be removed"));
+                }
+                Some(_) => None,
+            },
+        };
+        leading.round += 1;
+        let round = leading.round;
+        leading.member_change = Some(PendingChange {
+            round,
+            learner,
+            ticket: Some(ticket),
+        });
+        self.env
+            .spawn(this.carry_out(ChangeId { term, round }, group));
     }
 
-    fn propose_members(
-        &self,
-        leading: &mut LeaderState,
-        group: &BTreeMap<ReplicaId, MemberEndpoints>,
-        ticket: Ticket,
-    ) {
-        leading.member_change = Some(PendingMembership::Proposed);
-        if leading.add_members(group, ticket) {
+    async fn carry_out(self: Rc<Self>, id: ChangeId, group: BTreeMap<ReplicaId, MemberEndpoints>) {
+        let mut result = self.teach_learner(id).await;
+        if result.is_ok() && !self.majority_answers(id, &group).await {
+            result = Err(NO_MAJORITY);
+        }
+        let mut state = self.state.borrow_mut();
+        let Some(leading) = state.preparing(id) else {
+            return;
+        };
+        if let Err(reason) = result {
+            return self.abandon_change(&mut state, reason);
+        }
+        let ticket = (leading.member_change.as_mut()).and_then(|change| change.ticket.take());
+        if ticket.is_some_and(|ticket| leading.add_members(&group, ticket)) {
             self.work.set(());
         }
     }
 
-    /// Brings a new member up to date before it becomes a voter.
-    fn add_learner(
-        &self,
-        state: &mut RaftState,
-        id: ReplicaId,
-        member: MemberEndpoints,
-        ticket: Ticket,
-    ) {
-        let (term, next, now) = (state.term(), state.log.last().next(), self.env.now());
-        let Some(this) = self.this.upgrade() else {
-            return ticket.refuse(Refusal::Busy);
-        };
-        self.rpc
-            .handshake()
-            .update(|own| own.invited = Some((id, 0)));
-        self.rpc.add_peer(id, &member.peer);
-        let Some(leading) = state.leader_state(term) else {
-            return ticket.refuse(Refusal::NotLeader(None));
-        };
-        leading.peers.insert(id, Progress::new(next, now));
-        leading.member_change = Some(PendingMembership::Learning);
-        self.env.spawn(async move {
-            let taught = this.learner_catches_up(term, id).await;
-            let mut state = this.state.borrow_mut();
-            let mut group = BTreeMap::clone(state.membership.group());
-            let Some(leading) = state.leader_state(term) else {
-                return ticket.refuse(Refusal::NotLeader(None));
-            };
-            if taught {
-                group.insert(id, member);
-                this.propose_members(leading, &group, ticket);
-            } else {
-                leading.peers.remove(&id);
-                leading.member_change = None;
-                this.connect_members(&state);
-                ticket.refuse(Refusal::Rejected("the new member does not answer. If it is running, its standard error says why it is refused"));
-            }
-        });
-    }
-
-    /// The log grows while the learner catches up, so there are several rounds (Raft dissertation, section 4.2.1).
-    async fn learner_catches_up(self: &Rc<Self>, term: Term, id: ReplicaId) -> bool {
-        loop {
-            let (began, goal) = (self.env.now(), self.state.borrow().log.last());
-            if !self.learner_reaches(term, id, goal).await {
-                return false;
-            }
-            if self.env.now().since(began) < self.timing.election_timeout.start {
-                let accepted = self.accept_learner(term);
-                return self
-                    .env
-                    .within("learner", LEARNER_TIMEOUT, accepted)
-                    .await
-                    .is_some();
-            }
-        }
-    }
-
-    /// Suspends the coroutine until the learner holds everything up to `goal`. Returns false if it does not answer, or if
-    /// this replica has stepped down.
-    async fn learner_reaches(&self, term: Term, id: ReplicaId, goal: LogIndex) -> bool {
-        loop {
-            let reached = self.work.wait("learner", |()| {
-                let mut state = self.state.borrow_mut();
-                state
-                    .leader_state(term)
-                    .and_then(|leading| leading.peers.get(&id))
-                    .is_none_or(|progress| progress.matched >= goal)
-            });
-            let reached = self
-                .env
-                .within("learner", LEARNER_TIMEOUT, reached)
-                .await
-                .is_some();
+    /// Whether a majority of `group` answers a new round.
+    async fn majority_answers(
+        self: &Rc<Self>,
+        id: ChangeId,
+        group: &BTreeMap<ReplicaId, MemberEndpoints>,
+    ) -> bool {
+        let round = {
             let mut state = self.state.borrow_mut();
-            let Some(progress) = state
-                .leader_state(term)
-                .and_then(|leading| leading.peers.get(&id))
-            else {
+            let Some(leading) = state.preparing(id) else {
                 return false;
             };
-            if reached || self.env.now().since(progress.last_reply) >= LEARNER_TIMEOUT {
-                return reached;
+            leading.round += 1;
+            let round = leading.round;
+            for peer in group.keys() {
+                self.send_heartbeat(&mut state, *peer);
             }
+            round
+        };
+        let is_majority = |leading: &LeaderState| {
+            let has_answered = |id: &&ReplicaId| {
+                **id == self.me
+                    || (leading.peers.get(id)).is_some_and(|peer| peer.acked_round >= round)
+            };
+            group.keys().filter(has_answered).count() > group.len() / 2
+        };
+        let limit = self.timing.election_timeout.start;
+        self.mutates(Mutation::UncheckedChange)
+            || self.reaches(id, "new majority", limit, is_majority).await
+    }
+
+    /// Waits for a condition. Returns false if it does not hold within `limit`, or if the change has ended.
+    pub(super) async fn reaches(
+        &self,
+        id: ChangeId,
+        label: &'static str,
+        limit: Duration,
+        holds: impl Fn(&LeaderState) -> bool,
+    ) -> bool {
+        let look = || (self.state.borrow_mut().preparing(id)).map(|leading| holds(leading));
+        let decided = self.work.wait(label, |()| look() != Some(false));
+        self.env.within(label, limit, decided).await;
+        look() == Some(true)
+    }
+
+    /// Ends the change, which must not have been proposed.
+    pub(super) fn abandon_change(&self, state: &mut RaftState, reason: &'static str) {
+        let RoleState::Leader(leading) = &mut state.role_state else {
+            return;
+        };
+        let Some(change) = leading.member_change.take() else {
+            return;
+        };
+        if let Some((learner, _)) = change.learner {
+            leading.peers.remove(&learner);
+        }
+        self.connect_members(state);
+        self.work.set(());
+        if let Some(ticket) = change.ticket {
+            ticket.refuse(Refusal::Rejected(reason));
         }
     }
 

@@ -123,6 +123,7 @@ impl Raft {
             requests,
             last,
             began,
+            promise,
             ..
         } = done;
         self.assert_applies_in_order(state, batch.as_ref());
@@ -142,7 +143,7 @@ impl Raft {
                     .fastest_quorum
                     .map_or(took, |fastest| fastest.min(took)),
             );
-            leading.lease_start = leading.lease_start.max(Some(began));
+            leading.extend_lease(began, promise);
         }
         let store = &mut state.store;
         let mut entries = batch.iter().flat_map(|batch| batch.entries());

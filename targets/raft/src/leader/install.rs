@@ -24,7 +24,8 @@ impl Raft {
         let Some(progress) = state.progress(term, peer) else {
             return;
         };
-        let Some(reader) = self.snapshots.reader() else {
+        let reader = self.snapshots.reader();
+        let Some(reader) = reader.filter(|reader| reader.meta().index >= progress.floor) else {
             return;
         };
         progress.fetching = true;
@@ -54,6 +55,7 @@ impl Raft {
         progress.fetching = false;
         if let Some(index) = held {
             progress.set_matched(index);
+            self.work.set(());
             self.send_entries(state, peer);
         }
     }

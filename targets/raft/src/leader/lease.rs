@@ -1,9 +1,9 @@
 //! Reads under a lease, which need no round of messages.
 //!
-//! A voter that has answered this leader does not vote for another one during the shortest election timeout from then on.
-//! So no other leader can be elected within nine tenths of that time from the *beginning* of a round that a majority has
-//! answered, provided that the rates of the clocks differ by less than a tenth. A leader that has asked a follower to take
-//! over gives up its lease for the rest of its term, because voters grant that candidate their votes at once.
+//! A voter that answers this leader [promises](crate::promise) not to vote for another one for some time. When a majority has
+//! answered a round, no other leader can therefore be elected within nine tenths of their shortest promise, counted from the
+//! *beginning* of that round. This requires that the rates of the clocks differ by less than a tenth. A leader that has asked a
+//! follower to take over gives up its lease for the rest of its term, because voters grant that candidate their votes at once.
 
 use std::time::Duration;
 
@@ -28,16 +28,15 @@ impl Raft {
         if !leading.has_committed_in_term {
             return false;
         }
-        let lease = self.timing.election_timeout.start / 10 * 9;
-        leading.has_lease(self.env.now(), lease)
+        (!leading.lease_given_up && self.env.now() < leading.lease_end)
             || self.mutates(Mutation::UncheckedRead)
             || self.mutates(Mutation::StaleLease)
     }
 }
 
 impl LeaderState {
-    fn has_lease(&self, now: Instant, lease: Duration) -> bool {
-        let fresh = |began: Instant| now.since(began) < lease;
-        !self.lease_given_up && self.lease_start.is_some_and(fresh)
+    /// Notes that a majority has answered the round that began at `began`.
+    pub(super) fn extend_lease(&mut self, began: Instant, promise: Duration) {
+        self.lease_end = self.lease_end.max(began + promise / 10 * 9);
     }
 }

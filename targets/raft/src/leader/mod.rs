@@ -13,6 +13,7 @@ mod change;
 mod commit;
 mod heartbeat;
 mod install;
+mod learner;
 mod lease;
 mod progress;
 mod propose;
@@ -34,6 +35,7 @@ use crate::replica::Raft;
 use crate::state::{RaftState, RoleState};
 use crate::storage::{Batch, BatchBuilder, Lsn};
 use crate::types::{LogIndex, ReplicaId};
+use change::PendingChange;
 use progress::Progress;
 use stages::Replies;
 
@@ -50,8 +52,8 @@ pub(crate) struct LeaderState {
     round: u64,
     /// Whether an entry of its own term is committed, and with it all earlier ones.
     has_committed_in_term: bool,
-    /// The beginning of the latest round that a majority has answered.
-    lease_start: Option<Instant>,
+    /// No other leader can be elected before this time.
+    lease_end: Instant,
     /// Whether a follower was asked to take over in this term. Then the lease is not valid any more.
     lease_given_up: bool,
     /// The follower that is to take over leadership.
@@ -61,15 +63,7 @@ pub(crate) struct LeaderState {
     /// The shortest commit latency of a batch since this field was last read.
     fastest_quorum: Option<Duration>,
     /// The membership change in progress.
-    member_change: Option<PendingMembership>,
-}
-
-/// A membership change that is not committed yet.
-enum PendingMembership {
-    /// The new member catches up as a learner.
-    Learning,
-    /// The change's entry is in the log or in the next batch.
-    Proposed,
+    member_change: Option<PendingChange>,
 }
 
 /// A client's request, at its place in a batch.
@@ -91,6 +85,8 @@ struct InFlightBatch {
     last: LogIndex,
     round: u64,
     began: Instant,
+    /// The shortest time for which a member of its quorum has promised not to vote.
+    promise: Duration,
     /// The leader itself counts when its log is durable up to here.
     lsn: Lsn,
     /// The members whose answers count.
@@ -165,6 +161,9 @@ impl LeaderState {
     /// Refuses all waiting requests, because leadership is lost.
     pub(crate) fn refuse_all(self) {
         let next = self.successor;
+        if let Some(ticket) = self.member_change.and_then(|change| change.ticket) {
+            ticket.refuse(Refusal::NotLeader(next));
+        }
         for request in self.next_requests {
             // These never entered the log.
             request.into_ticket().refuse(Refusal::NotLeader(next));
@@ -211,7 +210,7 @@ impl Raft {
                 .collect(),
             round: 0,
             has_committed_in_term: false,
-            lease_start: None,
+            lease_end: Instant::START,
             lease_given_up: false,
             successor: None,
             is_majority_full: false,

@@ -1,5 +1,7 @@
 //! The replication progress of each peer.
 
+use std::time::Duration;
+
 use depfast::Instant;
 
 use crate::message::FollowerLog;
@@ -17,6 +19,10 @@ pub(super) struct Progress {
     pub(super) next: LogIndex,
     /// The latest round that the peer has answered.
     pub(super) acked_round: u64,
+    /// What the peer has promised with that answer, if its version tells.
+    pub(super) promise: Option<Duration>,
+    /// The peer gets no entry up to this index, but a snapshot that covers it.
+    pub(super) floor: LogIndex,
     /// The latest round that was sent to the peer.
     pub(super) sent_round: u64,
     /// The number of messages with entries that the peer has not acknowledged.
@@ -48,6 +54,8 @@ impl Progress {
             matched: LogIndex::ZERO,
             next,
             acked_round: 0,
+            promise: None,
+            floor: LogIndex::ZERO,
             sent_round: 0,
             unacked: 0,
             epoch: 0,

@@ -80,6 +80,7 @@ impl Raft {
             last: state.log.last(),
             round,
             began: self.env.now(),
+            promise: self.timing.election_timeout.start,
             lsn,
             quorum: QuorumEvent::majority(&self.env, voters.len()),
             voters,

@@ -4,6 +4,7 @@
 //! for it: when it answers, the missing entries are read from the log.
 
 use std::rc::Rc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use depfast::Verdict;
@@ -13,6 +14,7 @@ use super::LeaderState;
 use super::progress::Progress;
 use crate::membership::GroupMembers;
 use crate::message::{APPEND, AppendReply, AppendRequest};
+use crate::mutation::Mutation;
 use crate::replica::Raft;
 use crate::state::RaftState;
 use crate::storage::{Batch, Extent, LogSlice};
@@ -35,6 +37,9 @@ impl Raft {
                 return;
             }
             let next = progress.next;
+            if next <= progress.floor {
+                return self.send_snapshot(state, peer);
+            }
             let batches = match state.log.since(next, self.message_bytes) {
                 LogSlice::InMemory(batches) => batches,
                 LogSlice::OnDisk(extent) => {
@@ -182,7 +187,10 @@ impl Raft {
             return;
         };
         progress.last_reply = arrived;
-        progress.acked_round = progress.acked_round.max(reply.round);
+        if reply.round >= progress.acked_round {
+            progress.acked_round = reply.round;
+            progress.promise = reply.promise.filter(|_| !self.mutates(Mutation::OwnLease));
+        }
         progress.full = reply.full;
         let go_on = progress.on_reply(epoch, reply.held);
         for batch in in_flight {
@@ -192,6 +200,7 @@ impl Raft {
                 batch.vote(peer, Verdict::Accept);
                 if is_needed {
                     batch.replies.add(arrived, self.env.now());
+                    batch.promise = batch.promise.min(progress.promise.unwrap_or(Duration::MAX));
                 }
             }
         }
@@ -201,7 +210,7 @@ impl Raft {
         let full = |(id, peer): &(&ReplicaId, &Progress)| peer.full && group.contains_key(id);
         *is_majority_full = 2 * peers.iter().filter(full).count() >= group.len();
         #[cfg(feature = "mutations")]
-        if self.mutates(crate::Mutation::CommitOldTerm) {
+        if self.mutates(Mutation::CommitOldTerm) {
             self.commit_whatever_a_majority_holds(&mut state);
         }
         if go_on {

@@ -27,8 +27,8 @@ pub use wal::{DiskSpace, Extent, Lsn, Piece, SEGMENT_BYTES, Wal, WalOptions};
 
 /// Adds advice for the operator to an error that reports a damaged log.
 fn explain(error: io::Error) -> io::Error {
-    let remedy = "remove it from its group, empty its directory and add it again as a new member, or restore the files \
-                  from a copy made after it stopped";
+    let remedy =
+        "remove it from its group, empty its directory, start it with `--join` and add it again";
     Damage::explain(error, remedy)
 }
 

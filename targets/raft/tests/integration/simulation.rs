@@ -17,6 +17,7 @@ mod groups;
 mod invariants;
 mod life;
 mod lost_log;
+mod members;
 mod memory;
 mod messages;
 mod mitigation;

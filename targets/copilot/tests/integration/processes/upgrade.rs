@@ -8,12 +8,21 @@ fn release(version: &str) -> Option<Release> {
     Release::find(version, "depfast-copilot")
 }
 
-#[test]
-fn a_rolling_upgrade_keeps_serving_wherever_the_pilots_come() {
-    let Some(old) = release("0.3.0") else { return };
+fn roll_from(version: &str) {
+    let Some(old) = release(version) else { return };
     for order in [[0, 1, 2], [2, 0, 1], [1, 2, 0]] {
         old.roll(order, "pilot", LOAD);
     }
+}
+
+#[test]
+fn a_rolling_upgrade_from_0_3_keeps_serving_wherever_the_pilots_come() {
+    roll_from("0.3.0");
+}
+
+#[test]
+fn a_rolling_upgrade_from_0_4_keeps_serving_wherever_the_pilots_come() {
+    roll_from("0.4.0");
 }
 
 #[test]

@@ -1,11 +1,14 @@
 //! Whatever a random operator does to a Copilot group, it keeps its writes and can go on.
 
 use std::error::Error;
+use std::io;
 use std::path::PathBuf;
 
 use depfast::sim::Sim;
 use depfast::{Env, Rng};
-use depfast_copilot::{Config, FastQuorum, Timing, run};
+use depfast_copilot::{Config, FastQuorum, Timing, rebuild, run};
+use kv::Store;
+use kv::rebuild::{NewLogs, Salvage};
 use testkit::sim::operator::{CommandLine, Operated, STEPS, operate};
 use testkit::sim::{Life, check_seeds, pick};
 
@@ -52,6 +55,20 @@ impl Operated for Program {
         let error = run(env, config).await.unwrap_err();
         format!("{error}: {}", error.source().unwrap())
     }
+
+    async fn salvage(self, env: Env, line: CommandLine) -> io::Result<Salvage> {
+        rebuild::salvage(&env, &self.config(line)).await
+    }
+
+    async fn found(
+        self,
+        env: Env,
+        line: CommandLine,
+        store: &Store,
+        logs: &NewLogs,
+    ) -> io::Result<()> {
+        rebuild::found(&env, &self.config(line), store, logs).await
+    }
 }
 
 fn live(seed: u64) -> Result<Life, String> {
@@ -68,7 +85,10 @@ fn live(seed: u64) -> Result<Life, String> {
 fn no_operator_loses_a_write() {
     let total = check_seeds(SEEDS, live);
     if total["seeds"] >= SEEDS {
-        for name in STEPS.into_iter().chain(["completed changes"]) {
+        for name in STEPS
+            .into_iter()
+            .chain(["completed changes", "rebuilt groups"])
+        {
             assert!(total.get(name) > Some(&10), "{name}: {total:?}");
         }
     }

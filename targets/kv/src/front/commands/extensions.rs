@@ -8,6 +8,7 @@ use super::{Connection, Ticket, data};
 use crate::command::{Command, Op, SessionId, Stamp};
 use crate::front::attachment::Attachment;
 use crate::replica::MemberChange;
+use crate::server::MemberEndpoints;
 
 /// `DF.SESSION id [generation]`
 pub(super) fn session<'a>(connection: &Connection, args: Args<'a>) -> Result<Command<'a>, String> {
@@ -85,11 +86,9 @@ pub(super) fn member(connection: &Connection, args: Args<'_>, ticket: Ticket) {
                 }
             });
         }
-        (b"ADD", [id, peer, client]) => number(id).map(|id| MemberChange::Add {
-            id: NodeId(id),
-            peer: text(peer),
-            client: text(client),
-        }),
+        (b"ADD", [id, peer, client]) => number(id)
+            .zip(MemberEndpoints::parse(&text(peer), &text(client)))
+            .map(|(id, member)| MemberChange::Add(NodeId(id), member)),
         (b"REMOVE", [id]) => number(id).map(|id| MemberChange::Remove(NodeId(id))),
         _ => None,
     };

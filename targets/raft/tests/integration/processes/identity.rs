@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use testkit::process::{DEFAULTS, Group, increment};
 
-use super::group::JOINS;
+use super::group::{JOINS, STEADY};
 
 /// Starts three replicas that have all executed the first increment.
 fn start() -> Group {
@@ -116,4 +116,18 @@ fn a_replica_that_has_served_alone_cannot_be_added_with_its_data() {
         assert_ne!(reply.as_deref(), Some("OK"));
     }
     lone.expect_said(0, "must start with an empty directory");
+}
+
+#[test]
+fn a_member_that_keeps_its_log_in_memory_is_not_added_to_a_durable_group() {
+    let mut group = Group::stopped(tempfile::tempdir().unwrap(), 2, &STEADY);
+    let new = group.members.pop().unwrap();
+    group.start_with(0, DEFAULTS);
+    increment(&group, 1);
+    group.members.push(new.clone());
+    group.start_replica(1);
+    let mut client = group.connect(0).unwrap();
+    let reply = client.ask(&["DF.MEMBER", "ADD", "1", &new.peer, &new.client]);
+    assert!(reply.unwrap().contains("other settings"));
+    group.expect_said(1, "`--durability` is `fsync` there and `memory` here");
 }

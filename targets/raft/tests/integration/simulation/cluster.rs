@@ -16,6 +16,8 @@ use kv::store::MAX_SESSIONS;
 use kv::{Replica, ReplicaRole};
 use testkit::sim::{ClientOptions, ask, client_address, peer_address, pick};
 
+use super::groups::members_of;
+
 pub(crate) type Cluster = testkit::sim::SimCluster<Setup>;
 
 pub(crate) const ELECTION_TIMEOUT: Duration = Duration::from_millis(150);
@@ -44,6 +46,7 @@ pub(crate) struct Setup {
     pub(crate) batch_requests: usize,
     pub(crate) max_sessions: usize,
     pub(crate) default_timeout: Option<Duration>,
+    pub(crate) election_timeout: Duration,
     /// By how much election timeouts differ. The less they do, the more elections are contested.
     pub(crate) election_spread: Duration,
     pub(crate) reads: Reads,
@@ -68,6 +71,7 @@ impl Setup {
             batch_requests: BATCH_REQUESTS,
             max_sessions: MAX_SESSIONS,
             default_timeout: None,
+            election_timeout: ELECTION_TIMEOUT,
             election_spread: ELECTION_TIMEOUT,
             reads: Reads::Quorum,
             mutation: None,
@@ -88,6 +92,7 @@ impl Setup {
             segment_bytes: pick(rng, &[5 << 10, 16 << 10]),
             queue_bytes: pick(rng, &[256, QUEUE_BYTES]),
             batch_requests: pick(rng, &[1, BATCH_REQUESTS, BATCH_REQUESTS]),
+            election_timeout: ELECTION_TIMEOUT,
             election_spread: ELECTION_TIMEOUT / pick(rng, &[1, 1, 10]),
             message_bytes: pick(rng, &[MESSAGE_BYTES, 1]),
             snapshot_bytes: pick(rng, &[1, 1, 4 << 10, 64 << 10, 1 << 20]),
@@ -127,7 +132,8 @@ impl testkit::sim::Setup for Setup {
             joins: id.0 > self.size,
             mitigation: self.mitigation,
             timing: Timing {
-                election_timeout: ELECTION_TIMEOUT..ELECTION_TIMEOUT + self.election_spread,
+                election_timeout: self.election_timeout
+                    ..self.election_timeout + self.election_spread,
                 heartbeat: Duration::from_millis(20),
             },
             log_memory: self.log_memory,
@@ -177,11 +183,24 @@ impl testkit::sim::CarelessSetup for Setup {
     }
 }
 
+/// Restarts one replica with another setup. Later restarts use the usual one again.
+pub(crate) fn start_with(cluster: &Cluster, id: ReplicaId, change: impl FnOnce(&mut Setup)) {
+    let mut other = cluster.clone();
+    change(&mut other.setup);
+    other.start_replica(id);
+}
+
+/// Starts a replica on an empty disk, with `--join`.
+pub(crate) fn start_to_join(cluster: &Cluster, id: ReplicaId) {
+    cluster.sim.swap_files(id, super::faults::shelf(id));
+    start_with(cluster, id, |setup| setup.size = 0);
+}
+
 /// Whether `id` belongs to the group as `replica` knows it.
 pub(crate) fn is_member(cluster: &Cluster, replica: ReplicaId, id: ReplicaId) -> bool {
     let running = cluster.running();
     let known = running.iter().find(|(running, _)| *running == replica);
-    known.is_some_and(|(_, raft)| raft.members().iter().any(|member| member.id == id))
+    known.is_some_and(|(_, raft)| members_of(raft).contains(&id))
 }
 
 /// Asks the leader to remove `id` from the group, or to add it. Returns whether that succeeded.
@@ -208,9 +227,9 @@ pub(crate) fn is_healed(cluster: &Cluster) -> bool {
     else {
         return false;
     };
-    let members = cluster.replica(leader.id).members();
-    members.iter().all(|member| {
-        let status = statuses.iter().find(|status| status.id == member.id);
+    let members = members_of(&cluster.replica(leader.id));
+    members.iter().all(|id| {
+        let status = statuses.iter().find(|status| status.id == *id);
         status
             .is_some_and(|status| status.leader == Some(leader.id) && status.applied == leader.last)
     })

@@ -44,7 +44,7 @@ pub(crate) const MOMENTS: &[Moments] = &[
     },
     Moments {
         name: "faults in transfers and changes of members",
-        labels: &["hand over: election", "learner"],
+        labels: &["hand over: election", "learner", "new majority"],
     },
 ];
 

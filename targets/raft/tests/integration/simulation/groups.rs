@@ -45,7 +45,8 @@ impl Groups {
 }
 
 pub(crate) fn members_of(raft: &Raft) -> Group {
-    Rc::new(raft.members().iter().map(|member| member.id).collect())
+    let voters = raft.members().into_iter().filter(|member| member.voter);
+    Rc::new(voters.map(|member| member.id).collect())
 }
 
 pub(crate) fn is_majority(group: &Group, mut counts: impl FnMut(ReplicaId) -> bool) -> bool {

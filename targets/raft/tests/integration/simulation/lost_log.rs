@@ -5,7 +5,7 @@ use std::time::Duration;
 use depfast_raft::ReplicaId;
 use kv::Replica;
 
-use super::cluster::{Setup, change_members, is_healed};
+use super::cluster::{Setup, change_members, is_healed, start_to_join, start_with};
 use super::faults::shelf;
 use super::scene::Scene;
 
@@ -41,7 +41,8 @@ fn a_wiped_member_is_refused_by_a_lagging_peer_and_can_be_replaced() -> Result<(
         scene.change(wiped)?;
         scene.change(ReplicaId(4))?;
         // The wiped replica's number can be reused too.
-        scene.cluster.start_replica(wiped);
+        scene.sim.swap_files(wiped, shelf(ReplicaId(0)));
+        start_with(&scene.cluster, wiped, |setup| setup.size = 0);
         scene.change(wiped)?;
         scene.cluster.crash(leader);
         scene.read()?;
@@ -93,8 +94,7 @@ fn a_learner_with_a_reused_id_does_not_vote_for_its_predecessor() -> Result<(), 
     change(added);
     change(reused);
     scene.write(2)?;
-    scene.sim.swap_files(reused, shelf(reused));
-    cluster.start_replica(reused);
+    start_to_join(&cluster, reused);
     scene.sim.cut(reused, leader);
     change(reused);
     let learner = cluster.replica(reused).status();

@@ -1,15 +1,18 @@
 //! Whatever a random operator does to a Raft group, it keeps its writes and can go on.
 
 use std::error::Error;
+use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use depfast::sim::Sim;
 use depfast::{Env, Rng};
 use depfast_raft::config::MESSAGE_BYTES;
-use depfast_raft::{Config, Mutation, Reads, Timing, run};
+use depfast_raft::{Config, Mutation, Reads, Timing, rebuild, run};
+use kv::Store;
+use kv::rebuild::{NewLogs, Salvage};
 use testkit::sim::operator::{CommandLine, Operated, STEPS, operate};
-use testkit::sim::{Life, check_seeds, pick};
+use testkit::sim::{Life, check_seeds, first_violation, pick};
 
 /// How many seeds run by default.
 const SEEDS: u64 = 400;
@@ -49,13 +52,27 @@ impl Operated for Program {
         let error = run(env, self.config(line)).await.unwrap_err();
         format!("{error}: {}", error.source().unwrap())
     }
+
+    async fn salvage(self, env: Env, line: CommandLine) -> io::Result<Salvage> {
+        rebuild::salvage(&env, &self.config(line)).await
+    }
+
+    async fn found(
+        self,
+        env: Env,
+        line: CommandLine,
+        store: &Store,
+        logs: &NewLogs,
+    ) -> io::Result<()> {
+        rebuild::found(&env, &self.config(line), store, logs).await
+    }
 }
 
-pub(crate) fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String> {
+fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String> {
     let rng = &mut Rng::new(!seed);
     let program = Program {
         message_bytes: pick(rng, &[MESSAGE_BYTES, 1, 1]),
-        snapshot_bytes: pick(rng, &[256, 1 << 10, 1 << 20]),
+        snapshot_bytes: pick(rng, &[256, 1 << 10, 1 << 20, 1 << 20]),
         mutation,
     };
     operate(&Sim::new(seed), program)
@@ -65,8 +82,44 @@ pub(crate) fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String
 fn no_operator_loses_a_write() {
     let total = check_seeds(SEEDS, |seed| live(seed, None));
     if total["seeds"] >= SEEDS {
-        for name in STEPS.into_iter().chain(["completed changes"]) {
+        for name in STEPS
+            .into_iter()
+            .chain(["completed changes", "rebuilt groups"])
+        {
             assert!(total.get(name) > Some(&10), "{name}: {total:?}");
         }
+    }
+}
+
+/// The operator finds each rule's absence without a scenario that was written for it.
+mod planted {
+    use super::*;
+
+    /// A search starts where it is known to succeed. If a change gives that seed another meaning, the search simply goes on.
+    fn expect_found(mutation: Mutation, first: u64) {
+        let found = first_violation(first, 50_000, |seed| live(seed, Some(mutation)));
+        let (seed, violation) = found.expect("the operator finds the violation");
+        println!("{mutation:?} is found by seed {seed}: {violation:.200}");
+        live(seed, None).expect("the seed passes without the violation");
+    }
+
+    #[test]
+    fn replaying_old_members_at_a_learner() {
+        expect_found(Mutation::ReplayOldMembers, 0);
+    }
+
+    #[test]
+    fn changing_members_without_their_majority() {
+        expect_found(Mutation::UncheckedChange, 0);
+    }
+
+    #[test]
+    fn a_lease_of_the_leaders_own_timeout() {
+        expect_found(Mutation::OwnLease, 0);
+    }
+
+    #[test]
+    fn forgetting_a_promise_in_a_restart() {
+        expect_found(Mutation::ForgetPromise, 0);
     }
 }

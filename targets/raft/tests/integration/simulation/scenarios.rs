@@ -213,12 +213,15 @@ fn a_group_of_two_completes_the_interrupted_removal_of_its_leader() {
         let mut scene = Scene::new(5, &Setup::of(2));
         scene.write(1).unwrap();
         let (leaving, staying) = (scene.wait_for_leader().unwrap(), scene.follower());
-        scene.cluster.crash(staying);
         let removal = change_members(scene.cluster.clone(), leaving, leaving);
         scene
             .sim
             .env()
             .spawn(async move { assert!(!removal.await) });
+        // The follower has answered, and crashes before the entry reaches it.
+        let is_proposed = || !is_member(&scene.cluster, leaving, leaving);
+        assert!(scene.sim.run_until(SECOND, is_proposed));
+        scene.cluster.crash(staying);
         scene.run(SECOND).unwrap();
         if restarts {
             scene.cluster.start_replica(leaving);

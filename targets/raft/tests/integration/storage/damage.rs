@@ -103,7 +103,7 @@ fn open(directory: &Path, shape: Shape) -> Result<usize, DamageKind> {
         Err(error) => {
             assert_eq!(error.kind(), io::ErrorKind::InvalidData, "{error}");
             let damage = error.into_inner().unwrap().downcast::<Damage>().unwrap();
-            assert!(damage.to_string().contains("restore the files"));
+            assert!(damage.to_string().contains("add it again"));
             Err(damage.what)
         }
     }

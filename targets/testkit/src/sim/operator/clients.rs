@@ -9,7 +9,7 @@ use history::Operation;
 use vocab::time::TrialTime;
 
 use super::Operated;
-use super::site::{Site, machines};
+use super::site::{SHORT_TIMEOUT, Site, machines};
 use crate::sim::any_magnitude;
 
 /// The key that holds the name of the group.
@@ -45,7 +45,7 @@ impl Recorder {
 
 impl<S: Operated> Site<S> {
     pub(super) fn start_clients(self: &Rc<Self>) {
-        let think = Duration::from_millis(25)..self.usual.timeout;
+        let think = SHORT_TIMEOUT / 3..SHORT_TIMEOUT;
         // Every member of a store without a leader serves its clients.
         let think = any_magnitude(&mut self.rng(), think) * if S::CAN_GROW { 1 } else { 4 };
         for machine in machines() {
@@ -57,29 +57,48 @@ impl<S: Operated> Site<S> {
     }
 
     async fn use_forever(self: Rc<Self>, machine: NodeId, think: Duration, writes: bool) {
-        let mut stream = None;
+        // The connection, and the name that the group has had on it.
+        let (mut stream, mut name) = (None, None);
         loop {
-            let pause = self.rng().duration(&(Duration::ZERO..think * 2));
+            // Most machines never serve, and asking them takes much of a run's time.
+            let is_idle = !writes && name.is_none();
+            let pause = Duration::ZERO..think * if is_idle { 8 } else { 2 };
+            let pause = self.rng().duration(&pause);
             self.sleep(pause).await;
             if self.history.is_paused.get() {
-                stream = None;
                 continue;
             }
-            if stream.is_none() {
-                stream = self.connect_to_group(machine).await;
-            }
-            let is_served = match &stream {
-                None => false,
-                Some(stream) if writes => self.write_and_look_back(machine, stream).await,
-                Some(stream) => self.read(stream, self.history.latest_key.get()).await,
+            let Some(open) = stream.take().or_else(|| self.connect(machine)) else {
+                continue;
             };
-            stream = stream.filter(|_| is_served);
+            let wanted = self.history.name.get();
+            if name.take() != Some(wanted) {
+                let Some(found) = self.ask(&open, &["GET", NAME]).await else {
+                    continue;
+                };
+                if found != wanted.to_string() {
+                    stream = Some(open);
+                    continue;
+                }
+            }
+            let is_served = if writes {
+                self.write_and_look_back(machine, &open).await
+            } else {
+                self.read(&open, self.history.latest_key.get()).await
+            };
+            if is_served {
+                (stream, name) = (Some(open), Some(wanted));
+            }
         }
     }
 
     /// A deposed leader's answer is stale only right after its successor's first write.
     async fn write_and_look_back(&self, machine: NodeId, stream: &Stream) -> bool {
-        let former = self.history.leader.get().filter(|former| *former != machine);
+        let former = self
+            .history
+            .leader
+            .get()
+            .filter(|former| *former != machine);
         let is_written = self.write(machine, stream).await;
         if let Some(former) = former.filter(|_| is_written && S::CAN_GROW)
             && let Some(stream) = self.connect_to_group(former).await

@@ -7,18 +7,22 @@
 //! The operator keeps only one rule: no disk is emptied unless a majority of the members still have their logs.
 
 mod clients;
+mod faults;
+mod rebuild;
 mod repair;
 mod site;
 mod steps;
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
+use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
 use depfast::sim::Sim;
 use depfast::{Env, NodeId};
-use kv::{Durability, MemberEndpoints};
+use kv::rebuild::{NewLogs, Salvage};
+use kv::{Durability, MemberEndpoints, Store};
 
 use super::{Life, outcome};
 use crate::{expect_linearizable, number};
@@ -27,6 +31,9 @@ pub use steps::STEPS;
 
 /// Every wait of a run is bounded, and together they stay far below this time.
 const MAX_DURATION: Duration = Duration::from_secs(300);
+
+/// The share of the runs that go on with a rebuilt group.
+const REBUILDS: f64 = 0.1;
 
 /// The options that members may be given differently.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,6 +68,18 @@ pub trait Operated: Clone + 'static {
 
     /// Runs a replica until it stops, and returns its message.
     fn serve(self, env: Env, line: CommandLine) -> impl Future<Output = String>;
+
+    /// Reads the directory of an old member. The command is that of a new one.
+    fn salvage(self, env: Env, line: CommandLine) -> impl Future<Output = io::Result<Salvage>>;
+
+    /// Writes the directory of a member of a rebuilt group.
+    fn found(
+        self,
+        env: Env,
+        line: CommandLine,
+        store: &Store,
+        logs: &NewLogs,
+    ) -> impl Future<Output = io::Result<()>>;
 }
 
 /// Runs one seed. With `DEPFAST_SEED`, a violation comes with the operator's steps.
@@ -105,6 +124,12 @@ impl<S: Operated> Site<S> {
         self.found().await?;
         self.start_clients();
         self.take_steps().await;
-        self.expect_everything().await
+        let survivor = self.expect_everything().await?;
+        if self.chance(REBUILDS) {
+            self.rebuild(survivor).await?;
+            self.take_steps().await;
+            self.expect_everything().await?;
+        }
+        Ok(())
     }
 }

@@ -135,15 +135,15 @@ impl<S: Operated> Site<S> {
         }
     }
 
-    /// Repairs the site, and reads every key into the history.
-    pub(super) async fn expect_everything(&self) -> Result<(), String> {
+    /// Repairs the site, and reads every key into the history. Returns the machine that has answered.
+    pub(super) async fn expect_everything(&self) -> Result<NodeId, String> {
         self.history.is_paused.set(true);
         self.note("the operator repairs everything");
         self.end_faults();
         self.restart_rightly().await;
         for machine in machines().cycle().take((ATTEMPTS * 7) as usize) {
             if self.reads_everything(machine).await.is_some() {
-                return Ok(());
+                return Ok(machine);
             }
             self.sleep(self.usual.timeout / 7).await;
         }

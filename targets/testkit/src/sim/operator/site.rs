@@ -18,6 +18,10 @@ pub(super) const MACHINES: u32 = 7;
 /// The nodes from this one on never run. They keep the disks that were taken out.
 const FIRST_SHELF: u32 = 100;
 
+/// A leader with the short timeout can be elected within a lease of the long one.
+pub(super) const SHORT_TIMEOUT: Duration = Duration::from_millis(75);
+pub(super) const LONG_TIMEOUT: Duration = Duration::from_millis(300);
+
 pub(super) type Members = BTreeMap<NodeId, MemberEndpoints>;
 
 pub(super) struct Site<S> {
@@ -27,6 +31,8 @@ pub(super) struct Site<S> {
     rng: RefCell<Rng>,
     /// The settings with which the group was founded.
     pub(super) usual: Settings,
+    /// Scales the probability of each mistake. Some situations are reached only after many right steps.
+    carelessness: f64,
     /// The probability that a fault comes while a step is under way.
     pub(super) interruptions: f64,
     /// For each machine and shelf, the commands that were run on its present disk.
@@ -70,10 +76,11 @@ impl<S: Operated> Site<S> {
             env: sim.env(),
             store,
             usual: Settings {
-                timeout: Duration::from_millis(pick(&mut rng, &[100, 100, 100, 400])),
+                timeout: pick(&mut rng, &[SHORT_TIMEOUT, SHORT_TIMEOUT, LONG_TIMEOUT]),
                 durability: Durability::Fsync,
                 has_shortcut: rng.chance(0.5),
             },
+            carelessness: pick(&mut rng, &[0.2, 1.0]),
             interruptions: pick(&mut rng, &[0.1, 0.4, 0.9]),
             rng: RefCell::new(rng),
             commands: RefCell::default(),
@@ -93,6 +100,10 @@ impl<S: Operated> Site<S> {
 
     pub(super) fn chance(&self, probability: f64) -> bool {
         self.rng().chance(probability)
+    }
+
+    pub(super) fn errs(&self, probability: f64) -> bool {
+        self.chance(probability * self.carelessness)
     }
 
     pub(super) fn any<T: Clone>(&self, of: impl IntoIterator<Item = T>) -> Option<T> {

@@ -4,19 +4,19 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use depfast::NodeId;
-use depfast::sim::DiskSpeed;
 use kv::Durability;
 
-use super::site::{MACHINES, Members, Site, at, machines};
+use super::site::{LONG_TIMEOUT, MACHINES, Members, SHORT_TIMEOUT, Site, at, machines};
 use super::{CommandLine, Operated, Settings};
 use crate::sim::draw::Weighted;
 use crate::sim::{any_magnitude, ask, pick};
 
 /// The names under which the steps are counted.
-pub const STEPS: [&str; 10] = [
+pub const STEPS: [&str; 11] = [
     "newcomers",
     "replacements of a member",
     "removals",
+    "moves to another machine",
     "lost disks",
     "disks that come back",
     "restarts with other options",
@@ -31,12 +31,12 @@ const MAX_SIZE: usize = 5;
 
 impl<S: Operated> Site<S> {
     pub(super) async fn take_steps(self: &Rc<Self>) {
-        let steps = [&STEPS[..], &STEPS[..3]].concat();
+        let steps = [&STEPS[..], &STEPS[..4]].concat();
         let steps = Weighted::new(&mut self.rng(), &steps);
-        let count = self.rng().below(2..if S::CAN_GROW { 14 } else { 7 });
+        let count = self.rng().below(2..if S::CAN_GROW { 11 } else { 5 });
         for _ in 0..count {
             let mut step = steps.draw(&mut self.rng());
-            if self.review().await.is_none() && self.chance(0.5) {
+            if self.wait_for_service().await.is_none() && self.chance(0.5) {
                 step = "repairs";
             } else if S::CAN_GROW && self.members.borrow().len() < 3 && self.chance(0.5) {
                 step = "newcomers";
@@ -47,18 +47,26 @@ impl<S: Operated> Site<S> {
             self.pause().await;
         }
         // The faults in the background end by themselves.
-        self.sleep(self.usual.timeout * 5).await;
+        self.sleep(self.usual.timeout * 9 / 2).await;
     }
 
     async fn take(self: &Rc<Self>, step: &str) -> Option<()> {
         match step {
-            "newcomers" => self.grow().await?,
+            "newcomers" => self.grow(self.any([1, 2])?).await?,
             "replacements of a member" => self.replace().await?,
             "removals" => {
-                for _ in 0..self.any([1, 1, 4])? {
+                for _ in 0..self.any([1, 1, 3])? {
                     self.remove(self.any_member()).await?;
                     self.pause().await;
                     self.review().await?;
+                }
+            }
+            "moves to another machine" => {
+                let old = Vec::from_iter(self.members.borrow().keys().copied());
+                self.grow(1).await?;
+                for id in old {
+                    self.wait_for_service().await?;
+                    self.remove(id).await?;
                 }
             }
             "lost disks" => {
@@ -87,13 +95,24 @@ impl<S: Operated> Site<S> {
         Some(())
     }
 
+    /// A careless operator does not wait for an election.
+    async fn wait_for_service(&self) -> Option<()> {
+        for _ in 0..if self.errs(0.5) { 0 } else { 4 } {
+            if self.review().await.is_some() {
+                return Some(());
+            }
+            self.sleep(self.usual.timeout).await;
+        }
+        self.review().await
+    }
+
     async fn pause(&self) {
         let range = self.usual.timeout / 16..self.usual.timeout * 3;
         let time = any_magnitude(&mut self.rng(), range);
         self.sleep(time).await;
     }
 
-    fn any_machine(&self) -> NodeId {
+    pub(super) fn any_machine(&self) -> NodeId {
         NodeId(1 + u32::try_from(self.rng().below(0..MACHINES.into())).unwrap())
     }
 
@@ -114,20 +133,20 @@ impl<S: Operated> Site<S> {
         match rng.below(0..4) {
             0 => settings.durability = Durability::Memory,
             1 => settings.has_shortcut ^= true,
-            _ => settings.timeout = Duration::from_millis(pick(rng, &[75, 75, 400])),
+            _ if settings.timeout == LONG_TIMEOUT => settings.timeout = SHORT_TIMEOUT,
+            _ => settings.timeout = LONG_TIMEOUT,
         }
         settings
     }
 
-    /// Starts one or two replicas, mostly on empty disks, and adds them.
-    async fn grow(self: &Rc<Self>) -> Option<()> {
+    /// Starts replicas, mostly on empty disks, and adds them.
+    async fn grow(self: &Rc<Self>, count: u32) -> Option<()> {
         let mut newcomers = Vec::new();
-        let count = pick(&mut self.rng(), &[1, 1, 2]);
         for _ in 0..count {
             let members = self.members.borrow().clone();
             let is_free = |machine: &NodeId| !members.values().any(|used| *used == at(*machine));
             let machine = self.any(machines().filter(is_free))?;
-            let kept = self.last_command(machine).filter(|_| self.chance(0.3));
+            let kept = self.last_command(machine).filter(|_| self.errs(0.4));
             if kept.is_none() && !self.take_disk(machine, None).await {
                 continue;
             }
@@ -146,17 +165,21 @@ impl<S: Operated> Site<S> {
         let old = lost.or(oldest.filter(|_| self.chance(0.5)));
         let old = old.unwrap_or_else(|| self.any_member());
         let mut machine = self.machine_of(old)?;
-        self.take_disk(machine, None).await.then_some(())?;
+        if !self.take_disk(machine, None).await {
+            // A small group can spare a disk only after the removal.
+            self.remove(old).await?;
+            self.wait_for_service().await?;
+            self.take_disk(machine, None).await.then_some(())?;
+        }
         let mut id = old;
         if S::CAN_GROW {
             self.pause().await;
-            let kind = self.rng().below(0..10);
-            match kind {
-                0 => {}
-                1 | 2 => self.remove(self.any_member()).await?,
-                _ => self.remove(old).await?,
+            if self.errs(0.2) {
+                self.remove(self.any_member()).await?;
+            } else if !self.errs(0.1) {
+                self.remove(old).await?;
             }
-            self.review().await;
+            self.wait_for_service().await;
             if self.chance(0.3) {
                 id = self.any_id();
             }
@@ -171,7 +194,7 @@ impl<S: Operated> Site<S> {
     async fn bring_in(self: &Rc<Self>, newcomers: &[(NodeId, NodeId)]) -> Option<()> {
         let mut all = self.members.borrow().clone();
         all.extend(newcomers.iter().map(|(id, machine)| (*id, at(*machine))));
-        let is_newcomer = self.chance(0.8);
+        let is_newcomer = !self.errs(0.3);
         let lists_all = self.chance(if is_newcomer && S::CAN_GROW { 0.3 } else { 0.9 });
         for (id, machine) in newcomers {
             let mut members = if lists_all {
@@ -180,7 +203,7 @@ impl<S: Operated> Site<S> {
                 Members::new()
             };
             members.insert(*id, at(*machine));
-            let settings = self.chance(0.15).then(|| self.any_settings());
+            let settings = self.errs(0.2).then(|| self.any_settings());
             let line = CommandLine {
                 id: *id,
                 members,
@@ -220,6 +243,7 @@ impl<S: Operated> Site<S> {
         (self.members.borrow().len() < MAX_SIZE).then_some(())?;
         let (asked, address) = (self.addressee()?, at(machine));
         let words = ["ADD", &id.0.to_string(), &address.peer, &address.client];
+        self.maybe_interrupt_catching_up(id, machine);
         if self.change(asked, id, &words).await.is_none() && self.chance(0.9) {
             let cancel = ["REMOVE", &id.0.to_string()];
             if self.change(asked, id, &cancel).await != Some(true) && self.chance(0.5) {
@@ -237,7 +261,7 @@ impl<S: Operated> Site<S> {
 
     /// Mostly the leader, but sometimes a follower or the leader of another group.
     fn addressee(&self) -> Option<NodeId> {
-        let leader = self.history.leader.get().filter(|_| self.chance(0.9));
+        let leader = self.history.leader.get().filter(|_| !self.errs(0.15));
         leader.or_else(|| self.any(machines().filter(|machine| self.sim.is_up(*machine))))
     }
 
@@ -295,7 +319,9 @@ impl<S: Operated> Site<S> {
         match kind {
             0 => line.members.clear(),
             1 => line.members.clone_from(&self.members.borrow()),
-            2 => line.members.extend(machines().take(5).map(|id| (id, at(id)))),
+            2 => line
+                .members
+                .extend(machines().take(5).map(|id| (id, at(id)))),
             3 => line.id = self.any_id(),
             _ => {}
         }
@@ -307,7 +333,7 @@ impl<S: Operated> Site<S> {
 
     /// Restarts some replicas one after the other with another setting, and the leader last or not at all.
     async fn change_settings(self: &Rc<Self>) {
-        let (settings, share) = (self.any_settings(), self.any([0.3, 1.0]).unwrap());
+        let (settings, share) = (self.any_settings(), self.any([0.3, 1.0, 1.0]).unwrap());
         let leader = self.history.leader.get();
         let followers = machines().filter(|machine| Some(*machine) != leader);
         for machine in followers.chain(leader.filter(|_| self.chance(0.3))) {
@@ -319,50 +345,6 @@ impl<S: Operated> Site<S> {
             }
         }
         self.pause().await;
-        self.maybe_interrupt();
-    }
-
-    /// Often injects a fault while the step that has just begun is under way.
-    fn maybe_interrupt(self: &Rc<Self>) {
-        if self.chance(self.interruptions) {
-            self.inject_fault();
-        }
-    }
-
-    /// Crashes a machine, cuts it off, or slows its disk, a moment from now and for a while.
-    fn inject_fault(self: &Rc<Self>) {
-        let (this, timeout) = (Rc::clone(self), self.usual.timeout);
-        let delay = any_magnitude(&mut self.rng(), timeout / 256..timeout / 2);
-        let length = any_magnitude(&mut self.rng(), timeout / 2..timeout * 4);
-        self.env.spawn(async move {
-            this.sleep(delay).await;
-            let leader = this.history.leader.get().filter(|_| this.chance(0.5));
-            let (victim, sim) = (leader.unwrap_or_else(|| this.any_machine()), &this.sim);
-            let kind = this.rng().below(0..5);
-            if kind < 2 {
-                this.note(&format!("{victim} crashes"));
-                sim.crash(victim);
-                this.sleep(length).await;
-                if let Some(line) = this.last_command(victim).filter(|_| !sim.is_up(victim)) {
-                    this.start(victim, &line);
-                }
-            } else if kind < 4 {
-                let others = machines().filter(|_| kind == 3 && this.chance(0.3));
-                let island = Vec::from_iter(others.chain([victim]));
-                this.note(&format!("{island:?} are cut off for {length:?}"));
-                sim.partition(&island);
-                this.sleep(length).await;
-                sim.partition(&[]);
-            } else {
-                this.note(&format!("{victim} has a slow disk for {length:?}"));
-                let speed = DiskSpeed {
-                    flush: timeout / 50..timeout / 5,
-                    ..DiskSpeed::default()
-                };
-                sim.set_disk_speed(victim, speed);
-                this.sleep(length).await;
-                sim.set_disk_speed(victim, DiskSpeed::default());
-            }
-        });
+        self.inject_fault();
     }
 }
