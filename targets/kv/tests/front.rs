@@ -342,3 +342,83 @@ fn errors_for_oversized_requests_name_the_limit() {
     }
     assert_eq!(server.held(), 0);
 }
+
+/// Returns the first word of each line.
+fn first_words(received: &str) -> Vec<&str> {
+    let lines = received.lines();
+    lines.map(|line| line.split(' ').next().unwrap()).collect()
+}
+
+#[test]
+fn no_command_of_a_transaction_reaches_the_replica() {
+    let server = Server::start(ClientLimits::default());
+    for (end, reply) in [
+        ("exec", "-EXECABORT"),
+        ("DISCARD", "+OK"),
+        ("RESET", "+RESET"),
+    ] {
+        let (_stream, received) = server.connect(&format!(
+            "multi\r\nINCR n\r\nMULTI\r\nEXEC now\r\nDF.SESSION 7\r\nGET n\r\n{end}\r\nPING\r\nEXEC\r\nDISCARD\r\n"
+        ));
+        let received = received.borrow();
+        let expected = [
+            &["+OK"],
+            &["-ERR"; 5][..],
+            &[reply, "+PONG", "-ERR", "-ERR"],
+        ];
+        assert_eq!(first_words(&received), expected.concat());
+        let refusal = received.lines().nth(1).unwrap();
+        assert!(refusal.contains("a pipeline without a transaction"));
+    }
+    let (_stream, received) = server.connect("MULTI\r\nQUIT\r\n");
+    assert_eq!(received.borrow().as_str(), "+OK\r\n+OK\r\nEND");
+    assert_eq!(server.held(), 0);
+}
+
+#[test]
+fn a_refused_hello_changes_neither_the_name_nor_the_protocol() {
+    let server = Server::start(ClientLimits::default());
+    let (_stream, received) = server.connect("HELLO 3 SETNAME x NONSENSE\r\nCLIENT GETNAME\r\n");
+    assert_eq!(first_words(&received.borrow()), ["-ERR", "$-1"]);
+    let (_stream, received) = server.connect("HELLO 2 SETNAME x\r\nCLIENT GETNAME\r\n");
+    assert!(received.borrow().ends_with("$1\r\nx\r\n"));
+}
+
+#[test]
+fn a_refused_session_command_does_not_attach_the_connection() {
+    for opening in ["DF.SESSION 7", "DF.SESSION 7 9"] {
+        let server = Server::start(ClientLimits::default());
+        let _client = server.connect(&format!("{opening}\r\nDF.DO 1 INCR n\r\n"));
+        assert_eq!(server.held(), 1, "{opening}");
+        let ticket = server.replica.tickets.borrow_mut().pop().unwrap();
+        ticket.refuse(Refusal::Busy);
+        server.sim.run_for(MOMENT);
+        // No session has the generation 0, so the store refuses the command.
+        let stamp = server.replica.stamps.take()[1].unwrap();
+        assert_eq!(stamp.generation, Some(0), "{opening}");
+    }
+}
+
+#[test]
+fn a_command_with_one_bad_argument_does_not_reach_the_replica() {
+    let server = Server::start(ClientLimits {
+        key_bytes: 6,
+        value_bytes: 8,
+        ..ClientLimits::default()
+    });
+    for request in [
+        "MSET a 1 b",
+        "MSET a 1 b 123456789",
+        "MSETNX a 1 too-long 2",
+        "DEL a too-long",
+        "SET a 1 NX EX 5",
+        "SET a 1 NX XX",
+        "INCRBY a x",
+        "FLUSHALL NOW",
+        "WATCH a",
+    ] {
+        let (_stream, received) = server.connect(&format!("{request}\r\n"));
+        assert_eq!(first_words(&received.borrow()), ["-ERR"], "{request}");
+    }
+    assert_eq!(server.held(), 0);
+}

@@ -25,6 +25,8 @@ pub(super) struct Connection {
     /// The session to which this connection's `DF.DO` commands belong.
     pub(super) session: Cell<Attachment>,
     pub(super) name: RefCell<Bytes>,
+    /// Whether the client has sent `MULTI`, and has not ended that transaction yet.
+    pub(super) in_transaction: Cell<bool>,
     issued: Cell<u64>,
     answers: RefCell<ReplyQueue>,
     /// Whether the connection is in the flusher's list, or waits for the client to read.
@@ -64,6 +66,7 @@ pub(super) fn start(shared: &Rc<FrontShared>, stream: Stream) {
         protocol: Cell::default(),
         session: Cell::default(),
         name: RefCell::default(),
+        in_transaction: Cell::new(false),
         issued: Cell::new(0),
         answers: RefCell::default(),
         flushing: Cell::new(false),
@@ -98,6 +101,7 @@ impl Connection {
         self.protocol.take();
         self.session.take();
         self.name.take();
+        self.in_transaction.take();
     }
 
     async fn serve(self: &Rc<Self>) -> io::Result<()> {

@@ -45,6 +45,7 @@ pub(super) fn hello(connection: &Connection, args: Args<'_>, ticket: Ticket) {
         Some(&b"3") => RespVersion::V3,
         Some(_) => return ticket.fail("NOPROTO unsupported protocol version: it is 2 or 3"),
     };
+    let mut new_name = None;
     let mut options = args.get(2..).unwrap_or_default();
     while !options.is_empty() {
         match options {
@@ -52,7 +53,7 @@ pub(super) fn hello(connection: &Connection, args: Args<'_>, ticket: Ticket) {
                 options = rest;
             }
             [option, name, rest @ ..] if option.eq_ignore_ascii_case(b"SETNAME") => {
-                connection.name.replace(Bytes::copy_from_slice(name));
+                new_name = Some(name);
                 options = rest;
             }
             _ => {
@@ -63,6 +64,9 @@ pub(super) fn hello(connection: &Connection, args: Args<'_>, ticket: Ticket) {
         }
     }
     connection.protocol.set(protocol);
+    if let Some(name) = new_name {
+        connection.name.replace(Bytes::copy_from_slice(name));
+    }
     let role = match connection.front().replica.status().role {
         ReplicaRole::Leader | ReplicaRole::Pilot | ReplicaRole::Copilot => "master",
         ReplicaRole::Follower | ReplicaRole::Candidate | ReplicaRole::Learner => "replica",

@@ -18,10 +18,10 @@ pub(super) fn session<'a>(connection: &Connection, args: Args<'a>) -> Result<Com
         Some([id, generation]) => (SessionId(*id), Some(*generation)),
         _ => Err("ERR expected DF.SESSION <number> [<generation>], numbers of 64 bits")?,
     };
-    match (connection.front().replica.needs_generations(), generation) {
-        (true, None) => connection.attach_on_reply(id),
-        (true, Some(_)) => connection.session.set(Attachment::Attached(id, generation)),
-        (false, _) => connection.session.set(Attachment::Attached(id, None)),
+    if connection.front().replica.needs_generations() {
+        connection.attach_on_reply(id);
+    } else {
+        connection.session.set(Attachment::Attached(id, None));
     }
     let stamp = Some(Stamp::opening(id));
     let op = Op::Open { generation };

@@ -6,6 +6,7 @@ mod data;
 mod extensions;
 mod server;
 mod table;
+mod transaction;
 
 use std::rc::Rc;
 
@@ -46,6 +47,10 @@ pub(super) fn serve(connection: &Rc<Connection>, request: &Request<'_>) -> After
             &many
         }
     };
+    if connection.in_transaction.get() && !transaction::is_ended_by(args[0]) {
+        connection.ticket(b"").fail(transaction::REFUSAL);
+        return AfterRequest::Continue;
+    }
     let spec = match check(args, connection.front()) {
         Ok(spec) => spec,
         Err(text) => {

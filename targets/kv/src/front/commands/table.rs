@@ -1,7 +1,7 @@
 //! The table of supported commands and their handlers.
 
 use super::data::{self, Args, ParsedOperation, number};
-use super::{Connection, Ticket, cluster, connection, extensions, server};
+use super::{Connection, Ticket, cluster, connection, extensions, server, transaction};
 use crate::command::{Command, Op, Query, SetCondition, SetReply};
 
 /// The description of a command, as `COMMAND` reports it.
@@ -127,7 +127,9 @@ commands! {
     "DF.SESSION" -2 NONE HERE "depfast" InSession(extensions::session), "Opens a session and binds this connection to it";
     "DF.TRACE" 1 NONE HERE "depfast" Local(extensions::trace), "Tells whom this replica waits for";
     "DF.TRANSFER" -1 NONE HERE "depfast" Local(extensions::transfer), "Has another member lead";
+    "DISCARD" 1 NONE HERE "transactions" Local(transaction::discard), "Ends a refused transaction";
     "ECHO" 2 NONE HERE "connection" Local(connection::echo), "Answers its argument";
+    "EXEC" 1 NONE HERE "transactions" Local(transaction::exec), "Ends a refused transaction with an error";
     "EXISTS" -2 ALL READ "generic" Data(|args| data::about_keys(args, Query::Exists)), "Counts those of the keys that exist";
     "FLUSHALL" -1 NONE REMOVE "server" Data(data::clear), "Removes all keys";
     "FLUSHDB" -1 NONE REMOVE "server" Data(data::clear), "Removes all keys";
@@ -141,6 +143,7 @@ commands! {
     "MGET" -2 ALL READ "string" Data(|args| data::about_keys(args, Query::GetMany)), "Answers several values";
     "MSET" -3 PAIRS WRITE "string" Data(|args| data::set_many(args, SetCondition::Always)), "Sets several values at once";
     "MSETNX" -3 PAIRS WRITE "string" Data(|args| data::set_many(args, SetCondition::Absent)), "Sets several values at once if none of the keys exists";
+    "MULTI" 1 NONE HERE "transactions" Local(transaction::multi), "Begins a transaction, all of whose commands are refused";
     "PING" -1 NONE HERE "connection" Local(connection::ping), "Answers PONG";
     "QUIT" -1 NONE HERE "connection" Quit, "Ends the connection";
     "READONLY" 1 NONE HERE "cluster" Local(connection::ok), "Has no effect: reads are served by the leader";

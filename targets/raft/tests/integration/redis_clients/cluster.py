@@ -27,6 +27,17 @@ try:
 except redis.ResponseError as error:
     assert "not an integer" in str(error)
 assert len(cluster.get_nodes()) == 3
+
+leader = cluster.get_primaries()[0]
+plain = redis.Redis(leader.host, leader.port, protocol=protocol, max_connections=1)
+for transaction in plain.pipeline(), cluster.pipeline(transaction=True):
+    try:
+        transaction.incr("t").execute()
+        raise AssertionError("a transaction is refused")
+    except redis.ResponseError as error:
+        assert "without a transaction" in str(error), error
+    assert plain.get("t") is None and cluster.get("t") is None
+assert plain.pipeline(transaction=False).incr("t").execute() == [1]
 print("served", flush=True)
 
 sys.stdin.readline()

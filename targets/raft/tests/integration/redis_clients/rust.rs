@@ -45,3 +45,16 @@ fn the_rust_library_finds_the_leader_and_the_next_one() {
     }
     assert_eq!(last.unwrap().get::<_, u32>(42).unwrap(), 42);
 }
+
+#[test]
+fn an_atomic_pipeline_fails_without_any_effect() {
+    let group = start(1);
+    let address = format!("redis://{}", group.client_address(group.leader()));
+    let client = redis::Client::open(address).unwrap();
+    let mut connection = client.get_connection().unwrap();
+    let atomic = (redis::pipe().atomic().incr("n", 1)).query::<(i64,)>(&mut connection);
+    let error = atomic.unwrap_err().to_string();
+    assert!(error.contains("without a transaction"), "{error}");
+    let plain = redis::pipe().incr("n", 1).query(&mut connection);
+    assert_eq!(plain, Ok((1,)));
+}
