@@ -14,16 +14,23 @@ use crate::trace::{WaitStats, WaitsOn};
 pub struct WaitDetector {
     factor: f64,
     patience: u32,
+    min_spike: Duration,
     limits: BTreeMap<&'static str, Duration>,
     points: BTreeMap<(&'static str, WaitsOn), WaitPoint>,
 }
 
-/// A spike below this is not reported.
+/// By default, a spike below this is not reported, because the scheduler alone can cause it.
 const MIN_SPIKE: Duration = Duration::from_millis(5);
 /// The number of observations with waits that are needed before a spike can be detected.
 const MIN_OBSERVATIONS: u32 = 10;
 /// The weight of the newest observation in the history.
 const WEIGHT: f64 = 0.1;
+/// The weight of a spike that was reported. It is low, so that a lasting fault is reported several times before it counts
+/// as usual.
+const SPIKE_WEIGHT: f64 = 0.01;
+/// Any other observation counts as at most this many times the usual wait. Otherwise the first moments of a fault could
+/// raise the threshold above the fault itself.
+const MAX_RISE: f64 = 2.0;
 
 #[derive(Default)]
 struct WaitPoint {
@@ -43,6 +50,7 @@ impl WaitDetector {
         Self {
             factor,
             patience,
+            min_spike: MIN_SPIKE,
             limits: BTreeMap::new(),
             points: BTreeMap::new(),
         }
@@ -53,6 +61,13 @@ impl WaitDetector {
     #[must_use]
     pub fn with_limit(mut self, label: &'static str, limit: Duration) -> Self {
         self.limits.insert(label, limit);
+        self
+    }
+
+    /// Sets how long the average wait must take to count as a spike, however short it usually is. The default is 5 ms.
+    #[must_use]
+    pub const fn with_min_spike(mut self, min_spike: Duration) -> Self {
+        self.min_spike = min_spike;
         self
     }
 
@@ -77,12 +92,16 @@ impl WaitDetector {
         let Some(mean) = mean.filter(|_| !matches!(wait.on, WaitsOn::Local | WaitsOn::Time)) else {
             return;
         };
-        let threshold = (point.usual * self.factor).max(MIN_SPIKE.as_secs_f64());
+        let threshold = (point.usual * self.factor).max(self.min_spike.as_secs_f64());
         let spike = point.observations >= MIN_OBSERVATIONS && mean > threshold;
         if point.spikes.count(spike, self.patience) {
             report(mean, threshold);
+            point.usual += (mean - point.usual) * SPIKE_WEIGHT;
         }
-        point.learn(mean, spike);
+        // A spike that is not reported yet must not raise its own threshold, or a patient detector would never report it.
+        if !spike {
+            point.learn(mean);
+        }
     }
 }
 
@@ -110,14 +129,16 @@ impl WaitPoint {
         (ended > 0).then(|| took.as_secs_f64() / ended as f64)
     }
 
-    fn learn(&mut self, mean: f64, spike: bool) {
-        if self.observations == 0 {
-            self.usual = mean;
-        }
+    fn learn(&mut self, mean: f64) {
+        let counted = if self.observations < MIN_OBSERVATIONS || self.usual <= 0.0 {
+            mean
+        } else {
+            mean.min(self.usual * MAX_RISE)
+        };
         self.observations = self.observations.saturating_add(1);
-        // A spike has less weight in the average, so that a lasting fault is reported for a while.
-        let weight = if spike { WEIGHT / 10.0 } else { WEIGHT };
-        self.usual += (mean - self.usual) * weight;
+        // The first observations have equal weights.
+        let weight = WEIGHT.max(1.0 / f64::from(self.observations));
+        self.usual += (counted - self.usual) * weight;
     }
 }
 

@@ -158,6 +158,25 @@ fn waits_that_suddenly_take_much_longer_are_noticed() {
 }
 
 #[test]
+fn a_spike_does_not_become_usual_before_a_patient_detector_reports_it() {
+    let alerts = |millis: &[u32]| {
+        let all = [&[3; 20][..], millis].concat();
+        wait_alerts(WaitDetector::new(10.0, 10), &all).len()
+    };
+    assert_eq!(alerts(&[40; 9]), 0);
+    assert_eq!(alerts(&[40; 10]), 1);
+    assert_eq!(alerts(&[&[25][..], &[40; 10]].concat()), 1, "a ramp");
+    assert_eq!(alerts(&[40; 100]), alerts(&[40; 200]), "it becomes usual");
+}
+
+#[test]
+fn a_short_wait_is_no_spike() {
+    let detector = || WaitDetector::default().with_min_spike(20 * MILLI);
+    let alerts = |millis| wait_alerts(detector(), &[&[1; 20][..], &[millis; 3]].concat()).len();
+    assert_eq!((alerts(19), alerts(21)), (0, 1));
+}
+
+#[test]
 fn a_limit_holds_from_the_first_wait_on() {
     let detector = || WaitDetector::default().with_limit("replication", 10 * MILLI);
     assert_eq!(wait_alerts(detector(), &[9; 4]), []);
