@@ -1,35 +1,54 @@
-//! Detectors with which a replica notices its own slowness.
+//! The detectors whose alerts `DF.ALERTS` shows.
 
 use std::time::Duration;
 
 use depfast::Env;
-use depfast::detect::{Alert, CpuDetector, Finding, Monitor, Observation, WaitDetector};
+use depfast::detect::{CpuDetector, Finding, Monitor, Observation, StallDetector, WaitDetector};
+use depfast::trace::{OpenWait, WaitsOn};
 
-/// The sampling period of the detectors, and the number of consecutive bad samples that raise an alert.
+/// The sampling period of the detectors, and the number of consecutive bad samples that raise an alert. Healthy machines
+/// have shorter hiccups than the second that these add up to.
 const PERIOD: Duration = Duration::from_millis(100);
 const BAD_SAMPLES_PER_ALERT: u32 = 10;
-const CPU_SHARE: f64 = 0.2;
+/// A thread that gets less of the CPU time that it wants is starved. A busy one on a shared machine often gets only a third.
+pub const MIN_CPU_SHARE: f64 = 0.2;
 /// The label of the wait for a flush of the log.
 const FLUSH: &str = "log flush";
-const SLOW_FLUSH: Duration = Duration::from_millis(50);
+/// A longer flush is slow even for a rotating disk.
+pub const SLOW_FLUSH: Duration = Duration::from_millis(50);
+/// A wait that takes this many times as long as usual is a spike. A change of the load alone explains smaller factors.
+const SPIKE_FACTOR: f64 = 10.0;
+/// A shorter wait is no spike, because full load stretches the waits of an idle group that far. The papers' slow network
+/// adds twice as much.
+const MIN_SPIKE: Duration = Duration::from_millis(20);
+/// A coroutine that waits longer is stuck. This is twice the longest default election timeout, so that a change of leader
+/// raises no alert.
+const STUCK: Duration = Duration::from_secs(2);
 /// The threshold for major page faults per second. They come in bursts, so they are counted over half the time that an
 /// alert takes.
-const MAX_PAGE_FAULT_RATE: f64 = 200.0;
+pub const MAX_PAGE_FAULT_RATE: f64 = 200.0;
 
-/// Starts detectors that raise an alert if one of these holds for a whole second: the replica's thread gets a fifth or
-/// less of the CPU time that it wants, it is paging, or a flush of its log takes longer than half a usual heartbeat
-/// interval.
+/// Starts detectors that raise an alert if a coroutine is stuck, or if one of these holds for a whole second: the replica's
+/// thread is starved, it is paging, the flushes of its log are slow, or one kind of wait takes far longer than usual.
 pub fn watch(env: &Env) {
     let monitor = Monitor::start(env, PERIOD);
-    monitor.register(CpuDetector::new(CPU_SHARE, BAD_SAMPLES_PER_ALERT));
-    // Other waits also depend on other nodes.
+    monitor.register(CpuDetector::new(MIN_CPU_SHARE, BAD_SAMPLES_PER_ALERT));
     monitor.register(
-        WaitDetector::new(f64::INFINITY, BAD_SAMPLES_PER_ALERT).with_limit(FLUSH, SLOW_FLUSH),
+        WaitDetector::new(SPIKE_FACTOR, BAD_SAMPLES_PER_ALERT)
+            .with_min_spike(MIN_SPIKE)
+            .with_limit(FLUSH, SLOW_FLUSH),
     );
+    monitor.register(StallDetector::of(STUCK, should_end_soon));
     let (env, mut paging) = (env.clone(), Paging::default());
-    monitor.register((MEMORY, move |seen: &Observation<'_>| {
+    monitor.register(("memory", move |seen: &Observation<'_>| {
         Vec::from_iter(paging.observe(env.major_faults(), seen.window))
     }));
+}
+
+/// A coroutine may wait for another one for ever, for example while there are no requests. The disk and the peers owe an
+/// answer.
+fn should_end_soon(wait: &OpenWait) -> bool {
+    wait.on != WaitsOn::Local
 }
 
 #[derive(Default)]
@@ -60,15 +79,6 @@ impl Paging {
         })
     }
 }
-
-/// Whether an alert is about the node itself and not about others.
-pub fn is_own_slowness(alert: &Alert) -> bool {
-    alert.label.starts_with(FLUSH) || [CPU, MEMORY].contains(&alert.detector.as_str())
-}
-
-/// The detector names that appear in alerts.
-const CPU: &str = "cpu";
-const MEMORY: &str = "memory";
 
 #[cfg(test)]
 mod tests {

@@ -6,7 +6,7 @@
 //! | [`store`] | the state machine: keys, values and sessions; its snapshots |
 //! | [`replica`] | the interface between a replication protocol and the front end |
 //! | [`front`] | the Redis protocol: connections, commands, replies in order |
-//! | [`health`] | detectors for a replica that is slow itself |
+//! | [`health`] | the detectors that raise a replica's alerts |
 //! | [`owner`] | the ownership of a data directory |
 //! | [`rebuild`] | a new group from the one directory that has survived |
 //! | [`server`] | the set-up of a replica's process |

@@ -56,7 +56,7 @@ pub struct Config {
     pub max_sessions: usize,
     /// The method that ensures that reads are up to date.
     pub reads: Reads,
-    /// Whether a leader that finds itself slow by its detectors transfers its leadership to a healthy follower.
+    /// Whether a slow leader transfers its leadership to a follower that would be faster.
     pub mitigation: bool,
     /// Whether this replica joins a running group. It then belongs to no group until a leader adds it.
     pub joins: bool,

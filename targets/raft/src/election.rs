@@ -284,7 +284,6 @@ impl Raft {
         if !fits || !self.may_campaign(&state) {
             return self.env.mark("ignored requests to take over");
         }
-        state.slow_leaders = request.slow_leaders;
         let this = Rc::clone(self);
         if self.mutates(Mutation::LateCampaign) {
             return self.env.spawn(async move {

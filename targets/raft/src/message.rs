@@ -24,8 +24,11 @@ pub const TIMEOUT_NOW: u8 = 3;
 pub const SNAPSHOT: u8 = 4;
 /// The number of a call that is answered at once. It and its answer may list the members that are known to have a log.
 pub const PING: u8 = 5;
-/// The number of an empty call that is answered with the round trip to a majority, in microseconds.
+/// The number of an empty call that is answered with the round trip to a majority, in microseconds. Only versions up to
+/// 0.4.0 make it.
 pub const MEASURE: u8 = 6;
+/// The number of the calls with which a follower shows how fast it would be as the leader.
+pub const REHEARSE: u8 = 7;
 
 /// The kind of a vote request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,7 +68,7 @@ pub struct VoteReply {
 pub struct TimeoutNow {
     /// The sender's term, by which the receiver recognizes a deposed leader.
     pub term: Term,
-    /// How many leaders in a row have handed over because they were slow; see [`mitigation`](crate::Config::mitigation).
+    /// This is sent as zero and ignored. Versions up to 0.4.0 expect it, and delay their own next hand-over by it.
     pub slow_leaders: u32,
 }
 

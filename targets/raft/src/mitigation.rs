@@ -1,27 +1,129 @@
-//! A leader that detects that it is slow transfers its leadership.
+//! A slow leader hands over to a follower that has shown that it would be faster.
 //!
-//! Quorums tolerate a slow follower, but not a slow leader. A leader counts as slow when its own detectors report it
-//! ([`kv::health`]), when its disk is full or backlogged, or when a follower reaches a majority far sooner than it does. The
-//! successor may be slow as well, so a new leader first waits for a grace period, which doubles with each consecutive slow
-//! leader.
+//! # The problem
+//!
+//! Quorums tolerate a slow follower, but not a slow leader. Yet a leader cannot tell by itself whether a change would help:
+//! its writes are just as slow if all disks or links are, and it is short of CPU time whenever the load is high. Nor can it
+//! compare itself with what a follower measures in passing, because a follower has less to do.
+//!
+//! # The rule
+//!
+//! The leader keeps measuring the *delay* of its writes ([`delay`]). If that exceeds [`MIN_DELAY`], it asks one follower
+//! to *rehearse* its job ([`rehearsal`]). It hands over if its own delay is still [`MIN_SPEEDUP`] times that of the
+//! rehearsal. Every resource enters both figures:
+//!
+//! | resource | the leader's delay | the rehearsal |
+//! |---|---|---|
+//! | network | Its batches wait for a majority. | The follower sends as many bytes to a majority without the leader. |
+//! | disk | Its batches wait for the followers' flushes. Its own flushes count if they are slow. | Each member of that majority answers as late as its flushes end. |
+//! | CPU | The time in which it works or waits for a CPU is left out, unless it is starved and the follower has far more. | The follower proves that by using as much. |
+//! | memory | Nothing is left out while it is paging. | A follower that is paging declines. |
+//!
+//! A backlogged leader's delay has no bound, so any follower that completes a rehearsal is faster. A full disk needs no
+//! rehearsal, because every reply tells whether the follower has space.
+//!
+//! # Why the leadership does not go round
+//!
+//! A rehearsal meets whatever slows all members: it uses the same disks and the same kind of links as a write, and it needs
+//! more CPU time than the leader gets. What it cannot reproduce, the work for the clients, is left out of the leader's
+//! delay. Equal members therefore differ by less than the factor that a hand-over requires, and a new leader needs no period
+//! of grace. The successor's majority excludes the old leader, so it does not depend on the member that it replaces.
+//!
+//! A wrong decision costs a change of leader, but never safety: the hand-over is an ordinary leadership transfer.
 
-mod network;
+mod commits;
+mod delay;
+mod rehearsal;
+mod retries;
+mod usage;
 
 use std::rc::Rc;
 use std::time::Duration;
 
-use kv::health::is_own_slowness;
+use depfast::detect::{Alert, Finding};
 
 use crate::replica::Raft;
 use crate::storage::DiskSpace;
-use crate::types::Term;
+use crate::types::{ReplicaId, Term};
+pub(crate) use commits::CommitTimes;
+use delay::Delays;
+use rehearsal::{MAX_REHEARSAL_TIME, Task};
+use retries::Retries;
 
-/// The grace period of the first leader.
-const GRACE: Duration = Duration::from_secs(3);
-const MAX_GRACE_DOUBLINGS: u32 = 6;
+/// A shorter delay is not worth a change of leader, which interrupts the clients for longer than that.
+const MIN_DELAY: Duration = Duration::from_millis(5);
+/// The factor by which a successor must be faster. Equal members can differ by a factor of two, because a batch may wait for
+/// the flush before its own, and a rehearsal waits for only one.
+const MIN_SPEEDUP: u32 = 3;
+/// The leader samples its delay at this interval.
 const PERIOD: Duration = Duration::from_millis(100);
 
 impl Raft {
+    /// Transfers the leadership when a follower would be faster.
+    pub(crate) async fn watch_own_health_while_leading(self: Rc<Self>, term: Term) {
+        let (mut delays, mut retries) = (Delays::new(&self), Retries::default());
+        loop {
+            self.env.timeout("own health", PERIOD).await;
+            if delays.sample(&self, term).is_none() {
+                return;
+            }
+            if self.is_full_alone(term) {
+                self.transfer_in(term, None).await;
+                // If the transfer has failed, the reads that it has held up are served before the next attempt.
+                let pause = self.timing.election_timeout.end;
+                self.env.timeout("own health", pause).await;
+                continue;
+            }
+            let Some((delay, task)) = delays.at_worst() else {
+                continue;
+            };
+            if delay < MIN_DELAY || !retries.is_due(self.env.now(), delay) {
+                continue;
+            }
+            if let Some(follower) = retries.choose(|asked| self.likely_successor(term, asked))
+                && self.is_faster(follower, task, &mut delays, term).await
+            {
+                self.transfer_in(term, Some(follower)).await;
+            }
+            retries.note_attempt(self.env.now(), delay);
+        }
+    }
+
+    /// Has `follower` rehearse, and compares its delay with the leader's at the end of that time.
+    async fn is_faster(
+        &self,
+        follower: ReplicaId,
+        task: Task,
+        delays: &mut Delays,
+        term: Term,
+    ) -> bool {
+        let (asked, answer) = (self.env.now(), self.ask_to_rehearse(follower, task));
+        let patience = MAX_REHEARSAL_TIME + self.timing.election_timeout.end;
+        while answer.with(Option::is_none) && self.env.now().since(asked) < patience {
+            let answered = answer.wait("successor's rehearsal", Option::is_some);
+            let _either_way = self.env.within("own health", PERIOD, answered).await;
+            if delays.sample(self, term).is_none() {
+                return false;
+            }
+        }
+        let Some(report) = answer.get().flatten() else {
+            return false;
+        };
+        let threshold = MIN_DELAY.max(report.delay() * MIN_SPEEDUP);
+        let own = delays.compared_with(report, asked);
+        let Some(own) = own.filter(|own| *own > threshold) else {
+            return false;
+        };
+        let finding = Finding {
+            label: format!("delay of a write, compared with {follower} as the leader"),
+            measured: own.as_secs_f64(),
+            threshold: threshold.as_secs_f64(),
+        };
+        let alert = Alert::new(self.env.now(), "mitigation", finding);
+        self.env.alerts().raise(alert);
+        true
+    }
+
     /// Whether this leader refuses writes that a majority of others could store.
     fn is_full_alone(&self, term: Term) -> bool {
         let mut state = self.state.borrow_mut();
@@ -30,39 +132,5 @@ impl Raft {
             && state
                 .leader_state(term)
                 .is_some_and(|leading| leading.followers_with_space(&group) > group.len() / 2)
-    }
-
-    /// Transfers leadership when the detectors report that this leader is slow.
-    pub(crate) async fn watch_own_health_while_leading(self: Rc<Self>, term: Term) {
-        let alerts = self.env.alerts();
-        let mut slow_leaders = self.state.borrow().slow_leaders.min(MAX_GRACE_DOUBLINGS);
-        loop {
-            let grace = GRACE * (1 << slow_leaders);
-            self.env.timeout("trust", grace).await;
-            let (mut seen, quiet_from) = (alerts.total(), self.env.now());
-            let successor = loop {
-                self.env.timeout("own health", PERIOD).await;
-                if self.state.borrow_mut().leader_state(term).is_none() {
-                    return;
-                }
-                let slow = alerts.since(seen).iter().any(is_own_slowness);
-                seen = alerts.total();
-                if slow || self.is_backlogged() || self.is_full_alone(term) {
-                    break None;
-                }
-                if let Some(follower) = self.better_connected_follower(term).await {
-                    break Some(follower);
-                }
-                if self.env.now().since(quiet_from) > grace {
-                    slow_leaders = 0;
-                    self.state.borrow_mut().slow_leaders = 0;
-                }
-            };
-            slow_leaders = (slow_leaders + 1).min(MAX_GRACE_DOUBLINGS);
-            self.state.borrow_mut().slow_leaders = slow_leaders;
-            if self.transfer_in(term, successor).await {
-                return;
-            }
-        }
     }
 }

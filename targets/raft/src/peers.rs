@@ -7,7 +7,7 @@ use depfast::{Responder, Service};
 
 use crate::leader::LeaderState;
 use crate::membership::GroupMembers;
-use crate::message::{APPEND, MEASURE, PING, SNAPSHOT, TIMEOUT_NOW, VOTE};
+use crate::message::{APPEND, MEASURE, PING, REHEARSE, SNAPSHOT, TIMEOUT_NOW, VOTE};
 use crate::mutation::Mutation;
 use crate::replica::Raft;
 use crate::state::{RaftState, RoleState};
@@ -26,7 +26,8 @@ impl Service for PeerService {
             APPEND => self.0.on_append(from, body, respond),
             SNAPSHOT => self.0.on_snapshot(from, body, respond),
             TIMEOUT_NOW => self.0.on_timeout_now(body),
-            MEASURE => self.0.on_measure(respond),
+            MEASURE => self.0.on_measure(from, respond),
+            REHEARSE => self.0.on_rehearse(from, body, respond),
             // This message is from a later version. Peers must tolerate unanswered calls.
             _ => {}
         }

@@ -128,7 +128,6 @@ impl Raft {
             // this replica not voting.
             last_contact: env.now(),
             election_timer_start: env.now() + FOUNDING_DELAY * founds_alone.into(),
-            slow_leaders: 0,
             resigned_at: Lsn::default(),
             installed: 0,
             receiving: false,
@@ -176,9 +175,7 @@ impl Raft {
         if raft.wal.is_persistent() {
             env.spawn(this().record_first_term());
         }
-        if config.mitigation {
-            kv::health::watch(env);
-        }
+        kv::health::watch(env);
         let promising = this();
         env.spawn(async move { promising.promises.drive().await });
         Ok(raft)

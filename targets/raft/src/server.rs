@@ -58,10 +58,6 @@ pub async fn run(env: Env, config: Config) -> Result<(), ServeError> {
     if let Some(owner) = owner {
         env.spawn(record_owner(Rc::clone(&raft), owner));
     }
-    if !config.mitigation {
-        // The replica does not act on the alerts, but they are shown by `DF.ALERTS`.
-        kv::health::watch(&env);
-    }
     let replica = Rc::<Raft>::clone(&raft);
     serve_clients(&env, replica, id, &config.members, listen, config.limits)
         .await

@@ -25,8 +25,6 @@ pub(crate) struct RaftState {
     pub(crate) last_contact: Instant,
     /// The election timeout counts from here.
     pub(crate) election_timer_start: Instant,
-    /// How many leaders in a row have transferred leadership because they were slow, this replica's predecessor included.
-    pub(crate) slow_leaders: u32,
     /// The end of the log when this replica last resigned because its disk had stalled.
     pub(crate) resigned_at: Lsn,
     /// How many snapshots were installed.

@@ -30,7 +30,7 @@ pub(super) struct RaftArgs {
     /// reply from a majority is enough, which requires clock rates that differ by less than 10 %.
     #[arg(long, default_value = "quorum")]
     reads: Reads,
-    /// Whether a leader that finds itself slow (starved of CPU, slow flushes) hands leadership to a healthy follower.
+    /// Whether a slow leader hands its leadership to a follower that has shown that it would be faster.
     #[arg(long, value_name = "BOOL", default_value_t = false, action = clap::ArgAction::Set)]
     mitigation: bool,
     /// Join an existing group: wait until its leader adds this replica (`DF.MEMBER ADD`).

@@ -8,6 +8,7 @@
 //! DEPFAST_SEEDS=2000 cargo test --profile simulation -p depfast-copilot --test integration simulation::faults -- --nocapture
 //! ```
 
+mod alerts;
 mod alone;
 mod behind;
 mod catching_up;

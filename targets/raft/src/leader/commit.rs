@@ -137,12 +137,9 @@ impl Raft {
         }
         if let Some(leading) = state.leader_state(term) {
             leading.has_committed_in_term = true;
-            let took = self.env.now().since(began);
-            leading.fastest_quorum = Some(
-                leading
-                    .fastest_quorum
-                    .map_or(took, |fastest| fastest.min(took)),
-            );
+            if self.mitigation {
+                leading.commit_times.add(&self.env, began);
+            }
             leading.extend_lease(began, promise);
         }
         let store = &mut state.store;

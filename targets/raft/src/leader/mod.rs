@@ -24,13 +24,13 @@ mod transfer;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
-use std::time::Duration;
 
 use depfast::{Instant, QuorumEvent, Verdict};
 use kv::{Command, Query, Refusal, Ticket};
 
 use crate::config::MemberEndpoints;
 use crate::membership::{self, GroupMembers};
+use crate::mitigation::CommitTimes;
 use crate::replica::Raft;
 use crate::state::{RaftState, RoleState};
 use crate::storage::{Batch, BatchBuilder, Lsn};
@@ -60,8 +60,8 @@ pub(crate) struct LeaderState {
     successor: Option<ReplicaId>,
     /// Whether so many disks are full that no majority can store more entries.
     is_majority_full: bool,
-    /// The shortest commit latency of a batch since this field was last read.
-    fastest_quorum: Option<Duration>,
+    /// How long the latest batches took. Only mitigation records that.
+    pub(crate) commit_times: CommitTimes,
     /// The membership change in progress.
     member_change: Option<PendingChange>,
 }
@@ -120,8 +120,9 @@ impl LeaderState {
             .count()
     }
 
-    pub(crate) const fn take_fastest_quorum(&mut self) -> Option<Duration> {
-        self.fastest_quorum.take()
+    /// Returns when the oldest uncommitted batch was proposed.
+    pub(crate) fn oldest_in_flight(&self) -> Option<Instant> {
+        self.in_flight.front().map(|batch| batch.began)
     }
 
     /// Returns the bytes of uncommitted entries, multiplied by the number of peers that they are sent to.
@@ -214,7 +215,7 @@ impl Raft {
             lease_given_up: false,
             successor: None,
             is_majority_full: false,
-            fastest_quorum: None,
+            commit_times: CommitTimes::default(),
             member_change: None,
         };
         // Entries of earlier terms are committed only through one of this term.

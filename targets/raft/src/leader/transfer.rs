@@ -84,6 +84,15 @@ impl Raft {
         leading.successor
     }
 
+    /// Returns the follower to which a transfer would go if those in `except` were left out.
+    pub(crate) fn likely_successor(&self, term: Term, except: &[ReplicaId]) -> Option<ReplicaId> {
+        let (mut state, group) = (self.state.borrow_mut(), self.group.borrow());
+        let peers = state.leader_state(term)?.peers.iter();
+        let voters = peers.filter(|(id, _)| group.contains_key(id) && !except.contains(id));
+        let voters = Vec::from_iter(voters.map(|(id, peer)| (*id, peer)));
+        best_successor(&voters, &self.timing, self.env.now())
+    }
+
     async fn successor_catches_up(&self, term: Term) {
         let caught_up = |state: &mut RaftState| {
             let last = state.log.last();
@@ -102,13 +111,15 @@ impl Raft {
 
     fn send_timeout_now(&self, term: Term) {
         let mut state = self.state.borrow_mut();
-        let slow_leaders = state.slow_leaders;
         let Some(leading) = state.leader_state(term) else {
             return;
         };
         if let Some(to) = leading.successor {
             leading.lease_given_up = true;
-            let message = TimeoutNow { term, slow_leaders };
+            let message = TimeoutNow {
+                term,
+                slow_leaders: 0,
+            };
             let _no_answer = self.rpc.call(to, TIMEOUT_NOW, vec![message.encode()]);
         }
     }

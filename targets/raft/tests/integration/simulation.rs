@@ -9,6 +9,7 @@
 //! It prints a summary, and fails with a list of the seeds that violated an invariant, if any. `DEPFAST_SEED=17`
 //! replays one seed exactly, and `DEPFAST_FROM=100000` sets the first seed.
 
+mod alerts;
 mod cluster;
 mod confirmations;
 mod durable;
@@ -16,6 +17,7 @@ mod faults;
 mod groups;
 mod invariants;
 mod life;
+mod load;
 mod lost_log;
 mod members;
 mod memory;

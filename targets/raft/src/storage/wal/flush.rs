@@ -29,6 +29,7 @@ impl Wal {
         };
         let (length, mut full) = (frame.length(), None);
         self.flushing.set(length);
+        self.flush_began.set(self.env.now());
         if last.place.segment() != segment.number {
             let next = files.advance().await;
             full = Some(std::mem::replace(segment, next));
@@ -36,6 +37,8 @@ impl Wal {
         self.write(files, segment, frame).await?;
         segment.last = last;
         self.flushing.set(0);
+        self.flush_took
+            .set(self.env.now().since(self.flush_began.get()));
         self.made_durable(last.end, length);
         if self.space.get() == DiskSpace::Full && files.next.with(Option::is_some) {
             self.space.set(DiskSpace::Enough);

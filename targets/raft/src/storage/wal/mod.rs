@@ -26,10 +26,11 @@ use std::collections::VecDeque;
 use std::io;
 use std::ops::Deref;
 use std::rc::Rc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use depfast::disk::frame::HEAD;
-use depfast::{Env, ValueEvent};
+use depfast::{Env, Instant, ValueEvent};
 use kv::wal::{FIRST, FrameBuilder, Sidecar, WalProgress};
 
 pub use read::{Extent, Piece};
@@ -82,6 +83,9 @@ pub struct Wal {
     queue: RefCell<VecDeque<FrameBuilder>>,
     /// The length of the frame that is being written.
     flushing: Cell<u64>,
+    /// When the latest flush began, and how long the latest finished one took.
+    flush_began: Cell<Instant>,
+    flush_took: Cell<Duration>,
     /// The last frame, written or not.
     last_frame: Cell<Lsn>,
     hard_state: Cell<HardState>,
@@ -143,6 +147,8 @@ impl Wal {
             files,
             queue: RefCell::default(),
             flushing: Cell::default(),
+            flush_began: Cell::default(),
+            flush_took: Cell::default(),
             last_frame: Cell::new(last.place),
             hard_state: Cell::new(recovered.hard_state),
             progress: WalProgress::new(env, last.end),
@@ -280,6 +286,14 @@ impl Wal {
     pub fn backlog(&self) -> u64 {
         let queued: u64 = self.queue.borrow().iter().map(FrameBuilder::length).sum();
         queued + self.flushing.get()
+    }
+
+    /// Returns how long the latest flush took, or the age of the one in progress if that is more.
+    pub fn flush_time(&self) -> Duration {
+        match self.flushing.get() {
+            0 => self.flush_took.get(),
+            _ => (self.flush_took.get()).max(self.env.now().since(self.flush_began.get())),
+        }
     }
 
     /// Returns whether the disk has room for more entries.
