@@ -83,7 +83,7 @@ impl Raft {
             if let Some(follower) = retries.choose(|asked| self.likely_successor(term, asked))
                 && self.is_faster(follower, task, &mut delays, term).await
             {
-                self.transfer_in(term, Some(follower)).await;
+                self.transfer_hastily(term, follower).await;
             }
             retries.note_attempt(self.env.now(), delay);
         }

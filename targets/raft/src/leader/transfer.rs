@@ -13,7 +13,7 @@ use crate::membership::GroupMembers;
 use crate::message::{TIMEOUT_NOW, TimeoutNow};
 use crate::replica::Raft;
 use crate::state::RaftState;
-use crate::types::{ReplicaId, Term};
+use crate::types::{LogIndex, ReplicaId, Term};
 
 /// A voter whose last reply is this many heartbeats older than the latest one may be down, and is not chosen as the successor.
 /// A lower value would exclude a voter for one late reply.
@@ -36,11 +36,37 @@ impl Raft {
 
     /// Transfers the leadership of `term`, and leaves that of a later term alone. Returns whether the former has ended.
     pub(crate) async fn transfer_in(&self, term: Term, to: Option<ReplicaId>) -> bool {
+        let reached = self.successor_catches_up(term, |peer| peer.matched);
+        self.transfer_when(term, to, reached).await
+    }
+
+    /// Transfers the leadership to a follower that is known to be healthy, over a link whose round trip may exceed the election
+    /// timeout. The request to take over travels behind the last entries, so it need not wait long for their acknowledgement.
+    /// If they are lost, the follower may lose the election, which is safe.
+    pub(crate) async fn transfer_hastily(&self, term: Term, to: ReplicaId) -> bool {
+        let sent = async {
+            let acknowledged = self.successor_catches_up(term, |peer| peer.matched);
+            let patience = self.timing.heartbeat;
+            let _or_not = self
+                .env
+                .within("hand over: log", patience, acknowledged)
+                .await;
+            self.successor_catches_up(term, |peer| peer.next.previous())
+                .await;
+        };
+        self.transfer_when(term, Some(to), sent).await
+    }
+
+    async fn transfer_when(
+        &self,
+        term: Term,
+        to: Option<ReplicaId>,
+        reached: impl Future<Output = ()>,
+    ) -> bool {
         if self.choose_successor(term, to).is_none() {
             return self.has_stepped_down(term);
         }
         let limit = self.timing.election_timeout.end;
-        let reached = self.successor_catches_up(term);
         if self
             .env
             .within("hand over: log", limit, reached)
@@ -93,14 +119,14 @@ impl Raft {
         best_successor(&voters, &self.timing, self.env.now())
     }
 
-    async fn successor_catches_up(&self, term: Term) {
+    async fn successor_catches_up(&self, term: Term, position: fn(&Progress) -> LogIndex) {
         let caught_up = |state: &mut RaftState| {
             let last = state.log.last();
             let Some(leading) = state.leader_state(term) else {
                 return true;
             };
             let progress = leading.successor.and_then(|id| leading.peers.get(&id));
-            progress.is_none_or(|progress| progress.matched >= last)
+            progress.is_none_or(|progress| position(progress) >= last)
         };
         self.work
             .wait("hand over: log", |()| {
@@ -168,7 +194,6 @@ mod tests {
 
     use super::*;
     use crate::config::{Config, MemberEndpoints};
-    use crate::types::LogIndex;
 
     #[derive(Clone)]
     struct Defaults;

@@ -295,6 +295,20 @@ fn a_slow_leader_is_replaced_once_and_within_three_seconds() {
     }
 }
 
+#[test]
+fn a_leader_hands_over_although_its_round_trips_exceed_the_election_timeout() {
+    let (scene, _load, slow) = busy_group(13, Setup::of(3));
+    let term = scene.term();
+    // The delay grows like the queue of a saturated card, so the followers keep hearing the leader.
+    for step in 1..=10 {
+        let delay = MILLI * 50 * step;
+        send_late(&scene, slow, delay..delay + MILLI / 1000);
+        scene.sim.run_for(MILLI * 50);
+    }
+    assert!(is_replaced_within(&scene, slow, SECOND * 5 / 2));
+    assert_eq!(scene.term(), term + 1);
+}
+
 /// Slows all members alike for five minutes. Then the followers recover, and the leader must notice that.
 fn expect_no_hand_over_among_equals(fault: Fault) {
     let (scene, load, leader) = busy_group(9, Setup::of(3));
