@@ -40,6 +40,7 @@ mod usage;
 use std::rc::Rc;
 use std::time::Duration;
 
+use depfast::ValueEvent;
 use depfast::detect::{Alert, Finding};
 
 use crate::replica::Raft;
@@ -47,7 +48,7 @@ use crate::storage::DiskSpace;
 use crate::types::{ReplicaId, Term};
 pub(crate) use commits::CommitTimes;
 use delay::Delays;
-use rehearsal::{MAX_REHEARSAL_TIME, Task};
+use rehearsal::{MAX_REHEARSAL_TIME, Report, Task};
 use retries::Retries;
 
 /// A shorter delay is not worth a change of leader, which interrupts the clients for longer than that.
@@ -80,8 +81,12 @@ impl Raft {
             if delay < MIN_DELAY || !retries.is_due(self.env.now(), delay) {
                 continue;
             }
-            if let Some(follower) = retries.choose(|asked| self.likely_successor(term, asked))
-                && self.is_faster(follower, task, &mut delays, term).await
+            let began = self.env.now();
+            if let Some(first) = retries.choose(|asked| self.likely_successor(term, asked))
+                && let Some((follower, report)) =
+                    self.first_report(first, task, &mut delays, term).await
+                && let Some(own) = delays.compared_with(report, began)
+                && self.is_outdone(own, follower, report)
             {
                 self.transfer_hastily(term, follower).await;
             }
@@ -89,31 +94,41 @@ impl Raft {
         }
     }
 
-    /// Has `follower` rehearse, and compares its delay with the leader's at the end of that time.
-    async fn is_faster(
+    /// Has `first` rehearse, and keeps sampling until there is a report.
+    ///
+    /// One follower rehearses at a time, so that the others keep the quorum fast. But a leader's bad network can stall a
+    /// single connection for seconds, so the next follower is asked as well if the latest has fallen silent.
+    async fn first_report(
         &self,
-        follower: ReplicaId,
+        first: ReplicaId,
         task: Task,
         delays: &mut Delays,
         term: Term,
-    ) -> bool {
-        let (asked, answer) = (self.env.now(), self.ask_to_rehearse(follower, task));
-        let patience = MAX_REHEARSAL_TIME + self.timing.election_timeout.end;
-        while answer.with(Option::is_none) && self.env.now().since(asked) < patience {
+    ) -> Option<(ReplicaId, Report)> {
+        let (answer, mut asked) = (ValueEvent::new(&self.env, None), vec![first]);
+        self.ask_to_rehearse(first, task, &answer);
+        let deadline = self.env.now() + MAX_REHEARSAL_TIME + self.timing.election_timeout.end;
+        while answer.with(Option::is_none) && self.env.now() < deadline {
+            if asked.iter().all(|id| self.has_fallen_silent(term, *id))
+                && let Some(next) = self.likely_successor(term, &asked)
+            {
+                self.ask_to_rehearse(next, task, &answer);
+                asked.push(next);
+            }
             let answered = answer.wait("successor's rehearsal", Option::is_some);
             let _either_way = self.env.within("own health", PERIOD, answered).await;
-            if delays.sample(self, term).is_none() {
-                return false;
-            }
+            delays.sample(self, term)?;
         }
-        let Some(report) = answer.get().flatten() else {
-            return false;
-        };
+        let (follower, report) = answer.get()?;
+        Some((follower, report?))
+    }
+
+    /// Applies the rule to the leader's `own` delay, and raises an alert if `follower` should lead.
+    fn is_outdone(&self, own: Duration, follower: ReplicaId, report: Report) -> bool {
         let threshold = MIN_DELAY.max(report.delay() * MIN_SPEEDUP);
-        let own = delays.compared_with(report, asked);
-        let Some(own) = own.filter(|own| *own > threshold) else {
+        if own <= threshold {
             return false;
-        };
+        }
         let finding = Finding {
             label: format!("delay of a write, compared with {follower} as the leader"),
             measured: own.as_secs_f64(),

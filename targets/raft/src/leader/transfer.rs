@@ -119,6 +119,18 @@ impl Raft {
         best_successor(&voters, &self.timing, self.env.now())
     }
 
+    /// Whether a follower's latest reply is so much older than another's that it would not be chosen as the successor.
+    pub(crate) fn has_fallen_silent(&self, term: Term, id: ReplicaId) -> bool {
+        let mut state = self.state.borrow_mut();
+        let Some(replied) = state.progress(term, id).map(|peer| peer.last_reply) else {
+            return true;
+        };
+        let limit = self.timing.heartbeat * MAX_HEARTBEATS_BEHIND;
+        state.leader_state(term).is_some_and(|leading| {
+            (leading.peers.values()).any(|peer| peer.last_reply.since(replied) >= limit)
+        })
+    }
+
     async fn successor_catches_up(&self, term: Term, position: fn(&Progress) -> LogIndex) {
         let caught_up = |state: &mut RaftState| {
             let last = state.log.last();

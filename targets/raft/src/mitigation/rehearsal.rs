@@ -74,24 +74,23 @@ fields!(Report: delay_micros, has_more_cpu);
 fields!(Request: task, padding);
 
 impl Raft {
-    /// Returns an event that is set when the call has ended, with the follower's report if there is one.
+    /// Sets `answer` when the call has ended, with the follower's report if there is one.
     pub(super) fn ask_to_rehearse(
         &self,
         follower: ReplicaId,
         task: Task,
-    ) -> ValueEvent<Option<Option<Report>>> {
+        answer: &ValueEvent<Option<(ReplicaId, Option<Report>)>>,
+    ) {
         let request = Request {
             task: Some(task),
             padding: Bytes::new(),
         };
-        let answer = ValueEvent::new(&self.env, None);
-        let answered = answer.clone();
+        let answer = answer.clone();
         let call = self.rpc.call(follower, REHEARSE, vec![request.encode()]);
         call.observe(move |result| {
             let report = result.ok().and_then(Option::<Report>::decode);
-            answered.set(Some(report.flatten()));
+            answer.set(Some((follower, report.flatten())));
         });
-        answer
     }
 
     pub(crate) fn on_rehearse(self: &Rc<Self>, from: ReplicaId, body: Bytes, respond: Responder) {

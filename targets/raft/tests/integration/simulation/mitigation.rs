@@ -255,11 +255,8 @@ fn stalling_network(scene: &Scene, id: ReplicaId) {
 }
 
 /// Returns a group that has been busy for a second, and its leader.
-fn busy_group(seed: u64, setup: Setup) -> (Scene, Load, ReplicaId) {
-    let setup = Setup {
-        mitigation: true,
-        ..setup
-    };
+fn busy_group(seed: u64, mut setup: Setup) -> (Scene, Load, ReplicaId) {
+    setup.mitigation = true;
     let mut scene = Scene::new(seed, &setup);
     let leader = scene.wait_for_leader().unwrap();
     let load = Load::start(&scene, 16, MILLI * 10);
@@ -307,6 +304,22 @@ fn a_leader_hands_over_although_its_round_trips_exceed_the_election_timeout() {
     }
     assert!(is_replaced_within(&scene, slow, SECOND * 5 / 2));
     assert_eq!(scene.term(), term + 1);
+}
+
+#[test]
+fn another_follower_rehearses_if_the_link_to_the_first_one_stalls() {
+    let (scene, _load, slow) = busy_group(14, Setup::of(3));
+    let asked = Rc::new(Cell::new(None));
+    let noted = Rc::clone(&asked);
+    scene.sim.on_send(move |message| {
+        if message.from == slow && message.method == REHEARSE {
+            noted.set(Some(message.to));
+        }
+    });
+    slow_network(&scene, slow);
+    assert!(scene.sim.run_until(SECOND, || asked.get().is_some()));
+    scene.sim.cut(asked.get().unwrap(), slow);
+    assert!(is_replaced_within(&scene, slow, SECOND * 5 / 4));
 }
 
 /// Slows all members alike for five minutes. Then the followers recover, and the leader must notice that.
