@@ -29,7 +29,7 @@
 //! delay. Equal members therefore differ by less than the factor that a hand-over requires, and a new leader needs no period
 //! of grace. The successor's majority excludes the old leader, so it does not depend on the member that it replaces.
 //!
-//! A wrong decision costs a change of leader, but never safety: the hand-over is an ordinary leadership transfer.
+//! A wrong decision costs a change of leader, but never safety: the successor is elected as after any transfer.
 
 mod commits;
 mod delay;
@@ -88,7 +88,7 @@ impl Raft {
                 && let Some(own) = delays.compared_with(report, began)
                 && self.is_outdone(own, follower, report)
             {
-                self.transfer_hastily(term, follower).await;
+                return self.give_way_to(term, follower).await;
             }
             retries.note_attempt(self.env.now(), delay);
         }

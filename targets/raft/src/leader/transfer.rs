@@ -40,10 +40,13 @@ impl Raft {
         self.transfer_when(term, to, reached).await
     }
 
-    /// Transfers the leadership to a follower that is known to be healthy, over a link whose round trip may exceed the election
-    /// timeout. The request to take over travels behind the last entries, so it need not wait long for their acknowledgement.
-    /// If they are lost, the follower may lose the election, which is safe.
-    pub(crate) async fn transfer_hastily(&self, term: Term, to: ReplicaId) -> bool {
+    /// Ends the leadership of `term` in favour of a follower that is known to be faster, over a link whose round trip may
+    /// exceed the election timeout.
+    ///
+    /// The request to take over travels behind the last entries, so it need not wait long for their acknowledgement. If it
+    /// is late, the leader steps down anyway: further entries could reach the other followers first, and the successor
+    /// would lose its election.
+    pub(crate) async fn give_way_to(&self, term: Term, to: ReplicaId) {
         let sent = async {
             let acknowledged = self.successor_catches_up(term, |peer| peer.matched);
             let patience = self.timing.heartbeat;
@@ -54,7 +57,9 @@ impl Raft {
             self.successor_catches_up(term, |peer| peer.next.previous())
                 .await;
         };
-        self.transfer_when(term, Some(to), sent).await
+        if !self.transfer_when(term, Some(to), sent).await {
+            self.become_follower(&mut self.state.borrow_mut(), term);
+        }
     }
 
     async fn transfer_when(
