@@ -18,6 +18,9 @@ use crate::types::{LogIndex, ReplicaId, Term};
 /// A voter whose last reply is this many heartbeats older than the latest one may be down, and is not chosen as the successor.
 /// A lower value would exclude a voter for one late reply.
 const MAX_HEARTBEATS_BEHIND: u32 = 3;
+/// A slow leader that has given way does not campaign for this many election timeouts. Its queued messages keep the
+/// followers from campaigning for a while, so it would otherwise be the first, and win with its complete log.
+const HEAD_START_TIMEOUTS: u32 = 3;
 
 impl Raft {
     /// Transfers leadership to `to`, or to the most up-to-date follower that has answered lately. Waits at most for an
@@ -57,8 +60,14 @@ impl Raft {
             self.successor_catches_up(term, |peer| peer.next.previous())
                 .await;
         };
-        if !self.transfer_when(term, Some(to), sent).await {
-            self.become_follower(&mut self.state.borrow_mut(), term);
+        let has_stepped_down = self.transfer_when(term, Some(to), sent).await;
+        let mut state = self.state.borrow_mut();
+        if !has_stepped_down {
+            self.become_follower(&mut state, term);
+        }
+        if state.leader.is_none() {
+            let head_start = self.timing.election_timeout.end * HEAD_START_TIMEOUTS;
+            state.election_timer_start = self.env.now() + head_start;
         }
     }
 

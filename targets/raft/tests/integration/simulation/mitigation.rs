@@ -307,6 +307,22 @@ fn a_leader_hands_over_although_its_round_trips_exceed_the_election_timeout() {
 }
 
 #[test]
+fn a_leader_whose_successor_is_cut_off_steps_down_and_is_not_elected_again() {
+    for seed in 0..10 {
+        let (scene, _load, slow) = busy_group(seed, Setup::of(3));
+        let sim = scene.sim.clone();
+        scene.sim.on_send(move |message| {
+            if message.to == slow && message.method == REHEARSE {
+                let (sim, successor) = (sim.clone(), message.from);
+                sim.env().spawn(async move { sim.cut(slow, successor) });
+            }
+        });
+        send_late(&scene, slow, MILLI * 60..MILLI * 61);
+        assert!(is_replaced_within(&scene, slow, SECOND * 3), "seed {seed}");
+    }
+}
+
+#[test]
 fn another_follower_rehearses_if_the_link_to_the_first_one_stalls() {
     let (scene, _load, slow) = busy_group(14, Setup::of(3));
     let asked = Rc::new(Cell::new(None));
