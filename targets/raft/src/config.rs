@@ -145,6 +145,9 @@ pub enum ConfigError {
     /// The replica is not in its own group.
     #[error("{0} is not among the members")]
     NotAMember(ReplicaId),
+    /// The log uses this ID to say that there is no vote, so a vote for that member would be forgotten.
+    #[error("the ID {} is reserved. Give the member another one", u32::MAX)]
+    ReservedId,
     /// The heartbeat interval and the election timeout are inconsistent.
     #[error(
         "the election timeout ({timeout:?}) must be at least three heartbeats of {heartbeat:?}, the heartbeat must not be zero, and the range of timeouts must not be empty"
@@ -201,6 +204,9 @@ impl Config {
         if !self.members.contains_key(&self.id) {
             return Err(ConfigError::NotAMember(self.id));
         }
+        if self.members.contains_key(&ReplicaId(u32::MAX)) {
+            return Err(ConfigError::ReservedId);
+        }
         let Timing {
             election_timeout,
             heartbeat,
@@ -242,6 +248,10 @@ mod tests {
             .validate(),
             Err(ConfigError::NotAMember(ReplicaId(2)))
         );
+        let mut reserved = config();
+        let member = reserved.members[&reserved.id].clone();
+        reserved.members.insert(ReplicaId(u32::MAX), member);
+        assert_eq!(reserved.validate(), Err(ConfigError::ReservedId));
         let hasty = Timing::new(Duration::from_millis(100), Duration::from_millis(50));
         assert!(
             Config {

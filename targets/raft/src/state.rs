@@ -35,6 +35,7 @@ pub(crate) struct RaftState {
 }
 
 /// The role of a replica, with the state that only this role has.
+#[expect(clippy::large_enum_variant, reason = "a replica has only one")]
 pub(crate) enum RoleState {
     Follower,
     Candidate,

@@ -13,6 +13,7 @@ use kv::rebuild::{NewLogs, Salvage, new_logs};
 use kv::{MemberEndpoints, Store};
 
 use super::{CliError, MemberArg, members};
+use crate::cli::output;
 
 /// Makes a new group from the data directory of one stopped member, after a group has lost its majority for good.
 ///
@@ -79,21 +80,21 @@ impl RebuildArgs {
         write_group(into, founders, store).map_err(writing())?;
 
         let noun = if keys == 1 { "key" } else { "keys" };
-        println!("The new {protocol} group has {keys} {noun}.");
-        println!("It holds the old group's log up to entry {entries}.");
-        if stranded > 0 {
-            println!(
-                "The log lacks the next entry, so the later ones are left out, although {stranded} of them had commands."
-            );
-        }
-        println!(
-            "Writes that this member had not received are missing, even if they were acknowledged. Its last entries may also hold \
-             writes that were never acknowledged.\n\
+        let gap = if stranded > 0 {
+            format!(
+                " The log lacks the next entry, so {stranded} later ones with commands are left out."
+            )
+        } else {
+            String::new()
+        };
+        output::print(&format!(
+            "The new {protocol} group has {keys} {noun}, from the old group's log up to entry {entries}.{gap}\n\
+             Writes that this member had not received are missing, even if they were acknowledged. Its last entries may also \
+             hold writes that were never acknowledged.\n\
              Make sure that no old member is running. Then move each directory in {} to the member with that ID, and start it \
-             with these `--member` options.",
+             with these `--member` options.\n",
             into.display()
-        );
-        Ok(())
+        ))
     }
 
     fn founders(&self, protocol: Protocol) -> Result<BTreeMap<NodeId, Founder>, CliError> {
@@ -101,7 +102,9 @@ impl RebuildArgs {
         let founder = |id: &NodeId| {
             let founder = match protocol {
                 Protocol::Raft => {
-                    Founder::Raft(raft::Config::new(*id, all.clone(), PathBuf::new()))
+                    let config = raft::Config::new(*id, all.clone(), PathBuf::new());
+                    config.validate().map_err(raft::ServeError::from)?;
+                    Founder::Raft(config)
                 }
                 Protocol::Copilot => {
                     let config = copilot::Config {

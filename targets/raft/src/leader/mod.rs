@@ -24,6 +24,7 @@ mod transfer;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
+use std::time::Duration;
 
 use depfast::{Instant, QuorumEvent, Verdict};
 use kv::{Command, Query, Refusal, Ticket};

@@ -175,7 +175,7 @@ fn a_lease_ends_before_followers_with_a_shorter_timeout_vote() -> Result<(), Str
         let old = scene.wait_for_leader()?;
         for id in scene.cluster.ids.iter().filter(|id| **id != old) {
             start_with(&scene.cluster, *id, |setup| {
-                setup.election_timeout = SECOND / 2
+                setup.election_timeout = SECOND / 2;
             });
         }
         scene.run(time_to_hear)?;
