@@ -82,6 +82,20 @@ fn members(args: Vec<MemberArg>) -> BTreeMap<ReplicaId, MemberEndpoints> {
     members.collect()
 }
 
+/// Refuses an ID that is given with different addresses, because the group would silently be smaller than meant.
+fn expect_distinct(args: &[MemberArg]) -> Result<(), CliError> {
+    let all = members(args.to_vec());
+    let repeated = args
+        .iter()
+        .find(|arg| all[&ReplicaId(arg.id)] != arg.member);
+    repeated.map_or(Ok(()), |MemberArg { id, .. }| {
+        let why = format!("the ID {id} is given twice. Give each member its own ID");
+        Err(CliError::system("use the `--member` options")(
+            io::Error::other(why),
+        ))
+    })
+}
+
 /// Returns the client limits, with the number of clients capped by the limit on open files.
 fn limits() -> ClientLimits {
     ClientLimits::default().within(open_files::allowed())
@@ -119,6 +133,9 @@ mod tests {
     fn members_are_read_with_both_addresses() {
         let arg: MemberArg = "2=[::1]:7000,host.example:6379".parse().unwrap();
         assert_eq!((arg.id, arg.member.peer.as_str()), (2, "[::1]:7000"));
+        let other = "2=a:1,b:2".parse().unwrap();
+        assert!(expect_distinct(&[arg.clone(), arg.clone()]).is_ok());
+        assert!(expect_distinct(&[arg, other]).is_err());
         for text in [
             "",
             "1",

@@ -1,8 +1,6 @@
 //! The requests of clients.
 
-use kv::{
-    Command, MemberChange, MemberInfo, Query, Refusal, Replica, ReplicaRole, ReplicaStatus, Ticket,
-};
+use kv::{Command, MemberChange, MemberInfo, Query, Refusal, Replica, ReplicaStatus, Ticket};
 
 use crate::config::MemberEndpoints;
 use crate::leader::{BatchedRequest, LeaderState};
@@ -93,22 +91,25 @@ impl Replica for Raft {
     }
 
     fn transfer(&self, to: Option<ReplicaId>, ticket: Ticket) {
-        let (role, leader, term) = {
-            let state = self.state.borrow();
-            (state.role(), state.leader, state.term())
+        let state = self.state.borrow();
+        let (RoleState::Leader(leading), Some(this)) = (&state.role_state, self.this.upgrade())
+        else {
+            return ticket.refuse(Refusal::NotLeader(state.leader));
         };
-        let is_stranger = to.is_some_and(|id| !self.group.borrow().contains_key(&id));
-        match self.this.upgrade() {
-            _ if role == ReplicaRole::Leader && is_stranger => ticket.refuse(Refusal::Rejected(
+        match to {
+            Some(id) if !state.membership.is_voter(id) => ticket.refuse(Refusal::Rejected(
                 "no member that votes has this ID. DF.MEMBER LIST shows the members",
             )),
-            Some(this) if role == ReplicaRole::Leader => {
+            Some(id) if self.misses(leading, id) => ticket.refuse(Refusal::Rejected(
+                "that member does not answer. Start it, or choose another one",
+            )),
+            _ => {
                 ticket.ok();
+                let term = state.term();
                 self.env.spawn(async move {
                     this.transfer_in(term, to).await;
                 });
             }
-            _ => ticket.refuse(Refusal::NotLeader(leader)),
         }
     }
 

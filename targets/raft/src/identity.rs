@@ -46,7 +46,7 @@ pub(crate) const FOUNDING_DELAY: Duration = Duration::from_millis(600);
 /// A replica does not have the log that it is known to have had.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "the log is new, but replica {} has a record that this member had one before, so it may have lost votes and writes that it has acknowledged. Check `--data` and the addresses in `--member`. If the log is gone, remove the member with `DF.MEMBER REMOVE`, empty its directory, start it with `--join` and a new `--id`, and add it with `DF.MEMBER ADD`",
+    "the log is new, but replica {} has a record that this member had one before, so it may have lost votes and writes that it has acknowledged. Check `--data` and the addresses in `--member`. If the log is gone, remove the member with `DF.MEMBER REMOVE`, empty its directory, start it with `--join`, and add it with `DF.MEMBER ADD`",
     witness.0
 )]
 pub struct LostLog {

@@ -1,8 +1,8 @@
 use clap::Args;
-use copilot::{Config, FastQuorum, ReplicaId, ServeError, Timing};
+use copilot::{Config, FastQuorum, ReplicaId, Timing};
 use vocab::units::Span;
 
-use super::{ReplicaArgs, announce, limits, members};
+use super::{CliError, ReplicaArgs, announce, expect_distinct, limits, members};
 
 /// Runs one of the 3, 5 or 7 replicas of DepFast-Copilot. Clients connect to any replica with the Redis protocol.
 #[derive(Debug, Args)]
@@ -35,11 +35,12 @@ pub(super) struct CopilotArgs {
 }
 
 impl CopilotArgs {
-    pub(super) fn serve(self) -> Result<(), ServeError> {
+    pub(super) fn serve(self) -> Result<(), CliError> {
+        expect_distinct(&self.replica.members)?;
         let config = self.config();
         let members = config.members.len();
         announce("depfast-copilot", config.id, members, &config.data_dir);
-        copilot::serve(config)
+        Ok(copilot::serve(config)?)
     }
 
     pub(super) fn config(self) -> Config {

@@ -1,8 +1,8 @@
 use clap::Args;
-use raft::{Config, Reads, ReplicaId, ServeError, Timing};
+use raft::{Config, Reads, ReplicaId, Timing};
 use vocab::units::{Bytes, Span};
 
-use super::{ReplicaArgs, announce, limits, members};
+use super::{CliError, ReplicaArgs, announce, expect_distinct, limits, members};
 
 /// Runs a replica of DepFast-Raft. Clients connect to it with the Redis protocol.
 #[derive(Debug, Args)]
@@ -39,11 +39,12 @@ pub(super) struct RaftArgs {
 }
 
 impl RaftArgs {
-    pub(super) fn serve(self) -> Result<(), ServeError> {
+    pub(super) fn serve(self) -> Result<(), CliError> {
+        expect_distinct(&self.replica.members)?;
         let config = self.config();
         let members = config.members.len();
         announce("depfast-raft", config.id, members, &config.data_dir);
-        raft::serve(config)
+        Ok(raft::serve(config)?)
     }
 
     pub(super) fn config(self) -> Config {

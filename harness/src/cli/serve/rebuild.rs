@@ -12,7 +12,7 @@ use kv::owner::Protocol;
 use kv::rebuild::{NewLogs, Salvage, new_logs};
 use kv::{MemberEndpoints, Store};
 
-use super::{CliError, MemberArg, members};
+use super::{CliError, MemberArg, expect_distinct, members};
 use crate::cli::output;
 
 /// Makes a new group from the data directory of one stopped member, after a group has lost its majority for good.
@@ -67,6 +67,7 @@ impl RebuildArgs {
         let (from, into) = (&self.from, &self.into);
         let reading = || CliError::system(format!("read the log in {}", from.display()));
         let writing = || CliError::system(format!("write the new group to {}", into.display()));
+        expect_distinct(&self.members)?;
         let protocol = protocol_of(from).map_err(reading())?;
         let founders = self.founders(protocol)?;
         expect_empty(into).map_err(writing())?;
@@ -133,7 +134,7 @@ fn protocol_of(directory: &Path) -> io::Result<Protocol> {
 fn expect_empty(directory: &Path) -> io::Result<()> {
     match fs::read_dir(directory).map(|mut entries| entries.next()) {
         Ok(Some(_)) => Err(io::Error::other(
-            "the directory is not empty. Choose another one, because the directories of two attempts do not work together",
+            "the directory is not empty. If it holds an earlier attempt that was interrupted or never started, remove it. Otherwise choose another one",
         )),
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         _ => Ok(()),

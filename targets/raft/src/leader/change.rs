@@ -84,6 +84,11 @@ impl Raft {
         let learner = match change {
             MemberChange::Add(id, member) => match group.insert(id, member.clone()) {
                 None => Some((id, member)),
+                Some(_) if self.misses(leading, id) => {
+                    return ticket.refuse(Refusal::Rejected(
+                        "a member of this number is in the group, but does not answer. If it has lost its log, remove it first",
+                    ));
+                }
                 Some(known) if known == member => return ticket.ok(),
                 Some(_) => {
                     return ticket.refuse(Refusal::Rejected(

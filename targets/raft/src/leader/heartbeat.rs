@@ -12,6 +12,11 @@ use crate::replica::Raft;
 use crate::types::{ReplicaId, Term};
 
 impl Raft {
+    /// Whether this leader has not heard from another member for as long as an election would take.
+    pub(crate) fn misses(&self, leading: &LeaderState, id: ReplicaId) -> bool {
+        id != self.me && !leading.has_replied(id, self.env.now(), self.timing.election_timeout.end)
+    }
+
     pub(super) async fn send_heartbeats_while_leading(self: Rc<Self>, term: Term) {
         let mut stall = None;
         loop {
@@ -58,14 +63,13 @@ impl LeaderState {
         now: Instant,
         patience: Duration,
     ) -> bool {
-        let has_replied = |id: &ReplicaId| {
-            *id == me
-                || self
-                    .peers
-                    .get(id)
-                    .is_some_and(|peer| now.since(peer.last_reply) < patience)
-        };
-        group.keys().filter(|id| has_replied(id)).count() > group.len() / 2
+        let has_replied = |id: &&ReplicaId| **id == me || self.has_replied(**id, now, patience);
+        group.keys().filter(has_replied).count() > group.len() / 2
+    }
+
+    fn has_replied(&self, id: ReplicaId, now: Instant, patience: Duration) -> bool {
+        let peer = self.peers.get(&id);
+        peer.is_some_and(|peer| now.since(peer.last_reply) < patience)
     }
 
     fn begin_heartbeat(&mut self) {

@@ -92,7 +92,7 @@ impl Raft {
     /// Ends an addition at once if the handshake refuses the replica at the learner's address.
     pub(crate) fn learner_refused(&self, peer: ReplicaId, why: &Mismatch) {
         let reason = match why {
-            Mismatch::OtherGroup => {
+            Mismatch::OtherGroup | Mismatch::LostLog { .. } => {
                 "the new member belongs to another group, or was started without `--join`. Empty its directory, start it with `--join`, and add it again"
             }
             Mismatch::WrongPeer { .. } => {

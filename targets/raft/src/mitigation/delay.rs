@@ -112,17 +112,27 @@ impl Delays {
         Some(median.delay(report.has_more_cpu))
     }
 
-    /// Each sample counts by its length, because a starved leader takes few of them.
     fn median(&self, has_more_cpu: bool) -> Option<&Sample> {
-        let total = Some(length(self.samples.iter())).filter(|total| *total >= WINDOW)?;
-        let mut sorted = Vec::from_iter(&self.samples);
-        sorted.sort_by_key(|sample| sample.delay(has_more_cpu));
-        let mut covered = Duration::ZERO;
-        sorted.into_iter().find(|sample| {
-            covered += sample.usage.length;
-            covered >= total / 2
+        (length(self.samples.iter()) >= WINDOW).then_some(())?;
+        weighted_median(Vec::from_iter(&self.samples), |sample| {
+            (sample.delay(has_more_cpu), sample.usage.length)
         })
     }
+}
+
+/// Returns the sample with the median delay, given each one's delay and length. A sample counts by its length, because a slow
+/// replica takes few of them.
+pub(super) fn weighted_median<T>(
+    mut samples: Vec<T>,
+    measure: impl Fn(&T) -> (Duration, Duration),
+) -> Option<T> {
+    samples.sort_by_key(|sample| measure(sample).0);
+    let total: Duration = samples.iter().map(|sample| measure(sample).1).sum();
+    let mut covered = Duration::ZERO;
+    samples.into_iter().find(|sample| {
+        covered += measure(sample).1;
+        covered >= total / 2
+    })
 }
 
 fn length<'a>(samples: impl Iterator<Item = &'a Sample>) -> Duration {

@@ -9,9 +9,10 @@ use depfast::wire::{Wire, fields};
 use depfast::{Outcome, QuorumEvent, Responder, ValueEvent, Verdict};
 use kv::health::MAX_PAGE_FAULT_RATE;
 
-use super::MIN_SPEEDUP;
 use super::commits::WeightedMean;
+use super::delay::weighted_median;
 use super::usage::Reading;
+use super::{MIN_SPEEDUP, PERIOD};
 use crate::message::REHEARSE;
 use crate::replica::Raft;
 use crate::storage::DiskSpace;
@@ -119,14 +120,20 @@ impl Raft {
     }
 
     async fn rehearse(&self, leader: ReplicaId, task: Task) -> Option<Report> {
-        let (start, mut delay) = (Reading::now(&self.env), WeightedMean::default());
+        // The delay is a median of samples, like the leader's own. Otherwise one slow flush would spoil the comparison.
+        let (start, mut samples) = (Reading::now(&self.env), Vec::new());
         while self.env.now().since(start.at) < STAGE {
-            // A follower that wakes up late would also read its requests late.
-            let due = self.env.now() + PROBE_PAUSE;
-            self.env.timeout_at("probe pause", due).await;
-            self.probe(leader, task.bytes as usize).await?;
-            delay.add(self.env.now().since(due).max(self.usable_flush_time()?));
+            let (began, mut delay) = (self.env.now(), WeightedMean::default());
+            while self.env.now().since(began) < PERIOD {
+                // A follower that wakes up late would also read its requests late.
+                let due = self.env.now() + PROBE_PAUSE;
+                self.env.timeout_at("probe pause", due).await;
+                self.probe(leader, task.bytes as usize).await?;
+                delay.add(self.env.now().since(due).max(self.usable_flush_time()?));
+            }
+            samples.push((delay.get(), self.env.now().since(began)));
         }
+        let delay = weighted_median(samples, |sample| *sample)?.0;
         let usage = Reading::now(&self.env).since(start);
         let is_paging = usage.pages_more_than(MAX_PAGE_FAULT_RATE / f64::from(MIN_SPEEDUP));
         if is_paging || usage.starved_share().is_some() {
@@ -134,7 +141,7 @@ impl Raft {
         }
         let work = Duration::from_micros(task.work.into());
         Some(Report {
-            delay_micros: micros(delay.get()),
+            delay_micros: micros(delay),
             has_more_cpu: !work.is_zero() && self.computes_in_time(work).await,
         })
     }

@@ -5,7 +5,13 @@ use std::time::Duration;
 
 use testkit::process::{DEFAULTS, Group, increment};
 
-use super::group::{JOINS, STEADY};
+use super::QUICK;
+use super::group::{JOINS, Options, STEADY};
+
+const QUICK_IN_MEMORY: Options = Options {
+    durability: STEADY.durability,
+    ..QUICK
+};
 
 /// Starts three replicas that have all executed the first increment.
 fn start() -> Group {
@@ -130,4 +136,17 @@ fn a_member_that_keeps_its_log_in_memory_is_not_added_to_a_durable_group() {
     let reply = client.ask(&["DF.MEMBER", "ADD", "1", &new.peer, &new.client]);
     assert!(reply.unwrap().contains("other settings"));
     group.expect_said(1, "`--durability` is `fsync` there and `memory` here");
+}
+
+#[test]
+fn founders_with_other_members_stay_apart_in_memory_too() {
+    let mut group = Group::stopped(tempfile::tempdir().unwrap(), 3, &QUICK_IN_MEMORY);
+    let later = group.members.split_off(1);
+    group.start_replica(0);
+    increment(&group, 1);
+    group.members.extend(later);
+    (1..3).for_each(|id| group.start_replica(id));
+    group.retry_until_served(&[1, 2], &["SET", "counter", "alien"]);
+    group.expect_said(0, "not in the same group");
+    assert_eq!(group.retry_until_served(&[0], &["GET", "counter"]), "1");
 }

@@ -86,6 +86,7 @@ fn a_learner_never_has_the_membership_of_its_predecessor() -> Result<(), String>
     let (mut scene, [one, two, three, four]) = (Scene::new(1, &setup), [1, 2, 3, 4].map(ReplicaId));
     scene.write(1)?;
     [two, one].into_iter().try_for_each(|id| scene.change(id))?;
+    scene.cluster.crash(one);
     (2..20).try_for_each(|value| scene.write(value))?;
     [three, four, two]
         .into_iter()
@@ -118,6 +119,11 @@ fn the_healthy_follower_is_not_removed_instead_of_the_lost_one() -> Result<(), S
         );
     }
     scene.write(2)?;
+    scene.run(SECOND)?;
+    for command in [add(lost), format!("DF.TRANSFER {}", lost.0)] {
+        let reply = reply_to(&scene, leader, command);
+        assert!(reply.contains("does not answer"), "{reply}");
+    }
     assert_eq!(reply_to(&scene, leader, remove(lost)), "OK");
     scene.read()?;
     scene.check_history()

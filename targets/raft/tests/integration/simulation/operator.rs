@@ -105,21 +105,21 @@ mod planted {
 
     #[test]
     fn replaying_old_members_at_a_learner() {
-        expect_found(Mutation::ReplayOldMembers, 0);
+        expect_found(Mutation::ReplayOldMembers, 889);
     }
 
     #[test]
     fn changing_members_without_their_majority() {
-        expect_found(Mutation::UncheckedChange, 0);
+        expect_found(Mutation::UncheckedChange, 7);
     }
 
     #[test]
     fn a_lease_of_the_leaders_own_timeout() {
-        expect_found(Mutation::OwnLease, 0);
+        expect_found(Mutation::OwnLease, 1609);
     }
 
     #[test]
     fn forgetting_a_promise_in_a_restart() {
-        expect_found(Mutation::ForgetPromise, 0);
+        expect_found(Mutation::ForgetPromise, 1922);
     }
 }

@@ -4,7 +4,8 @@
 //! other groups, so the real one has a name, which is stored under a key. A run is wrong if a replica panics, if the history
 //! of the named group is not linearizable, or if that group does not serve once its members run with their right commands.
 //!
-//! The operator keeps only one rule: no disk is emptied unless a majority of the members still have their logs.
+//! The operator only avoids destroying a majority of the logs. No disk is emptied unless most members still have theirs, and no
+//! second replica is given `--durability memory`, because those could form a group that loses a log in every restart.
 
 mod clients;
 mod faults;

@@ -128,10 +128,15 @@ impl<S: Operated> Site<S> {
         id.unwrap_or_else(|| self.any_machine())
     }
 
+    fn has_memory_replica(&self) -> bool {
+        let mut lines = machines().filter_map(|machine| self.last_command(machine));
+        lines.any(|line| line.settings.durability == Durability::Memory)
+    }
+
     fn any_settings(&self) -> Settings {
         let (mut settings, rng) = (self.usual, &mut self.rng());
         match rng.below(0..4) {
-            0 => settings.durability = Durability::Memory,
+            0 if !self.has_memory_replica() => settings.durability = Durability::Memory,
             1 => settings.has_shortcut ^= true,
             _ if settings.timeout == LONG_TIMEOUT => settings.timeout = SHORT_TIMEOUT,
             _ => settings.timeout = LONG_TIMEOUT,
@@ -342,6 +347,9 @@ impl<S: Operated> Site<S> {
                 let pause = Duration::from_millis(1)..self.usual.timeout / 2;
                 let pause = any_magnitude(&mut self.rng(), pause);
                 self.sleep(pause).await;
+                if settings.durability == Durability::Memory {
+                    break;
+                }
             }
         }
         self.pause().await;
