@@ -9,8 +9,8 @@
 //! # The rule
 //!
 //! The leader keeps measuring the *delay* of its writes ([`delay`]). If that exceeds [`MIN_DELAY`], it asks one follower
-//! to *rehearse* its job ([`rehearsal`]). It hands over if its own delay is still [`MIN_SPEEDUP`] times that of the
-//! rehearsal. Every resource enters both figures:
+//! to *rehearse* its job ([`rehearsal`]). It hands over if its own delay, both before and after, is [`MIN_SPEEDUP`] times that
+//! of the rehearsal. Every resource enters both figures:
 //!
 //! | resource | the leader's delay | the rehearsal |
 //! |---|---|---|
@@ -86,7 +86,8 @@ impl Raft {
                 && let Some((follower, report)) =
                     self.first_report(first, task, &mut delays, term).await
                 && let Some(own) = delays.compared_with(report, began)
-                && self.is_outdone(own, follower, report)
+                // A hiccup of all members may begin too late for the rehearsal to meet it, but then not before it.
+                && self.is_outdone(own.min(delay), follower, report)
             {
                 return self.give_way_to(term, follower).await;
             }
