@@ -16,6 +16,8 @@ pub enum Check {
     Logs,
     /// Both ends belong to one group.
     Group,
+    /// Nodes that have no group yet were configured with the same members. This is a part of [`Check::Group`].
+    Founders,
 }
 
 /// The two ends of a connection.
@@ -161,7 +163,7 @@ impl Meeting<'_> {
         } else {
             peer.members.is_empty() || peer.members == own.members
         };
-        own.log.has_id() && own.log.epoch == 0 && !fits
+        own.log.has_id() && own.log.epoch == 0 && !fits && self.skipped != Some(Check::Founders)
     }
 
     /// The logs of the nodes that both ends know.

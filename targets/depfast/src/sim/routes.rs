@@ -114,6 +114,13 @@ impl NodeTransport {
         })
     }
 
+    /// A real node closes its own connection to a peer that it removes or that gets another address.
+    fn has_closed(&self, world: &World, route: Route) -> bool {
+        route.is_dialled
+            && world.network.borrow().listeners.is_some()
+            && self.dialled(world, route.peer) != Some(route)
+    }
+
     /// Chooses as a real node does: its own connection, or else one that the peer has opened.
     fn route_to(&self, world: &World, peer: NodeId) -> Option<Route> {
         let heard = self.heard.borrow();
@@ -160,9 +167,7 @@ impl NodeTransport {
             return;
         };
         let network = world.network.borrow();
-        if network.listeners.is_none()
-            || (route.is_dialled && self.dialled(&world, route.peer) != Some(route))
-        {
+        if network.listeners.is_none() || self.has_closed(&world, route) {
             return;
         }
         let link = network.link(self.node, route.node);
@@ -179,7 +184,7 @@ impl NodeTransport {
     }
 
     pub(super) fn receive(&self, packet: Packet) {
-        let Some(inbox) = self.world().and(self.inbox.upgrade()) else {
+        let Some((world, inbox)) = self.world().zip(self.inbox.upgrade()) else {
             return;
         };
         let Packet {
@@ -195,6 +200,9 @@ impl NodeTransport {
             node: from,
             known_as: sent.peer,
         };
+        if self.has_closed(&world, route) {
+            return;
+        }
         let known = self
             .heard
             .borrow()

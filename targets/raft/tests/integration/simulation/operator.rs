@@ -5,6 +5,7 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use depfast::handshake::Check;
 use depfast::sim::Sim;
 use depfast::{Env, Rng};
 use depfast_raft::config::MESSAGE_BYTES;
@@ -68,14 +69,28 @@ impl Operated for Program {
     }
 }
 
-fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String> {
+/// A rule that the replicas leave out.
+#[derive(Clone, Copy, Debug)]
+enum Flaw {
+    Protocol(Mutation),
+    Handshake(Check),
+}
+
+fn live(seed: u64, flaw: Option<Flaw>) -> Result<Life, String> {
+    let (mutation, check) = match flaw {
+        None => (None, None),
+        Some(Flaw::Protocol(mutation)) => (Some(mutation), None),
+        Some(Flaw::Handshake(check)) => (None, Some(check)),
+    };
     let rng = &mut Rng::new(!seed);
     let program = Program {
         message_bytes: pick(rng, &[MESSAGE_BYTES, 1, 1]),
         snapshot_bytes: pick(rng, &[256, 1 << 10, 1 << 20, 1 << 20]),
         mutation,
     };
-    operate(&Sim::new(seed), program)
+    let sim = Sim::new(seed);
+    sim.skip_check(check);
+    operate(&sim, program)
 }
 
 #[test]
@@ -96,30 +111,40 @@ mod planted {
     use super::*;
 
     /// A search starts where it is known to succeed. If a change gives that seed another meaning, the search simply goes on.
-    fn expect_found(mutation: Mutation, first: u64) {
-        let found = first_violation(first, 50_000, |seed| live(seed, Some(mutation)));
+    fn expect_found(flaw: Flaw, first: u64) {
+        let found = first_violation(first, 50_000, |seed| live(seed, Some(flaw)));
         let (seed, violation) = found.expect("the operator finds the violation");
-        println!("{mutation:?} is found by seed {seed}: {violation:.200}");
+        println!("{flaw:?} is found by seed {seed}: {violation:.200}");
         live(seed, None).expect("the seed passes without the violation");
     }
 
     #[test]
     fn replaying_old_members_at_a_learner() {
-        expect_found(Mutation::ReplayOldMembers, 889);
+        expect_found(Flaw::Protocol(Mutation::ReplayOldMembers), 889);
     }
 
     #[test]
     fn changing_members_without_their_majority() {
-        expect_found(Mutation::UncheckedChange, 7);
+        expect_found(Flaw::Protocol(Mutation::UncheckedChange), 7);
     }
 
     #[test]
     fn a_lease_of_the_leaders_own_timeout() {
-        expect_found(Mutation::OwnLease, 1609);
+        expect_found(Flaw::Protocol(Mutation::OwnLease), 1609);
     }
 
     #[test]
     fn forgetting_a_promise_in_a_restart() {
-        expect_found(Mutation::ForgetPromise, 1922);
+        expect_found(Flaw::Protocol(Mutation::ForgetPromise), 1922);
+    }
+
+    #[test]
+    fn founders_with_different_lists() {
+        expect_found(Flaw::Handshake(Check::Founders), 1163);
+    }
+
+    #[test]
+    fn members_with_different_durability() {
+        expect_found(Flaw::Handshake(Check::Settings), 51);
     }
 }
