@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=depbench.schema.json
 #
-# This example has a bug that short windows cannot detect. The toy store below acknowledges a write when one of its two
+# This example has a bug that short faults cannot detect. The toy store below acknowledges a write when one of its two
 # followers has it, and keeps the write until both have it. Once a follower is ten seconds behind, the leader searches its
-# backlog on every write. That never happens in windows of half a second, so they show no effect. It does happen when the
-# fault is held after the windows, and depbench then continues with long windows (see docs/method/measuring.md).
+# backlog on every write. That never happens in a fault of five seconds. It does happen in the one trial whose fault is
+# longer, and depbench then continues with long faults (see docs/method/statistics.md).
 #
 # The run is meant to fail, after two to three minutes. It requires Python 3. To remove the bug, add:
 #     --set targets.toy-store.env.LATE_S=1000
@@ -74,7 +74,7 @@ targets:
 
           asyncio.run(main())
 workload: {clients: 32, connections: 32}
-phases: {warmup: 2s, baseline: 3s, paired: {on: 500ms, off: 500ms}}
+phases: {warmup: 1s, baseline: 3s, fault: 5s}
 faults:
   - name: stuck-follower
     type: {process.pause: {}}

@@ -10,7 +10,7 @@ cluster: {local: {servers: 3, disk: shared}}
 workload: {clients: 64, connections: 64, value: 16B, keys: {uniform: {count: 1000}}}
 targets:
   - depfast-raft: {mitigation: true}
-# Clearing the fault does not undo a hand-over, so this needs whole trials instead of paired windows.
+# Clearing the fault does not undo a hand-over, so this needs plain trials instead of paired windows.
 phases: {warmup: 2s, baseline: 2s, fault: 5s}
 faults:
   - {name: slow, type: {cpu.quota: {share: 5%}}, on: {role: leader}}

@@ -26,6 +26,6 @@ faults:
   - name: slow
     type: {net.delay: {delay: 100ms}}
     on: {role: follower}
-phases: {warmup: 1s, baseline: 10s, paired: {on: 500ms, off: 500ms, washout: 200ms, hold: 8s}}
+phases: {warmup: 1s, baseline: 3s, fault: 3s}
 expect: [{of: throughput, at_least: 0.7x}]
 measure: {until: decided, longest: 3m}

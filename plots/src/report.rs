@@ -154,8 +154,11 @@ impl TrialFiles<'_> {
                 continue;
             };
             let data = TrialData::load(dir)?;
-            // Whole trials may have replaced a valid trial with windows.
-            if analysis.is_valid() && analysis.windows.is_some() == cell.tolerance.is_some() {
+            // Later trials may have replaced a valid one.
+            if cell
+                .valid_trials()
+                .any(|counted| std::ptr::eq(counted, analysis))
+            {
                 pooled.add(&data, analysis);
                 relative.add(&data, analysis);
             }

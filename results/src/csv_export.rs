@@ -242,6 +242,24 @@ fn summary_columns<'a>() -> Columns<(&'a CellAnalysis, &'a CellPhase)> {
         })
         .with_ratio("mean_ratio", |row| to_baseline(row, &Metric::Mean))
         .with("crashed_trials", |(cell, _)| crashed_trials(cell))
+        .with("control_trials", |(cell, _)| {
+            cell.controls.len().to_string()
+        })
+        .with("rps_ratio_measured", |row| {
+            measured(row, &Metric::Throughput)
+        })
+        .with("mean_ratio_measured", |row| measured(row, &Metric::Mean))
+        .with("p50_ratio_measured", |row| measured(row, &Metric::P50))
+        .with("p99_ratio_measured", |row| measured(row, &Metric::P99))
+}
+
+/// Formats a ratio as it was before the gauge and the control trials were allowed for.
+fn measured(row: &(&CellAnalysis, &CellPhase), metric: &Metric) -> String {
+    let ratio = to_baseline(row, metric);
+    number(
+        ratio.map(|ratio| ratio.measured.unwrap_or(ratio.estimate)),
+        4,
+    )
 }
 
 fn pair_columns<'a>() -> Columns<(&'a TrialAnalysis, &'a WindowPair)> {

@@ -18,7 +18,7 @@ pub use csv_export::write_tables;
 pub use evidence::{FailureCount, Metric};
 pub use records as record;
 pub use records::{
-    Crash, ErrorKind, EventKind, FailureDetail, HistoryVerdict, Interval, IntervalRow,
+    Crash, Design, ErrorKind, EventKind, FailureDetail, HistoryVerdict, Interval, IntervalRow,
     InvalidCause, Latency, LatencyError, LatencyFigures, LoadStart, NodeSample, OpKind, Ops,
     Parameters, PhaseSpan, ProbeMoment, ProbeReading, SampleScope, TrialEvent, TrialOutcome,
     TrialRecord, TrialSetup, TrialState, Validity, WaitCount, WaitEdge, WaitGraph, WaitNode,

@@ -14,6 +14,7 @@ pub mod clock;
 mod disk;
 mod faults;
 mod files;
+mod gauge;
 mod interfaces;
 mod isolation;
 mod lease;

@@ -39,6 +39,8 @@ pub struct Cell {
     pub expect: Vec<Expectation>,
     /// With `never: worse-than-dead`, the cell in which the same member is killed.
     pub dead_reference: Option<CellId>,
+    /// The cell of its control trials, if `measure` runs any. A control names itself.
+    pub control: Option<CellId>,
     /// The swept fields and the values they have here, in the order of the sweep.
     pub settings: Vec<Setting>,
 }
@@ -118,6 +120,7 @@ impl Cell {
             },
             faults: spec.faults.clone(),
             dead_reference: None,
+            control: None,
             settings,
         }
     }

@@ -1,7 +1,5 @@
 //! Command-line overrides for an experiment, such as `--set workload.clients=8` and `--trials 3`.
 
-use vocab::units::Span;
-
 use super::compare::in_side;
 use super::diagnostic::Diagnostic;
 use super::document::{MapKey, Scalar, Source, SourceSpan, YamlNode, YamlValue, parse};
@@ -127,7 +125,7 @@ impl Override {
             }
         };
         if ["measure.longest", "measure.total"].contains(&key.text.as_str()) {
-            method::add_goal(root, Span::ZERO);
+            method::add_goal(root, std::time::Duration::ZERO);
         }
         settle_field(&key.text, &mut value, nodes);
         set(root, &key, &value)

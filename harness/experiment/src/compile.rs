@@ -73,8 +73,8 @@ pub(super) fn compile(
             Override::Question(question) => question.length,
             _ => None,
         });
-        for candidate in method::candidates(&root, &cells, length) {
-            found = found.or_else(|_| cells_of(&candidate, request.purpose, problems.clone()));
+        if let Some(root) = method::with_default(&root, &cells, length) {
+            found = cells_of(&root, request.purpose, problems.clone());
         }
     }
     let (spec, mut cells, mut names) = match found {
@@ -91,6 +91,7 @@ pub(super) fn compile(
     }
     figures::expect_claims(&spec, &mut cells);
     super::dead_reference::add(&spec, &mut cells, &mut names);
+    super::control::assign(&spec, &mut cells, &mut names);
     let experiment = Experiment { spec, cells };
     let mut found = Problems::default();
     experiment.check_sides(&mut found);

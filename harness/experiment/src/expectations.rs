@@ -32,7 +32,7 @@ pub(super) fn check(spec: &Spec, problems: &mut Problems) {
         problems.add_with_help(
             FieldPath::root().key("expect"),
             "a single trial gives no confidence interval, so it cannot be judged",
-            "write `trials: 5`, or `phases.paired` for pairs of windows in one trial",
+            "write `trials: 5`, or `measure: {until: decided}`",
         );
     }
     for (index, expectation) in spec.expect.iter().enumerate() {

@@ -12,6 +12,7 @@ mod changes;
 mod check;
 mod compare;
 mod compile;
+mod control;
 mod dead_reference;
 mod diagnostic;
 mod document;

@@ -37,8 +37,7 @@ impl Experiment {
         self.spec.measure.filter(|_| cell.phases.paired.is_none())
     }
 
-    /// Returns whether this trial of a cell is a whole one that `measure` has added because paired windows could not
-    /// decide.
+    /// Returns whether this trial of a cell is a plain one that `measure` has added after paired windows.
     pub fn replaces_windows(&self, cell: &Cell, number: u32) -> bool {
         cell.measure.is_some() && number > self.spec.trials.get()
     }

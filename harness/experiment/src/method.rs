@@ -2,6 +2,8 @@
 //!
 //! The choice is written into the document, so the stored experiment keeps its meaning if these defaults change.
 
+use std::time::Duration;
+
 use faults::spec::FaultType;
 use serde_json::json;
 use vocab::ids::Phase;
@@ -10,9 +12,13 @@ use vocab::units::Span;
 use crate::document::YamlNode;
 use crate::spec::Spec;
 
-/// Returns the document with each method that may suit its `cells`, the quickest first. The list is empty if the document has
-/// a method, or needs none. `length` is how long the faults should last, if the user has said so.
-pub(super) fn candidates(root: &YamlNode, cells: &[Spec], length: Option<Span>) -> Vec<YamlNode> {
+/// Returns the document with plain trials that suit its `cells`, or `None` if it has a method or needs none. `length` is how long
+/// the faults should last, if the user has said so.
+pub(super) fn with_default(
+    root: &YamlNode,
+    cells: &[Spec],
+    length: Option<Span>,
+) -> Option<YamlNode> {
     let has_method = root
         .get("phases")
         .is_some_and(|phases| phases.get("fault").or(phases.get("paired")).is_some());
@@ -21,62 +27,56 @@ pub(super) fn candidates(root: &YamlNode, cells: &[Spec], length: Option<Span>) 
             .iter()
             .all(|cell| cell.faults.is_empty() || cell.phases.length(Phase::Fault).is_some())
     {
-        return Vec::new();
+        return None;
     }
     let faults = || cells.iter().flat_map(|cell| &cell.faults);
     let expected = || cells.iter().flat_map(|cell| &cell.expect);
     let has_symptoms = expected().any(|entry| entry.never.is_some());
-    // A pass must rule out late and permanent harm, which takes longer than estimating an effect.
-    let is_judged = cells
-        .iter()
-        .any(|cell| !cell.expect.is_empty() || cell.compare.is_some());
-    let (baseline, lengths) = if is_judged {
-        ("10s", [20, 20])
-    } else {
-        ("5s", [10, 15])
-    };
-    let [hold, whole] = lengths.map(|usual| length.unwrap_or(Span::seconds(usual)));
-    let mut common = vec![("warmup", json!("3s")), ("baseline", json!(baseline))];
+    // A symptom shows only in a single trial, and a failover only after a timeout. Short trials give a ratio sooner.
+    let is_long = has_symptoms
+        || expected().any(|entry| entry.phase() == Phase::Recovery)
+        || faults()
+            .any(|fault| stops_member(&fault.kind) || !fault.is_plain() || fault.takes_turns());
+    let [warmup, baseline, fault] =
+        if is_long { [3, 10, 20] } else { [1, 3, 5] }.map(Span::seconds);
+    let mut lengths = vec![
+        ("warmup", warmup),
+        ("baseline", baseline),
+        ("fault", length.unwrap_or(fault)),
+    ];
     let mut phases = faults()
         .map(|fault| fault.during)
         .chain(expected().map(results::ExpectEntry::phase));
     if phases.any(|phase| phase == Phase::Recovery) {
         let needed = expected().filter_map(results::ExpectEntry::min_recovery);
-        common.push(("recovery", json!(needed.fold(Span::seconds(15), Span::max))));
+        lengths.push(("recovery", needed.fold(Span::seconds(15), Span::max)));
     }
     // Clients that wait for a stopped member find its successor only when they give up, which must not pass for the system's outage.
     let times_failover = expected().any(|entry| entry.of == Some(results::Metric::Outage))
         && faults().all(|fault| stops_member(&fault.kind))
         && cells.iter().all(|cell| cell.workload.command.is_none());
-    let suits_windows = !has_symptoms && !faults().any(|fault| stops_member(&fault.kind));
-    let windows = suits_windows.then(|| {
-        (
-            "paired",
-            json!({"on": "500ms", "off": "500ms", "hold": hold}),
-        )
-    });
-    let methods = windows.into_iter().chain([("fault", json!(whole))]);
-    Vec::from_iter(methods.map(|method| {
-        let mut root = root.clone();
-        if let Some(phases) = root.get_or_insert("phases", &json!({})) {
-            for (phase, length) in common.iter().chain([&method]) {
-                phases.get_or_insert(phase, length);
-            }
+    let mut root = root.clone();
+    if let Some(phases) = root.get_or_insert("phases", &json!({})) {
+        for (phase, length) in &lengths {
+            phases.get_or_insert(phase, &json!(length));
         }
-        if times_failover && let Some(workload) = root.get_or_insert("workload", &json!({})) {
-            workload.get_or_insert("timeout", &json!("800ms"));
-        }
-        if has_symptoms {
-            root.get_or_insert("trials", &json!(3));
-        }
-        if !has_symptoms || has_bounds(&root) {
-            add_goal(&mut root, whole);
-        }
-        root
-    }))
+    }
+    if times_failover && let Some(workload) = root.get_or_insert("workload", &json!({})) {
+        workload.get_or_insert("timeout", &json!("800ms"));
+    }
+    if has_symptoms {
+        root.get_or_insert("trials", &json!(3));
+    }
+    if !has_symptoms || has_bounds(&root) {
+        add_goal(
+            &mut root,
+            lengths.iter().map(|(_, length)| length.duration()).sum(),
+        );
+    }
+    Some(root)
 }
 
-/// Whether the fault stops a member altogether. The others notice that only after a timeout, which short windows never reach.
+/// Whether the fault stops a member altogether, which the others notice only after a timeout.
 fn stops_member(fault: &FaultType) -> bool {
     matches!(
         fault,
@@ -92,13 +92,13 @@ fn has_bounds(root: &YamlNode) -> bool {
     root.get("compare").is_some() || expected.any(|entry| entry.get("of").is_some())
 }
 
-/// Adds `measure` unless the document has it, with time for several faults of this `length`.
-pub(super) fn add_goal(root: &mut YamlNode, length: Span) {
-    let (goal, seconds) = if has_bounds(root) {
-        (json!("decided"), 180)
+/// Adds `measure` unless the document has it, with time for several trials of this `length`.
+pub(super) fn add_goal(root: &mut YamlNode, length: Duration) {
+    let (goal, seconds, trials) = if has_bounds(root) {
+        (json!("decided"), 180, 10)
     } else {
-        (json!({"precision": "10%"}), 90)
+        (json!({"precision": "10%"}), 120, 5)
     };
-    let longest = Span::seconds(seconds).max((6 * length.duration()).into());
+    let longest = Span::seconds(seconds).max((trials * length).into());
     root.get_or_insert("measure", &json!({"until": goal, "longest": longest}));
 }

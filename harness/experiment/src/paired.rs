@@ -3,8 +3,6 @@
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use results::WindowSeries;
-use results::stats::HELD_PAIRS;
 use results::windows::{MAX_DECISION_TIME, WindowLengths, WindowPlan};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -22,7 +20,7 @@ use super::{Cell, Spec};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Paired {
-    /// The number of pairs of windows, at least 3. With `measure`, it is the minimum.
+    /// The number of pairs of windows, at least 3. `measure` may run up to four times as many.
     #[serde(default = "default_windows")]
     pub windows: NonZeroU32,
     /// The length of a window with the faults. It must be a multiple of 100ms and at least 500ms. With a load program, it must be
@@ -66,8 +64,7 @@ const MIN_WINDOW: Span = Span::millis(500);
 /// The shortest window that a fault can be probed in, or that holds a whole status line of a load program.
 const MIN_PROBED_WINDOW: Span = Span::seconds(2);
 
-/// The shortest hold. The measured part of each rest is a quarter of the hold, and must contain a status line of a load
-/// program.
+/// The shortest hold, which has enough seconds to estimate its noise.
 const MIN_HOLD: Span = Span::seconds(8);
 
 /// Fewer pairs give no useful confidence interval.
@@ -108,7 +105,7 @@ impl Paired {
         pair.saturating_mul(self.windows.get()).into()
     }
 
-    /// The pairs and the hold together. That is how long the phase takes unless the hold raises a doubt, or `measure` adds pairs.
+    /// The pairs and the hold together. That is how long the phase takes unless `measure` adds pairs.
     pub fn total(&self) -> Span {
         let hold = self.held().map_or(Duration::ZERO, |hold| {
             hold.saturating_add(MAX_DECISION_TIME)
@@ -118,8 +115,8 @@ impl Paired {
 }
 
 impl Spec {
-    /// The paired windows as they are run. A fault of the recovery phase fixes the length of the phase before it, which leaves no
-    /// time to repeat a hold that noise has spoilt. So windows that can prove their faults themselves then have no hold.
+    /// The paired windows as they are run. With a fault in the recovery phase, windows that can prove their faults themselves
+    /// have no hold.
     pub fn windows(&self) -> Option<Paired> {
         let mut paired = self.phases.paired.clone()?;
         if paired.on >= MIN_PROBED_WINDOW
@@ -147,22 +144,13 @@ impl Cell {
     pub fn longest_phases(&self) -> Vec<(Phase, Span)> {
         let mut phases = self.phases.list();
         let fault = phases.iter_mut().find(|(phase, _)| *phase == Phase::Fault);
-        // A fault in the recovery phase needs that phase to start at a fixed time.
-        let may_vary = self.faults.iter().all(|fault| fault.during == Phase::Fault);
-        if let (Some((_, length)), Some(paired), true) = (fault, &self.phases.paired, may_vary) {
-            let held = paired.plan().lengths(WindowSeries::Held);
-            let doubt = held.map_or(Duration::ZERO, |held| {
-                (held.pair() + MAX_DECISION_TIME) * HELD_PAIRS as u32
-            });
+        if let (Some((_, length)), Some(rule)) = (fault, self.measure) {
             let others = self
                 .phases
                 .total()
                 .duration()
                 .saturating_sub(length.duration());
-            *length = match self.measure {
-                Some(rule) => rule.longest.max(*length),
-                None => (length.duration() + doubt).into(),
-            };
+            *length = rule.longest.max(*length);
             if let Some((most, _)) = self.target.target().longest_load() {
                 *length = (*length).min(most.duration().saturating_sub(others).into());
             }

@@ -30,12 +30,11 @@ workload:
   value: 16B
   mode: {closed: {}} # or a fixed rate: {open: {rate: 5000/s, arrivals: poisson}}
 
-# How long each phase of a trial lasts. With `paired`, the fault comes and goes in random order, and the windows with it are
-# compared with those without it. For one continuous fault, write `fault: 15s` instead.
+# How long each phase of a trial lasts. The phase with the fault is compared with the baseline.
 phases:
-  warmup: 3s
-  baseline: 10s
-  paired: {on: 500ms, off: 500ms}
+  warmup: 1s
+  baseline: 3s
+  fault: 5s
   recovery: 3s
 
 # What becomes slow. `on` names a role or a node ({node: s2}). Slowing a majority needs `allow_majority: true`.
@@ -59,5 +58,5 @@ measure: {until: {precision: 5%}, longest: 3m}
 # expect:
 #   - {of: throughput, at_least: 0.9x}
 
-trials: 1 # how often each cell is measured, each time with fresh servers
-seed: 42  # the order of trials and windows, the keys and the arrivals follow from it
+trials: 1 # how often each cell is measured at least, each time with fresh servers
+seed: 42  # the order of trials, the keys and the arrivals follow from it

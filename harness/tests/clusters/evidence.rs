@@ -201,7 +201,7 @@ fn time_without_clients_is_neither_an_outage_nor_a_pass() {
         page.contains("restarting its clients for most of it"),
         "{ended}"
     );
-    let last = trial.slots.last().unwrap();
+    let last = trial.slots().last().unwrap();
     assert_eq!(
         (last.phase, last.errors),
         (Phase::Fault, Some(1)),
@@ -215,7 +215,7 @@ fn reuses_an_adapter_that_replies_late() {
     let (ended, trial) = stall_adapter(&lab, "sleep 2");
     assert!(
         trial
-            .slots
+            .slots()
             .iter()
             .any(|slot| slot.phase == Phase::Recovery && slot.ok > 0),
         "{ended}"

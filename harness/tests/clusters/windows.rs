@@ -1,4 +1,4 @@
-//! Paired windows: how they are laid out, when they stop, and when whole trials replace them.
+//! Paired windows: how they are laid out, when they stop, and when plain trials replace them.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -119,8 +119,9 @@ measure: {until: decided, longest: 10m}
     );
 }
 
+/// The hold disagrees with the windows, so a pass needs plain trials, although the hold meets these lenient bounds.
 #[test]
-fn permanent_harm_is_measured_in_whole_trials() {
+fn permanent_harm_is_measured_in_plain_trials() {
     if !needs_program("forgood", "python3") {
         return;
     }
@@ -130,12 +131,12 @@ fn permanent_harm_is_measured_in_whole_trials() {
     let experiment = "workload: {clients: 32, connections: 32, mode: {open: {rate: 50/s}}}
 phases: {warmup: 1s, baseline: 2s, paired: {on: 500ms, off: 500ms, hold: 8s}}
 faults: [{name: hiccups, type: {process.pause: {for: 50ms, period: 200ms}}, on: {node: s1}}]
-expect: [{of: p50, at_most: 2x}, {of: errors, at_most: 5%}]
-measure: {until: decided, longest: 3m}
+expect: [{of: p50, at_most: 50x}, {of: errors, at_most: 5%}]
+measure: {until: decided, longest: 85s}
 ";
     let ended = lab.run_valid(&(store + experiment));
-    ended.expect(1).says(&[
-        "continuing with whole trials",
+    ended.expect(0).says(&[
+        "continuing with plain trials",
         "holds: errors during fault at most 5% of the requests",
     ]);
     let trials = lab.results().trials().unwrap();
@@ -144,7 +145,24 @@ measure: {until: decided, longest: 3m}
             .iter()
             .map(|trial| !trial.window_requests().unwrap().is_empty()),
     );
-    assert_eq!(has_windows, [true, false, false, false]);
+    assert!(
+        has_windows[0] && has_windows.len() > 4 && !has_windows[1..].contains(&true),
+        "{has_windows:?}"
+    );
+    let analysis = Analysis::of(&lab.results()).unwrap();
+    let cell = &analysis.cells[0];
+    let ratio = cell
+        .ratio(&results::Metric::P50, vocab::ids::Phase::Fault)
+        .unwrap();
+    assert!(
+        ratio.estimate > 2.0 && ratio.measured.is_some() && !cell.controls.is_empty(),
+        "{ratio:?}"
+    );
+    let mut seconds = cell.controls[0].timeline.total.slots.iter();
+    assert!(
+        seconds.any(|second| second.speed.is_some()),
+        "the gauge did not run"
+    );
     let probes = trials[1].probes().unwrap();
     let paused = probes.iter().find(|reading| {
         reading.moment == ProbeMoment::During && reading.probe == "throttled_periods"

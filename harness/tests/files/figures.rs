@@ -74,7 +74,7 @@ const HEAD: &str = "target,replicas,throughput,baseline_throughput\n";
 fn bars_have_the_same_shape_if_faults_cost_the_same_share() {
     for (trials, rows, expected) in [
         (6, "etcd,3,2600,10000\ndepfast-raft,5,9,9", "yes"),
-        (2, "etcd,3,2600,10000", "undecided"),
+        (2, "etcd,3,2600,10000", "yes"),
         (1, "etcd,3,2600,10000", "undecided"),
         (2, "etcd,3,2600,10000\nzookeeper,3,1,1", "undecided"),
         (2, "etcd,3,9000,10000\nzookeeper,3,1,1", "no"),

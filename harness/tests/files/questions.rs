@@ -23,7 +23,7 @@ expect: [read p99.9 <= 50 ms, throughput>90%, Median latency < 2x]",
     );
     let long = asked("targets: [{etcd: {}}]
 workload: {mode: {open: {rate: 200/s}}, write: 50%}
-phases: {warmup: 3s, baseline: 10s, paired: {on: 500ms, off: 500ms}}
+phases: {warmup: 1s, baseline: 3s, fault: 5s}
 faults: [{name: slow, type: {net.delay: {delay: 10ms, jitter: 1ms}}, on: {role: follower, count: 2}}]
 sweep: {faults.slow.type.net.delay.delay: [10ms, 40ms]}
 measure: {until: decided}
@@ -76,14 +76,14 @@ faults: [{{type: net.delay=1ms, on: {on}}}]"
 }
 
 #[test]
-fn whole_trials_are_chosen_where_windows_cannot_answer() {
-    for (body, has_windows) in [
+fn trials_are_short_unless_the_answer_takes_time_to_show() {
+    for (body, is_short) in [
         ("faults: [net.delay=40ms]", true),
         ("faults: [net.delay=40ms]\nexpect: [p95 <= 50ms]", true),
         ("faults: [process.pause]", false),
         ("faults: [{type: [net.delay=40ms, process.kill]}]", false),
         ("faults: [{type: net.delay=40ms, at: 2s}]", false),
-        ("faults: [net.delay=40ms]\nexpect: [outage <= 2s]", false),
+        ("faults: [net.delay=40ms]\nexpect: [outage <= 2s]", true),
         (
             "faults: [net.delay=40ms]\nexpect: [throughput >= 90% during recovery]",
             false,
@@ -94,11 +94,12 @@ fn whole_trials_are_chosen_where_windows_cannot_answer() {
         ),
         (
             "faults: [net.delay=40ms]\ncompare: {candidate: {workload.clients: 8}}",
-            false,
+            true,
         ),
     ] {
         let spec = asked(&format!("targets: [etcd]\n{body}")).spec;
-        assert_eq!(spec.phases.paired.is_some(), has_windows, "{body}");
+        let length = spec.phases.fault.unwrap().to_string();
+        assert_eq!(length, if is_short { "5s" } else { "20s" }, "{body}");
         assert!(spec.measure.is_some() || spec.trials.get() > 1, "{body}");
     }
 }
@@ -153,7 +154,7 @@ fn options_make_an_experiment_or_change_a_file() {
         ),
         (
             "--target etcd --fault net.loss=1% --fault disk.latency=5ms --for 60s",
-            &["of 2 cells", "one follower", "held for 1m"],
+            &["of 2 cells", "one follower", "fault 1m"],
         ),
         (
             "--target own.yaml --cluster five.yaml --fault process.pause --on s5 --within 10m",
@@ -161,7 +162,7 @@ fn options_make_an_experiment_or_change_a_file() {
         ),
         (
             "five.yaml --fault net.delay=7ms --for 30s",
-            &["of 1 cell", "7ms", "on one leader", "held for 30s"],
+            &["of 1 cell", "7ms", "on one leader", "fault 30s"],
         ),
         ("--target five.yaml --fault net.loss=1% --on s5", &["on s5"]),
         (
@@ -253,11 +254,10 @@ fn a_described_target_brings_its_load() {
         changes: vec![Override::Question(question)],
         ..LoadOptions::default()
     };
-    let cell = &from_bytes_as("q", "name: q".into(), &options)
-        .unwrap()
-        .cells[0];
-    assert_eq!(cell.workload.clients.get(), 4);
-    assert_eq!(cell.expect[0].to_string(), "p50 during fault at most 20ms");
+    let found = from_bytes_as("q", "name: q".into(), &options).unwrap();
+    assert_eq!(found.cells[0].workload.clients.get(), 4);
+    let expected = found.spec.expected_ratios().next().unwrap();
+    assert_eq!(expected.to_string(), "p50 during fault at most 20ms");
 }
 
 #[test]

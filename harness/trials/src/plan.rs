@@ -34,7 +34,7 @@ pub struct Plan {
 pub struct PlannedTrial {
     /// The cell and the number of the repetition.
     pub id: TrialId,
-    /// The position of the trial in the whole run, starting at 1.
+    /// The position of the trial in the whole run, starting at 1. It is 0 for a control trial, which the plan does not list.
     pub order: usize,
     /// The cell to measure.
     pub cell: Arc<Cell>,

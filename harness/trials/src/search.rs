@@ -63,6 +63,7 @@ impl SearchPlan {
             measure: None,
             expect: Vec::new(),
             dead_reference: None,
+            control: None,
             ..cell.clone()
         };
         // Histories are not recorded, because those of search points do not affect the verdict.

@@ -30,8 +30,8 @@ impl RelativeThroughput {
             return;
         };
         let points = trial
-            .slots
-            .chunks(trial.slots.len().div_ceil(MAX_POINTS).max(1))
+            .slots()
+            .chunks(trial.slots().len().div_ceil(MAX_POINTS).max(1))
             .map(|slots| {
                 let (from, to) = (
                     slots[0].start.seconds(),

@@ -45,7 +45,7 @@ pub(crate) fn timeline(
     title: &str,
     least_rps: f64,
 ) -> Option<Figure> {
-    let end = trial.slots.last()?.end();
+    let end = trial.slots().last()?.end();
     let validity = trial.record.validity();
     let mut scene = Scene::new(WIDTH, format!("{title}: throughput and latency over time"));
     let top = heading(
@@ -58,7 +58,7 @@ pub(crate) fn timeline(
     let bands = bands::of(&trial.events, end);
     let mut stretches = bands::stretches(&bands);
     let turns = Turns::take(&mut stretches, end);
-    let (in_turns, others): (Vec<&TimeSlot>, Vec<_>) = whole(&trial.slots)
+    let (in_turns, others): (Vec<&TimeSlot>, Vec<_>) = whole(trial.slots())
         .partition(|slot| turns.as_ref().is_some_and(|turns| turns.covers(slot)));
     let holds_before =
         |slot: &TimeSlot| stretches.partition_point(|(from, _)| from.seconds() < middle(slot));
@@ -66,7 +66,7 @@ pub(crate) fn timeline(
     lines.extend(in_turns.chunk_by(|previous, next| holds_before(previous) == holds_before(next)));
     let members = members::panels(trial, &bands);
     let time = Scale::up_to(end.seconds(), (LEFT, RIGHT), 8);
-    let tells = |latency: Pick| trial.slots.iter().any(|slot| latency(slot).is_some());
+    let tells = |latency: Pick| trial.slots().iter().any(|slot| latency(slot).is_some());
     // Some load programs report only the mean.
     let typical: (&str, Pick) = if tells(|slot| slot.mean_ms) && !tells(|slot| slot.p50_ms) {
         ("mean", |slot| slot.mean_ms)
@@ -77,7 +77,7 @@ pub(crate) fn timeline(
     if tells(|slot| slot.p99_ms) {
         keys.push((LegendSymbol::Line(P99, None), "p99".to_owned()));
     }
-    if trial.slots.iter().any(has_failed) {
+    if trial.slots().iter().any(has_failed) {
         keys.push((
             LegendSymbol::Line(FAILED, None),
             "requests failed".to_owned(),
@@ -130,7 +130,7 @@ pub(crate) fn timeline(
         phase_lines(&mut scene, trial, end, &time, panel);
         panel.edges(&mut scene);
     }
-    draw_failed(&mut scene, &panels[1], &time, &trial.slots);
+    draw_failed(&mut scene, &panels[1], &time, trial.slots());
     let last = panels[panels.len() - 1];
     let place = (&panels[0], last.bottom);
     marks::draw(&mut scene, place, &time, &trial.events, end);
@@ -138,7 +138,7 @@ pub(crate) fn timeline(
         &mut scene,
         (panels[0].top, last.bottom),
         &time,
-        &trial.slots,
+        trial.slots(),
     );
     last.x_title(&mut scene, "time since load started (s)");
     scene.height = last.bottom + 40.0;

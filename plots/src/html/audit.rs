@@ -78,7 +78,7 @@ pub fn write_audit(dir: &Path, audit: &Audit, run: &RunDir) -> Result<PathBuf, P
         let shown = shown.map(TrialData::load).collect::<Result<Vec<_>, _>>()?;
         let highest = shown
             .iter()
-            .flat_map(|trial| &trial.slots)
+            .flat_map(TrialData::slots)
             .map(results::stats::TimeSlot::rps)
             .fold(0.0, f64::max);
         for trial in &shown {

@@ -283,7 +283,10 @@ fn the_wording_of_the_answer_reflects_its_certainty() {
         five.starts_with("throughput fell by about ") && five.contains(", from 0."),
         "{five}"
     );
-    assert!(five.contains("Throughput was back to 85 % "), "{five}");
+    assert!(
+        five.contains("The service was normal again within "),
+        "{five}"
+    );
     let single = finding(1, 0);
     assert!(
         single.starts_with("throughput was 0.") && !single.contains("fell"),

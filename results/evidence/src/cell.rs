@@ -1,6 +1,7 @@
 //! The trials of a cell, and their values together.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use records::InvalidCause;
 use records::{HistoryVerdict, Ops, Parameters, TrialSetup};
@@ -27,6 +28,8 @@ pub struct CellEvidence {
     pub parameters: Parameters,
     /// All trials, including the invalid ones.
     pub trials: Vec<TrialAnalysis>,
+    /// The valid control trials, which other cells may share.
+    pub controls: Arc<[TrialAnalysis]>,
     /// The statistics over the valid trials, by phase and kind of operation. The list is empty if no trial is valid.
     pub phases: Vec<CellPhase>,
     compared: Vec<CellPhase>,
@@ -73,6 +76,7 @@ impl CellEvidence {
                 counted(&trials).map(|trial| (&trial.pairs[..], &trial.readings[..])),
             ),
             trials,
+            controls: Arc::default(),
         }
     }
 
@@ -86,17 +90,15 @@ impl CellEvidence {
         if let Some(windows) = &self.tolerance {
             return windows.notes();
         }
-        let replaced = self
-            .trials
-            .iter()
-            .filter(|trial| trial.is_valid())
-            .flat_map(|trial| &trial.readings);
-        let why = replaced
-            .filter_map(|reading| reading.choice.outlasted)
-            .find(|why| why.needs_trials());
-        Vec::from_iter(why.map(|why| {
-            format!("The measurement moved from windows to whole trials, because {why}.")
-        }))
+        let valid = self.trials.iter().filter(|trial| trial.is_valid());
+        let mut replaced = valid.flat_map(|trial| &trial.readings).peekable();
+        let has_windows = replaced.peek().is_some();
+        let why = match replaced.find_map(|reading| reading.doubt) {
+            Some(doubt) => doubt.to_string(),
+            None => "the windows were not precise enough".to_owned(),
+        };
+        let note = format!("The measurement moved from windows to plain trials, because {why}.");
+        Vec::from_iter(has_windows.then_some(note))
     }
 
     /// Returns the cell's crashes, or `None` if no trial crashed.
@@ -158,7 +160,7 @@ impl CellEvidence {
             );
         }
         let values = self.valid_trials().filter_map(|trial| {
-            match (metric, side_of(phase).filter(|_| trial.windows.is_some())) {
+            match (metric, side_of(phase).filter(|_| trial.has_windows())) {
                 (Metric::Percentile(_), Some(side)) => {
                     trial.log.value(&trial.log.reading(metric, ops)?, side)
                 }
@@ -227,21 +229,27 @@ impl CellEvidence {
     }
 }
 
-/// The valid trials. Whole trials replace those with windows as soon as they have an interval, which takes two.
+/// The valid trials. Plain trials replace those with windows, and longer faults replace shorter ones, as soon as they have an
+/// interval, which takes two. Until then, a trial with a longer fault counts like the others.
 fn counted(trials: &[TrialAnalysis]) -> impl Iterator<Item = &TrialAnalysis> {
     let valid = || trials.iter().filter(|trial| trial.is_valid());
-    let by_windows = valid()
-        .filter(|trial| trial.windows.is_none())
-        .nth(1)
-        .is_none()
-        && valid().any(|trial| trial.windows.is_some());
-    valid().filter(move |trial| trial.windows.is_some() == by_windows)
+    let mut counts = BTreeMap::<_, usize>::new();
+    for trial in valid() {
+        *counts.entry(trial.plain_length()).or_default() += 1;
+    }
+    let with_interval = counts.iter().rfind(|(_, count)| **count > 1);
+    let chosen = with_interval.or(counts.first_key_value());
+    let chosen = chosen.map(|(length, _)| *length);
+    valid().filter(move |trial| match chosen.flatten() {
+        None => trial.plain_length().is_none(),
+        least => trial.plain_length() >= least,
+    })
 }
 
 /// Returns the schedule on which these trials are judged.
 pub(crate) fn looks<'a>(trials: impl IntoIterator<Item = &'a TrialAnalysis>) -> Looks {
     let mut setups = trials.into_iter().map(|trial| &trial.record.setup);
-    Looks::of_trials(setups.any(|setup| setup.stopping.is_some()))
+    Looks::of(setups.any(|setup| setup.stopping.is_some()))
 }
 
 fn over_trials(

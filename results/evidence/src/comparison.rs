@@ -5,14 +5,17 @@
 //! | the subject and its reference | the method |
 //! |---|---|
 //! | a paired fault phase and its baseline | the windows with and without the faults (`paired`) |
-//! | any other phase and its baseline | the median ratio of the trials, allowing for a baseline that was not steady |
+//! | any other phase and its baseline | the median ratio of the trials, allowing for the gauge and the controls (`contrast`) |
 //! | two cells of one run | the median ratio of the trials with the same number |
 //! | a candidate and its reference | the mean ratio of those trials, which were run as pairs to find small differences |
 //! | two runs | Welch's interval |
 
 mod absolute;
+mod contrast;
+mod flattery;
 mod selection;
 
+pub(crate) use contrast::Contrast;
 pub use selection::Selection;
 pub(crate) use selection::value;
 
@@ -26,8 +29,7 @@ use crate::failures::{FailureCount, Failures};
 use crate::metric::Metric;
 use crate::paired::Reading;
 use crate::paired::{Outlasting, PairedRatios};
-use crate::ratio::{Looks, Ratio, TrialPair, Weakness};
-use crate::steadiness::{FURTHER_RISE, systematic, warming_up};
+use crate::ratio::{Doubts, Looks, Ratio, TrialPair};
 use crate::stored::welch;
 use crate::summary::judged_operations;
 use crate::trial::TrialAnalysis;
@@ -84,7 +86,8 @@ impl<'a> Comparison<'a> {
                     let harm = after
                         .reservation
                         .map(|harm| harm / before.reservation.unwrap_or(1.0));
-                    ratio.reserve_further(harm, Weakness::UnevenBaseline, metric);
+                    ratio.doubts.unsteady_baseline =
+                        harm.and_then(|harm| ratio.worsened(harm, metric));
                     ratio
                 })
             }
@@ -170,7 +173,7 @@ impl<'a> Comparison<'a> {
 
     /// Returns the reason why paired windows may misrepresent a lasting fault, if there is one.
     pub fn doubt(self, metric: &Metric, ops: Ops) -> Option<Outlasting> {
-        self.reading(metric, ops)?.choice.outlasted
+        self.reading(metric, ops)?.doubt
     }
 
     fn reading(self, metric: &Metric, ops: Ops) -> Option<Reading> {
@@ -203,7 +206,7 @@ impl<'a> Comparison<'a> {
     }
 
     fn looks(self) -> Looks {
-        Looks::of_trials(self.subject.is_sequential() || self.reference.is_sequential())
+        Looks::of(self.subject.is_sequential() || self.reference.is_sequential())
     }
 
     /// Returns a pair for each number of a trial that is valid on both sides. It is `None` if either lacks the metric.
@@ -227,24 +230,7 @@ impl<'a> Comparison<'a> {
         if self.subject.phase() <= Phase::Baseline || matches!(metric, Metric::Trace(_)) {
             return None;
         }
-        let mut ratio = Ratio::of_trials(self.pairs(metric, ops), metric, self.looks())?;
-        let dip = systematic(cell.valid_trials().filter_map(|trial| {
-            let [subject, baseline] =
-                [self.subject.phase(), Phase::Baseline].map(|phase| trial.phase(phase, Ops::All));
-            trial.steadiness.dip(metric, subject?, baseline?)
-        }));
-        let rises = Vec::from_iter(
-            cell.valid_trials()
-                .filter_map(|trial| trial.steadiness.rise(metric)),
-        );
-        let rise = warming_up(&rises, metric.harm(ratio.estimate).recip());
-        ratio.reserve_further(dip, Weakness::UnevenBaseline, metric);
-        ratio.reserve_further(
-            rise.map(|rise| rise.powi(FURTHER_RISE)),
-            Weakness::RisingBaseline,
-            metric,
-        );
-        Some(ratio)
+        Contrast::of(cell, self.subject.phase(), metric, ops).ratio(self.looks())
     }
 
     /// The cells of a run come in random order, so noise cannot favour either.
@@ -253,7 +239,9 @@ impl<'a> Comparison<'a> {
         // A pair that lacks only one kind of operation had no such request, so it hides nothing.
         pairs.retain(|pair| ops == Ops::All || pair.is_some());
         if self.subject.side() == self.reference.side() {
-            return Ratio::of_shuffled_trials(pairs, metric, self.looks());
+            let ratio = Ratio::of_trials(pairs, &[], metric, self.looks())?;
+            let doubts = Doubts::default();
+            return Some(Ratio { doubts, ..ratio });
         }
         let compared = Vec::from_iter(pairs.iter().flatten().map(|pair| pair.values.into()));
         let mut ratio = Ratio::of_values(compared.iter().copied(), metric, self.looks())?;

@@ -1,15 +1,12 @@
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use records::{EventKind, IntervalRow, Ops, TrialEvent};
+use records::{EventKind, Ops, TrialEvent};
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
 use vocab::units::Span;
 
-use crate::lost_time::LostTime;
-use crate::operation::OperationSeries;
-use crate::slot::TimeSlot;
 use crate::summary::PhaseSummary;
+use crate::timeline::{Outage, Recovery, TimeSlot, between};
 use crate::trial_data::TrialData;
 
 /// The effects of the fault in one trial.
@@ -17,12 +14,10 @@ use crate::trial_data::TrialData;
 pub struct Effects {
     /// The share of the baseline's throughput that the fault phase lost; below zero if it gained.
     pub degradation: Option<f64>,
-    /// How long throughput took to come back.
+    /// How long the service took to be normal again.
     pub recovery: Recovery,
     /// The periods after the warm-up in which some kind of operation never succeeded.
     pub unavailable: Vec<Outage>,
-    /// For how long a kind of operation was down in a phase, if other kinds were served for some of that time.
-    pub partial_outages: BTreeMap<(Phase, Ops), Duration>,
     /// Changes of leader after the warm-up.
     pub leader_changes: usize,
     /// The time from when the first fault took effect to the next change of leader.
@@ -32,26 +27,6 @@ pub struct Effects {
     pub back_at_90: Option<Span>,
     /// The time that is excluded from all results, because depbench was restarting its clients.
     pub without_clients: Span,
-}
-
-/// How long throughput took to come back after the last fault was cleared.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Recovery {
-    /// Throughput returned to normal after this time.
-    After(Span),
-    /// Throughput did not return to normal within the observed time.
-    NotWithin(Span),
-    /// No fault was cleared, there is no baseline, or the recovery was not observed.
-    Unknown,
-}
-
-/// A time in which no operation of some kind succeeded.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Outage {
-    /// The start time, relative to the start of the load.
-    pub start: TrialTime,
-    /// The duration of the outage.
-    pub length: Span,
 }
 
 impl Effects {
@@ -75,18 +50,17 @@ impl Effects {
         let changes = || times(&trial.events, EventKind::LeaderChanged);
         let changed_after =
             |fault| Some(between(fault, changes().filter(|at| *at >= fault).min()?));
-        let down = down_intervals(trial);
+        let (timeline, lost) = (&trial.timeline, &trial.timeline.lost);
         Effects {
             degradation,
             back_at_90: degradation.and(rps(Phase::Baseline)).and_then(|baseline| {
                 let start = start_of(Phase::Fault)?;
-                back_at(0.9 * baseline, start, &trial.slots)
-                    .filter(|after| trial.lost.within(&(start..start.plus(*after))).is_zero())
+                back_at(0.9 * baseline, start, trial.slots())
+                    .filter(|after| lost.within(&(start..start.plus(*after))).is_zero())
             }),
-            recovery: recovery(&trial.slots, &trial.events, &trial.lost),
-            unavailable: unavailable(&trial.slots, &down, &trial.lost),
-            partial_outages: partial_outages(&trial.slots, &down),
-            without_clients: trial.lost.total().into(),
+            recovery: timeline.recovery(),
+            unavailable: timeline.outages(),
+            without_clients: lost.total().into(),
             leader_changes: changes()
                 .filter(|at| after_warmup.is_some_and(|start| *at >= start))
                 .count(),
@@ -111,11 +85,6 @@ fn times(events: &[TrialEvent], kind: EventKind) -> impl Iterator<Item = TrialTi
     events.map(|event| event.at)
 }
 
-fn between(from: TrialTime, to: TrialTime) -> Span {
-    let nanos = u64::try_from(to.nanos().saturating_sub(from.nanos())).unwrap_or(0);
-    Span::from(Duration::from_nanos(nanos))
-}
-
 fn back_at(rps: f64, fault_start: TrialTime, slots: &[TimeSlot]) -> Option<Span> {
     let fault = || slots.iter().filter(|slot| slot.phase == Phase::Fault);
     let (mut surplus, mut earliest) = (0.0, None);
@@ -133,76 +102,6 @@ fn back_at(rps: f64, fault_start: TrialTime, slots: &[TimeSlot]) -> Option<Span>
     ))
 }
 
-fn recovery(slots: &[TimeSlot], events: &[TrialEvent], lost: &LostTime) -> Recovery {
-    let cleared = times(events, EventKind::FaultCleared).max();
-    let (Some(cleared), Some(normal)) = (cleared, crate::baseline::normal_throughput(slots)) else {
-        return Recovery::Unknown;
-    };
-    let after: Vec<&TimeSlot> = slots.iter().filter(|slot| slot.start >= cleared).collect();
-    let Some(last) = after.last() else {
-        return Recovery::Unknown;
-    };
-    after.iter().find(|slot| slot.rps() > normal).map_or_else(
-        || Recovery::NotWithin(between(cleared, last.end())),
-        |slot| {
-            if lost.within(&(cleared..slot.start)).is_zero() {
-                Recovery::After(between(cleared, slot.start))
-            } else {
-                // The system may have recovered while there were no clients.
-                Recovery::Unknown
-            }
-        },
-    )
-}
-
-/// The intervals after the warm-up that belong to an outage of their kind of operation.
-fn down_intervals(trial: &TrialData) -> Vec<&IntervalRow> {
-    let mut down: Vec<&IntervalRow> = Vec::new();
-    for series in OperationSeries::all(trial) {
-        down.extend(series.outages(&series.rows).flatten());
-    }
-    down.retain(|row| row.phase != Phase::Warmup);
-    down
-}
-
-fn partial_outages(slots: &[TimeSlot], down: &[&IntervalRow]) -> BTreeMap<(Phase, Ops), Duration> {
-    let serving = BTreeSet::from_iter(
-        slots
-            .iter()
-            .filter(|slot| slot.ok > 0)
-            .map(|slot| slot.start),
-    );
-    let groups =
-        down.chunk_by(|previous, next| (previous.phase, previous.op) == (next.phase, next.op));
-    groups
-        .filter(|rows| rows.iter().any(|row| serving.contains(&row.start)))
-        .map(|rows| {
-            (
-                (rows[0].phase, rows[0].op),
-                rows.iter().map(|row| row.length.duration()).sum(),
-            )
-        })
-        .collect()
-}
-
-fn unavailable(slots: &[TimeSlot], down: &[&IntervalRow], lost: &LostTime) -> Vec<Outage> {
-    let starts = BTreeSet::from_iter(down.iter().map(|row| row.start));
-    let is_down = |slot: &TimeSlot| slot.ok == 0 || starts.contains(&slot.start);
-    let counted = slots.iter().filter(|slot| slot.phase != Phase::Warmup);
-    let counted: Vec<&TimeSlot> = counted.collect();
-    let stretches = counted.chunk_by(|previous, next| {
-        is_down(previous) == is_down(next) && lost.within(&(previous.end()..next.start)).is_zero()
-    });
-    let silent = stretches.filter(|stretch| is_down(stretch[0]));
-    silent
-        .map(|stretch| {
-            let (start, end) = (stretch[0].start, stretch[stretch.len() - 1].end());
-            let length = between(start, end);
-            Outage { start, length }
-        })
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -210,16 +109,10 @@ mod tests {
     #[test]
     fn throughput_counts_as_restored_only_if_it_stays_high() {
         let back = |seconds: [u64; 4]| {
-            let slots = (5..).zip(seconds).map(|(start, ok)| TimeSlot {
-                phase: Phase::Fault,
-                start: TrialTime::from_nanos(start * 1_000_000_000),
-                length: Span::seconds(1),
-                ok,
-                errors: None,
-                dropped: None,
-                p50_ms: None,
-                p99_ms: None,
-                mean_ms: None,
+            let slots = (5..).zip(seconds).map(|(start, ok)| {
+                let start = TrialTime::from_nanos(start * 1_000_000_000);
+                let empty = records::Interval::new(Phase::Fault, start, Span::seconds(1), Ops::All);
+                TimeSlot::of(&records::Interval { ok, ..empty })
             });
             back_at(
                 90.0,

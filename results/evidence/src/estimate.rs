@@ -55,19 +55,13 @@ mod tests {
 
     #[test]
     fn few_trials_get_students_interval_of_the_logarithms() {
-        // The ends are 200 × exp(± 4.303 × ln 2 / √3).
-        assert_eq!(interval(&[100.0, 200.0, 400.0]), Some((36.0, 1119.0)));
+        // The ends are 200 × exp(± 4.303 × ln 1.1 / √3).
+        assert_eq!(interval(&[200.0 / 1.1, 200.0, 220.0]), Some((158.0, 253.0)));
     }
 
     #[test]
-    fn six_trials_get_their_range() {
-        let values = [30.0, 10.0, 20.0, 60.0, 50.0, 40.0];
-        assert_eq!(interval(&values), Some((10.0, 60.0)));
-    }
-
-    #[test]
-    fn equal_trials_get_the_minimum_width() {
-        assert_eq!(interval(&[100.0; 2]), Some((80.0, 125.0)));
+    fn an_interval_ends_near_the_values() {
+        assert_eq!(interval(&[100.0, 200.0]), Some((65.0, 310.0)));
     }
 
     #[test]

@@ -76,10 +76,6 @@ impl Failures {
     /// Returns the interval of the difference between these [`Failures::shares`].
     pub fn excess(&self, tolerance: f64) -> Option<(f64, f64)> {
         let [found, tolerated] = self.shares(tolerance);
-        student::difference(
-            &found,
-            &tolerated,
-            self.looks.error(found.len().min(tolerated.len())),
-        )
+        student::difference(&found, &tolerated, self.looks.error())
     }
 }

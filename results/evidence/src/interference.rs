@@ -8,9 +8,10 @@ use records::{Environment, string_enum};
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
 
-use self::machine::{CounterSeries, disturbances};
+use self::machine::disturbances;
+use crate::counters::{CounterSeries, TimeRange};
 use crate::ratio::MIN_REPORTED_SHARE;
-use crate::slot::TimeSlot;
+use crate::timeline::TimeSlot;
 use crate::trial_data::TrialData;
 
 string_enum! {
@@ -28,7 +29,8 @@ string_enum! {
 /// The share of each phase in which other work disturbed the nodes of a trial.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Interference {
-    shares: BTreeMap<(Phase, InterferenceSource), f64>,
+    /// The shares that are large enough to report.
+    pub shares: BTreeMap<(Phase, InterferenceSource), f64>,
     /// The largest share of the baseline in which any server had used up its CPU budget, unless it is too small to
     /// report. The budget is part of the experiment, so this does not count as interference.
     pub throttled: Option<f64>,
@@ -40,7 +42,7 @@ impl Interference {
         let moments = moments(trial, environment);
         let mut interference = Interference::default();
         for phase in Phase::ALL {
-            let of_phase = || trial.slots.iter().filter(|slot| slot.phase == phase);
+            let of_phase = || trial.slots().iter().filter(|slot| slot.phase == phase);
             let ends = of_phase().map(|slot| slot.start).min();
             let Some((start, end)) = ends.zip(of_phase().map(TimeSlot::end).max()) else {
                 continue;
@@ -74,8 +76,6 @@ impl Interference {
         shares.into_iter().flatten().fold(0.0, f64::max)
     }
 }
-
-type TimeRange = (TrialTime, TrialTime);
 
 fn throttled(trial: &TrialData, environment: &Environment, phase: TimeRange) -> Option<f64> {
     let servers = environment.nodes.iter();

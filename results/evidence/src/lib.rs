@@ -11,13 +11,10 @@
 //!   latency ratios use these.
 //! - **Median, min and max over trials** are computed from one value for each trial.
 //! - **The ratio to the baseline** divides each trial's phase by the baseline of the *same* trial, so that differences
-//!   between trials cancel. The median of these ratios is reported, with a 95 % interval if there are at least two
-//!   trials ([`Ratio`]).
-//! - **Degradation** is one minus the throughput ratio of the fault phase.
-//! - **Recovery time** runs from the clearing of the last fault to the start of the first whole interval with normal
-//!   throughput. Normal means above the mean of the baseline's intervals less one standard deviation, and above half of
-//!   that mean. Its resolution is one interval.
-//! - **An unavailability window** consists of consecutive intervals in which some kind of operation never succeeded.
+//!   between trials cancel. It allows for the speed of the CPUs and for control trials. The median of these ratios is
+//!   reported, with a 95 % interval if there are at least two trials ([`Ratio`]).
+//! - **Degradation** is one minus the measured throughput ratio of the fault phase.
+//! - **Normal**, **outage** and **recovered** are defined by the [`Timeline`].
 //! - **Time to leader change** runs from when the first fault took effect to the next change of leader.
 //! - **Paired windows** switch the faults on and off in random order. Windows with the faults are compared with those
 //!   without, pair by pair, over all valid trials ([`PairedRatios`]).
@@ -30,33 +27,30 @@
 mod baseline;
 mod cell;
 mod comparison;
+mod counters;
 mod cpu_usage;
 mod crashes;
 mod diagnosis;
-mod downtime;
 mod effects;
 mod estimate;
 mod failures;
 mod fault_activity;
 mod footprint;
+mod gauge;
 mod interference;
 mod locality;
-mod longest_outage;
 mod lost_time;
 mod metric;
-mod operation;
 mod paired;
 mod phase;
 mod ratio;
-mod recovery_time;
 mod resource_loss;
 mod scale;
-mod slot;
 mod starvation;
-mod steadiness;
 mod stored;
 mod storing;
 mod summary;
+mod timeline;
 mod trial;
 mod trial_data;
 mod warmup;
@@ -72,32 +66,35 @@ extern crate self as evidence;
 )]
 #[path = "../../verdict/src/bound.rs"]
 mod bound;
+#[cfg(test)]
+#[expect(unreachable_pub, reason = "it is public in its own crate")]
+#[path = "../../verdict/src/check.rs"]
+mod check;
 
 pub use cell::{CellEvidence, CellPhase};
 pub use comparison::{Comparison, Selection};
 pub use cpu_usage::BaselineCpu;
 pub use crashes::Crashes;
 pub use diagnosis::{Cause, DeadComparison, Diagnosis, LateService, MemoryGain, Sighting, Symptom};
-pub use effects::{Effects, Outage, Recovery};
+pub use effects::Effects;
 pub use estimate::Estimate;
 pub use failures::{FailureCount, Failures};
 pub use footprint::Footprint;
+pub use gauge::Gauge;
 pub use interference::{Interference, InterferenceSource};
 pub use locality::{HealthyNodes, Locality, Resource};
 pub use metric::Metric;
 pub use paired::{
-    Gap, HELD_PAIRS, Outlasting, PairedRatios, Reading, WindowChoice, WindowLog, WindowPair,
-    p99_ms, summarise_window,
+    Outlasting, PairedRatios, Reading, WindowLog, WindowPair, p99_ms, summarise_window,
 };
-pub use ratio::{Looks, Ratio, Reservation, Weakness, student};
+pub use ratio::{Doubts, Looks, Ratio, student};
 pub use resource_loss::{LimitedResource, ResourceLoss};
 pub use scale::{NOTICEABLE_SPEED, SEVERE_THROUGHPUT};
-pub use slot::TimeSlot;
 pub use starvation::Starvation;
-pub use steadiness::Steadiness;
 pub use stored::{
     CellMetrics, FailureSamples, MetricSamples, WindowsRatio, qualified_name, tolerated_harm,
 };
 pub use summary::{PhaseSummary, Quantiles, SteadyTail};
+pub use timeline::{Outage, Recovery, Series, TimeSlot, Timeline};
 pub use trial::TrialAnalysis;
 pub use trial_data::{TrialData, Turn};

@@ -9,7 +9,7 @@ use records::{ErrorKind, EventKind, IntervalRow, TrialEvent, WindowRecord, toler
 use vocab::time::TrialTime;
 
 /// The intervals that were left out, in the order of time.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct LostTime(Vec<Range<TrialTime>>);
 
 fn overlap(a: &Range<TrialTime>, b: &Range<TrialTime>) -> Duration {

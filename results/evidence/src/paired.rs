@@ -2,14 +2,10 @@
 //!
 //! - `log` has the windows of a trial and their requests, and `rebuild` makes it for trials that did not store it;
 //! - `sample` and `pool` compute a metric from pooled requests, and `ratios` compares the two sides of the pairs;
-//! - `parts` selects the requests of the baseline, the short windows, the holds and the rests;
-//! - `speed` takes the changing speed of the machine out of those parts;
-//! - `agreement` compares the short windows with the baseline, the holds and the rests;
-//! - `reading` joins all of that into the ratio by which bounds are judged, and `level` gives the absolute value.
+//! - `parts` selects the requests of the baseline, the short windows and the hold;
+//! - `lasting` gives what the hold shows, and `reading` joins that and the pairs into the ratio by which bounds are judged.
 
-mod agreement;
-mod failures;
-mod level;
+mod lasting;
 mod log;
 mod outlasting;
 mod parts;
@@ -18,7 +14,6 @@ mod ratios;
 mod reading;
 mod rebuild;
 mod sample;
-mod speed;
 mod trials;
 
 use std::collections::BTreeMap;
@@ -28,10 +23,10 @@ use vocab::time::TrialTime;
 
 use crate::ratio::Ratio;
 
-pub use log::{HELD_PAIRS, WindowLog};
-pub use outlasting::{Gap, Outlasting};
+pub use log::WindowLog;
+pub use outlasting::Outlasting;
 pub(crate) use parts::side_of;
-pub use reading::{Reading, WindowChoice};
+pub use reading::Reading;
 pub(crate) use rebuild::LogBuilder;
 pub use sample::{p99_ms, summarise_window};
 
@@ -46,8 +41,6 @@ pub struct WindowPair {
     pub number: u32,
     /// The start and end of the window with the faults, and of the one without.
     spans: [(TrialTime, TrialTime); 2],
-    /// Whether the faults were switched at the start of the pair, or `None` if no window came right before it.
-    began_with_switch: Option<bool>,
     /// The window without the faults.
     pub free: WindowSummary,
     /// The window with the faults.
@@ -116,19 +109,9 @@ impl PairedRatios {
     /// Returns sentences with caveats about the windows.
     pub fn notes(&self) -> Vec<String> {
         let shown = [Metric::Throughput, Metric::P50].map(|metric| self.reading(&metric, Ops::All));
-        let choices = || shown.iter().flatten().map(|reading| reading.choice);
-        let lengthened = choices().find_map(|choice| {
-            Some(format!(
-                "The measurement moved to windows of {}, because {}.",
-                choice.length, choice.lengthened?
-            ))
-        });
-        let outlasted = choices().find_map(|choice| {
-            Some(format!(
-                "Windows of {} may not show what a lasting fault does, because {}.",
-                choice.length, choice.outlasted?
-            ))
-        });
-        lengthened.into_iter().chain(outlasted).collect()
+        let doubt = shown.iter().flatten().find_map(|reading| reading.doubt);
+        let note =
+            |why| format!("The windows may not show what a lasting fault does, because {why}.");
+        Vec::from_iter(doubt.map(note))
     }
 }

@@ -2,30 +2,38 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use records::{ErrorKind, IntervalRow, Latency, Ops};
 use vocab::ids::Phase;
 
-use crate::downtime::{Downtime, length};
 use crate::metric::Metric;
 use crate::paired::{Reading, side_of};
-use crate::slot::TimeSlot;
 use crate::summary::{PhaseSummary, Quantiles, SteadyTail};
+use crate::timeline::{Series, TimeSlot, length, unanswered};
 use crate::trial_data::TrialData;
 
 /// Returns a summary for each phase and kind of operation. In a mixed load, a summary of all kinds together comes first.
 pub(crate) fn summarise(trial: &TrialData) -> Vec<PhaseSummary> {
     let mut summaries = Vec::new();
     for phase in Phase::ALL {
-        let of_phase = trial.slots.iter().filter(|slot| slot.phase == phase);
+        let of_phase = trial.slots().iter().filter(|slot| slot.phase == phase);
         let (slots, left_out): (Vec<&TimeSlot>, Vec<&TimeSlot>) =
-            of_phase.partition(|slot| trial.counted.holds(slot.start));
-        let (covered, left_out) = (length(slots.iter()), length(left_out.iter()));
+            of_phase.partition(|slot| slot.is_counted);
+        let (covered, left_out) = (length(&slots), length(&left_out));
         let planned = trial.planned(phase).map(|span| span.length.duration());
         let without_intervals = planned
             .unwrap_or_default()
             .saturating_sub(covered + left_out);
-        let downtime = Downtime::of(&slots);
+        let downtime: Duration = Series::outages(&slots).map(length).sum();
+        let at_end = Series::final_outage(&slots);
+        // However few requests were due, a phase without any success has no result.
+        let is_silent = slots.iter().all(|slot| slot.ok == 0);
+        let [downtime, at_end] = if is_silent {
+            [covered; 2]
+        } else {
+            [downtime, at_end]
+        };
         let rows = trial.intervals.iter().filter(|row| row.phase == phase);
         let rows: Vec<&IntervalRow> = rows.filter(|row| trial.counted.holds(row.start)).collect();
         let kinds: BTreeSet<Ops> = rows.iter().map(|row| row.op).collect();
@@ -45,12 +53,13 @@ pub(crate) fn summarise(trial: &TrialData) -> Vec<PhaseSummary> {
             let errors = rows().map(|row| row.known_errors()).sum::<Option<u64>>();
             let dropped = rows().map(|row| row.known_dropped()).sum::<Option<u64>>();
             let failed = errors.unwrap_or(0) + dropped.unwrap_or(0);
-            let not_served = downtime.not_served(n, failed);
+            let missed = unanswered(n, covered.saturating_sub(downtime), at_end);
+            let not_served = failed.max(missed).max(u64::from(n == 0));
             let is_known = n == 0 || (errors.is_some() && !latency.is_empty());
             let served = Quantiles::of(&latency);
             let of_all = is_known.then(|| Quantiles::of_all(&latency, not_served));
             let tail = match of_all.filter(|_| ops == Ops::All) {
-                Some(all) if all.p99.is_infinite() || !downtime.total.is_zero() => {
+                Some(all) if all.p99.is_infinite() || !downtime.is_zero() => {
                     Some(SteadyTail::NOT_SERVED)
                 }
                 Some(_) => trial.tails.get(&phase).copied(),
@@ -82,8 +91,8 @@ pub(crate) fn summarise(trial: &TrialData) -> Vec<PhaseSummary> {
                 of_all,
                 distribution: Arc::new((&latency).into()),
                 tail,
-                downtime: downtime.total.into(),
-                downtime_at_end: downtime.at_end.into(),
+                downtime: downtime.into(),
+                downtime_at_end: at_end.into(),
                 faulty: trial.counted.faulty(phase),
                 left_out: left_out.into(),
                 without_intervals: without_intervals.into(),

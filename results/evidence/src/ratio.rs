@@ -3,7 +3,6 @@ mod few;
 mod looks;
 mod noise;
 mod pairs;
-mod reservation;
 pub mod student;
 mod tail;
 mod trials;
@@ -13,11 +12,9 @@ use crate::metric::Metric;
 pub use looks::Looks;
 pub(crate) use noise::{MIN_REPORTED_SHARE, heavier_by, max_noise_harm};
 pub(crate) use pairs::{Average, Pair};
-pub use reservation::{Reservation, Weakness};
-
 pub(crate) use {
-    few::{allowance, widen_for_small_sample},
-    trials::{TrialPair, rank},
+    few::{limited, reach},
+    trials::TrialPair,
 };
 
 /// A measured ratio, such as that of a phase to its baseline, and its uncertainty.
@@ -38,13 +35,23 @@ pub struct Ratio {
     /// The number of trials or pairs that could not be compared, because their baseline served too few requests or
     /// their faults were not active.
     pub not_compared: usize,
-    /// The range in which the ratio might lie without interference, if that was clearly heavier on one side. A verdict
-    /// must hold for this range too.
-    pub unbiased: Option<(f64, f64)>,
-    /// A worse ratio that the interval excludes, but that the evidence is too weak to rule out.
-    pub reservation: Option<Reservation>,
+    /// The median ratio before the gauge and the control trials were allowed for, if they were.
+    pub measured: Option<f64>,
+    /// What the checks of a verdict need to know besides the interval.
+    pub doubts: Doubts,
     /// For a high percentile, the numbers of requests behind the value and behind its reference, and the number that each needs.
     pub tail_requests: Option<([u64; 2], u64)>,
+}
+
+/// The ranges in which a ratio might lie if the trials behind it were misleading. Each is set only if there is a sign of that.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub struct Doubts {
+    /// Other work on the machines was clearly heavier on one side.
+    pub disturbed: Option<(f64, f64)>,
+    /// The baselines dipped or were still rising, and there is no control trial to show what that does.
+    pub unsteady_baseline: Option<(f64, f64)>,
+    /// The harm was still growing when the fault ended, or one trial had a longer fault.
+    pub growing_harm: Option<(f64, f64)>,
 }
 
 impl Ratio {
@@ -56,9 +63,27 @@ impl Ratio {
             range: (estimate, estimate),
             count: 1,
             not_compared: 0,
-            unbiased: None,
-            reservation: None,
+            measured: None,
+            doubts: Doubts::default(),
             tail_requests: None,
+        }
+    }
+
+    /// Returns the worse end of the interval.
+    pub(crate) fn worse_end(&self, metric: &Metric) -> Option<f64> {
+        self.interval.map(|(low, high)| metric.worse(low, high))
+    }
+
+    /// Returns the interval, with its worse end moved by the factor `harm`.
+    pub(crate) fn worsened(&self, harm: f64, metric: &Metric) -> Option<(f64, f64)> {
+        let (end, (low, high)) = (self.worse_end(metric)? * metric.harm(harm), self.interval?);
+        Some((low.min(end), high.max(end)))
+    }
+
+    /// Extends the interval to include `value`.
+    pub(crate) fn include(&mut self, value: f64) {
+        if let Some((low, high)) = &mut self.interval {
+            (*low, *high) = (low.min(value), high.max(value));
         }
     }
 

@@ -20,3 +20,10 @@ pub(crate) const MIN_DUE_REQUESTS: f64 = 10.0;
 
 /// Levels within this factor agree, however quiet the machine is. Stores drift by about as much while their data grows.
 pub(crate) const NEGLIGIBLE_FACTOR: f64 = 1.05;
+
+/// One or two requests can fail with a single broken connection. This many are no accident.
+pub(crate) const MIN_FAILED_REQUESTS: u64 = 3;
+
+/// A system is failing if its share of failed requests exceeds the baseline's by this much. That finds one shard among about
+/// twenty, and a lower value would count the stray timeouts of a system that is only slow.
+pub(crate) const MIN_FAILING_SHARE: f64 = 0.05;

@@ -55,11 +55,11 @@ impl Starvation {
     /// Finds the machine that lost most during the load of a trial, not counting the warm-up.
     pub(crate) fn of(trial: &TrialData, environment: &Environment) -> Option<Starvation> {
         let start = trial
-            .slots
+            .slots()
             .iter()
             .find(|slot| slot.phase != Phase::Warmup)?
             .start;
-        let end = trial.slots.last()?.end();
+        let end = trial.slots().last()?.end();
         let starved = environment.nodes.iter().filter_map(|node| {
             let samples = trial.samples.iter().filter(|sample| {
                 sample.node == node.node

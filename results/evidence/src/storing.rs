@@ -1,10 +1,11 @@
 //! Reduces the evidence of a cell to what `metrics.json` keeps.
 
-use records::{OpKind, WindowSummary};
+use records::{OpKind, Ops, WindowSummary};
 use serde_json::Value;
 use vocab::ids::Phase;
 
 use crate::cell::{CellEvidence, looks};
+use crate::comparison::Contrast;
 use crate::failures::FailureCount;
 use crate::metric::Metric;
 use crate::ratio::Looks;
@@ -59,7 +60,7 @@ fn samples(cell: &CellEvidence, metrics: &[Metric], op: Option<OpKind>) -> Vec<M
         (Phase::Recovery, true),
     ];
     let of_kind = |(phase, relative)| {
-        let metrics = metrics.iter().cloned();
+        let metrics = metrics.iter();
         metrics.filter_map(move |metric| MetricSamples::of(cell, metric, op, phase, relative))
     };
     kinds.into_iter().flat_map(of_kind).collect()
@@ -69,7 +70,7 @@ impl MetricSamples {
     /// Collects the values of the valid trials of a cell; `None` if none of them has this metric.
     fn of(
         cell: &CellEvidence,
-        metric: Metric,
+        metric: &Metric,
         op: Option<OpKind>,
         phase: Phase,
         relative: bool,
@@ -78,19 +79,28 @@ impl MetricSamples {
         let windows = match is_paired {
             // The ratio of the windows is that of all kinds together.
             true if op.is_some() => return None,
-            true => Some(WindowsRatio::of(cell.ratio(&metric, phase)?)),
+            true => Some(WindowsRatio::of(cell.ratio(metric, phase)?)),
             false => None,
         };
         let ratio = cell
-            .ratio(&metric, phase)
+            .ratio(metric, phase)
             .filter(|_| relative && op.is_none());
         let reservation = ratio.and_then(|ratio| {
-            stored(metric.harm(ratio.reservation?.ratio / ratio.worse_end(&metric)?))
+            let possible = ratio.doubts.unsteady_baseline.zip(ratio.worse_end(metric));
+            stored(possible.map_or(1.0, |((low, high), end)| {
+                metric.harm(metric.worse(low, high) / end)
+            }))
         });
+        let ops = op.map_or(Ops::All, Ops::Only);
+        let contrast = (relative && !is_paired).then(|| Contrast::of(cell, phase, metric, ops));
         let mut samples = MetricSamples {
             reservation,
             phase,
-            of: metric,
+            controls: contrast
+                .as_ref()
+                .map(|contrast| contrast.controls.len())
+                .filter(|count| *count > 0),
+            of: metric.clone(),
             op,
             relative,
             quiet: Vec::new(),
@@ -105,7 +115,11 @@ impl MetricSamples {
             } else {
                 0.0
             };
-            for value in samples.values_in(trial).into_iter().map(stored) {
+            let values = match &contrast {
+                Some(contrast) => Vec::from_iter(contrast.corrected(trial)),
+                None => samples.values_in(trial),
+            };
+            for value in values.into_iter().map(stored) {
                 if own + baseline > 0.0 {
                     samples.disturbed.push(value);
                     samples
@@ -130,14 +144,11 @@ impl MetricSamples {
             Some(value? / baseline.filter(|value| value.is_normal())?)
         };
         if !self.relative {
-            Vec::from_iter(of_phase(self.phase))
-        } else if self.windows.is_some() {
-            let pairs = trial.pairs.iter();
-            pairs
-                .filter_map(|pair| ratio(of_window(&pair.fault), of_window(&pair.free)))
-                .collect()
-        } else {
-            Vec::from_iter(ratio(of_phase(self.phase), of_phase(Phase::Baseline)))
+            return Vec::from_iter(of_phase(self.phase));
         }
+        let pairs = trial.pairs.iter();
+        pairs
+            .filter_map(|pair| ratio(of_window(&pair.fault), of_window(&pair.free)))
+            .collect()
     }
 }

@@ -11,15 +11,13 @@ use crate::failures::FailureCount;
 use crate::footprint::Footprint;
 use crate::interference::Interference;
 use crate::locality::Locality;
-use crate::longest_outage::LongestOutage;
 use crate::paired::WindowLog;
-use crate::paired::{Reading, WindowChoice, WindowPair};
+use crate::paired::{Reading, WindowPair};
 use crate::phase::{compared, summarise};
 use crate::resource_loss::ResourceLoss;
-use crate::scale::{NOTICEABLE_SPEED, SLOW_THROUGHPUT};
 use crate::starvation::Starvation;
-use crate::steadiness::Steadiness;
 use crate::summary::PhaseSummary;
+use crate::timeline::{LongestOutage, Timeline};
 use crate::trial_data::{TrialData, Turn};
 
 /// The statistics of one trial.
@@ -31,11 +29,9 @@ pub struct TrialAnalysis {
     pub phases: Vec<PhaseSummary>,
     /// The requests that the windows have compared, if the fault phase is paired.
     compared: Vec<PhaseSummary>,
-    /// How the service changed within the baseline.
-    pub steadiness: Steadiness,
-    /// Which windows give the answer, if the fault phase is paired.
-    pub windows: Option<WindowChoice>,
-    /// The pairs of those windows.
+    /// What the clients saw, second by second.
+    pub timeline: Arc<Timeline>,
+    /// The pairs of windows, if the fault phase is paired.
     pub pairs: Vec<WindowPair>,
     /// The result of the windows for each metric.
     pub readings: Vec<Reading>,
@@ -43,10 +39,6 @@ pub struct TrialAnalysis {
     pub log: Arc<WindowLog>,
     /// The longest outage of each phase.
     pub(crate) outages: BTreeMap<Phase, LongestOutage>,
-    /// The value of [`crate::Metric::Recovery`], if the trial has a recovery phase.
-    pub recovery_ms: Option<f64>,
-    /// The same time, but only until the service was no longer clearly slow.
-    pub(crate) slow_for_ms: Option<f64>,
     /// The results of a fault that is applied to each follower in turn, the worst first.
     pub turns: Vec<Turn>,
     /// The effects of the fault on the service.
@@ -80,18 +72,14 @@ impl TrialAnalysis {
     pub fn of(trial: &TrialData, environment: &Environment) -> TrialAnalysis {
         let phases = summarise(trial);
         let compared = compared(trial, &phases);
-        let steadiness = Steadiness::of(&trial.slots);
         let interference = Interference::of(trial, environment);
         TrialAnalysis {
             record: trial.record.clone(),
             effects: Effects::of(trial, &phases),
-            windows: trial.windows,
             pairs: trial.pairs.clone(),
             readings: trial.readings.clone(),
             log: Arc::new(trial.log.clone()),
-            outages: LongestOutage::by_phase(trial),
-            recovery_ms: crate::recovery_time::of(trial, &steadiness, NOTICEABLE_SPEED),
-            slow_for_ms: crate::recovery_time::of(trial, &steadiness, SLOW_THROUGHPUT),
+            outages: LongestOutage::by_phase(&trial.timeline),
             turns: trial.turns.clone(),
             cpu: BaselineCpu::of(trial),
             footprint: Footprint::of(trial),
@@ -100,10 +88,10 @@ impl TrialAnalysis {
             interference,
             starvation: Starvation::of(trial, environment),
             longest_window: trial.log.longest_fault(),
-            steadiness,
+            timeline: Arc::new(trial.timeline.clone()),
             compared,
             locality: Locality::of(trial),
-            warmed_up_after: crate::warmup::length(&trial.slots),
+            warmed_up_after: crate::warmup::length(trial.slots()),
             synced_files: Vec::from_iter(
                 trial.probes.iter().filter_map(|reading| {
                     Some(reading.probe.strip_prefix("syncs_of:")?.to_owned())
@@ -116,6 +104,18 @@ impl TrialAnalysis {
                 .unwrap_or_default(),
             phases,
         }
+    }
+
+    /// Whether the faults were measured in paired windows.
+    pub fn has_windows(&self) -> bool {
+        !self.readings.is_empty()
+    }
+
+    /// The planned length of the fault phase, unless it has windows. Only trials in which it is the same are pooled.
+    pub fn plain_length(&self) -> Option<vocab::units::Span> {
+        let mut phases = self.record.setup.phases.iter();
+        let fault = phases.find(|span| span.phase == Phase::Fault);
+        Some(fault.filter(|_| !self.has_windows())?.length)
     }
 
     /// Whether the trial's measurements may be used.

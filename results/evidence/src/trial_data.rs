@@ -9,18 +9,19 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use records::{
-    CanaryReading, IntervalRow, InvalidCause, Latency, MemberObservation, NodeSample, Ops,
-    OwnMetric, PhaseSpan, ProbeReading, ResultsError, TrialDir, TrialEvent, TrialRecord,
+    CanaryReading, EventKind, IntervalRow, InvalidCause, Latency, MemberObservation, NodeSample,
+    Ops, OwnMetric, PhaseSpan, ProbeReading, ResultsError, TrialDir, TrialEvent, TrialRecord,
     TrialState, Validity, WaitGraph,
 };
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
 
 use crate::fault_activity::{CountedIntervals, FaultActivity};
+use crate::gauge::Gauge;
 use crate::lost_time::LostTime;
-use crate::paired::{LogBuilder, Reading, WindowChoice, WindowLog, WindowPair, side_of};
-use crate::slot::TimeSlot;
+use crate::paired::{LogBuilder, Reading, WindowLog, WindowPair, side_of};
 use crate::summary::{SteadyTail, TailBuilder};
+use crate::timeline::{TimeSlot, Timeline};
 
 /// All recorded data of a trial, with latencies merged by phase.
 #[derive(Debug, Clone)]
@@ -29,13 +30,11 @@ pub struct TrialData {
     pub record: TrialRecord,
     /// The intervals of load by kind of operation.
     pub intervals: Vec<IntervalRow>,
-    /// The intervals of load, all kinds of operation together, in the order of time.
-    pub slots: Vec<TimeSlot>,
+    /// What the clients saw, second by second.
+    pub timeline: Timeline,
     /// Latencies by phase and kind of operation, of the intervals that count.
     pub latencies: BTreeMap<(Phase, Ops), Latency>,
-    /// Which windows give the answer, if the fault phase is paired.
-    pub windows: Option<WindowChoice>,
-    /// The pairs of those windows.
+    /// The pairs of windows, if the fault phase is paired.
     pub pairs: Vec<WindowPair>,
     pub(crate) log: WindowLog,
     /// The result of the windows for each metric.
@@ -58,12 +57,10 @@ pub struct TrialData {
     pub own_metrics: Vec<OwnMetric>,
     /// Which members have waited for which, if the target reports that.
     pub waits: Option<WaitGraph>,
-    /// The lowest and the median latency in milliseconds of each interval that has a distribution.
-    quantiles: BTreeMap<(TrialTime, Ops), (f64, f64)>,
+    /// The lowest latency in milliseconds of each interval that has a distribution.
+    fastest: BTreeMap<(TrialTime, Ops), f64>,
     pub(crate) tails: BTreeMap<Phase, SteadyTail>,
     pub(crate) counted: CountedIntervals,
-    /// The time without clients, which has neither intervals nor slots here.
-    pub(crate) lost: LostTime,
 }
 
 impl TrialData {
@@ -91,7 +88,8 @@ impl TrialData {
         let counted = CountedIntervals::of(dir.record(), &intervals, &fault_activity);
         let mut log = LogBuilder::of(dir, &events, fault_end, fault_activity)?;
         let mut next = 0;
-        let mut quantiles = BTreeMap::new();
+        let mut fastest = BTreeMap::new();
+        let mut of_kinds = Vec::from_iter(intervals.iter().map(TimeSlot::of));
         // Distributions are too large to keep one for each slot. A slot's kinds of operation are consecutive, so one at
         // a time is enough.
         let (mut slot_start, mut slot_latency) = (None, Latency::new());
@@ -108,12 +106,10 @@ impl TrialData {
             next = at + 1;
             let row = &intervals[at];
             let own = fault_end.and_then(|end| move_to_fault(&mut latencies, row, &latency, end));
-            quantiles.extend(
-                latency
-                    .quantile_ms(0.0)
-                    .zip(latency.quantile_ms(0.50))
-                    .map(|both| ((row.start, op), both)),
-            );
+            fastest.extend(latency.quantile_ms(0.0).map(|ms| ((row.start, op), ms)));
+            let slot = &mut of_kinds[at];
+            slot.p50_ms = slot.p50_ms.or_else(|| latency.quantile_ms(0.50));
+            slot.p99_ms = slot.p99_ms.or_else(|| latency.quantile_ms(0.99));
             if counted.holds(row.start) {
                 let merged = latencies.entry((phase, op)).or_insert_with(Latency::new);
                 merged.merge(own.as_ref().unwrap_or(&latency));
@@ -139,62 +135,61 @@ impl TrialData {
             slot_start.and_then(|start| slots.get(&start)),
             &slot_latency,
         );
-        let slots: Vec<TimeSlot> = slots.into_values().collect();
         latencies.extend(log.fault_latencies());
         let mut log = log.finish();
         lost.discard_windows(&mut log.windows);
-        let readings = log.readings();
-        let windows = readings.first().map(|throughput| throughput.choice);
+        let samples = dir.samples()?;
+        let gauge = Gauge::of(&samples, &events);
+        let slots = slots.into_values().map(|mut slot| {
+            slot.speed = gauge.speed(slot.start, slot.end());
+            slot.is_counted = counted.holds(slot.start);
+            slot
+        });
+        let cleared = events
+            .iter()
+            .filter(|event| event.kind == EventKind::FaultCleared);
+        let timeline = Timeline {
+            lost,
+            cleared: cleared.map(|event| event.at).max(),
+            ..Timeline::new(slots.collect(), by_kind(&intervals, of_kinds))
+        };
         Ok(TrialData {
-            record: judged(dir.record().clone(), &slots, &counted, &turns, &log),
-            windows,
-
-            pairs: windows
-                .map(|choice| log.pairs(choice.series))
-                .unwrap_or_default(),
+            record: judged(dir.record().clone(), &timeline, &counted, &turns, &log),
+            pairs: log.pairs(),
+            readings: log.readings(),
             log,
-            readings,
             turns,
-            slots,
+            timeline,
             intervals,
             latencies,
             events,
-            samples: dir.samples()?,
+            samples,
             twin_samples: dir.twin_samples()?,
             probes: dir.probes()?,
             canary: dir.canary()?,
             observations: dir.observations()?,
             own_metrics: dir.own_metrics()?,
             waits: dir.waits()?,
-            quantiles,
+            fastest,
             tails: tails
                 .into_iter()
                 .filter_map(|(phase, tail)| Some((phase, tail.finish()?)))
                 .collect(),
             counted,
-            lost,
         })
     }
 
-    /// The median latency of one of its intervals, as a load program reported it or by its distribution.
-    pub(crate) fn p50_ms(&self, row: &IntervalRow) -> Option<f64> {
-        row.figures
-            .p50
-            .or_else(|| Some(self.quantiles.get(&(row.start, row.op))?.1))
+    /// The intervals of load, all kinds of operation together, in the order of time.
+    pub fn slots(&self) -> &[TimeSlot] {
+        &self.timeline.total.slots
     }
 
     /// The shortest time from sending to success in an interval. Earlier versions timed requests only from when they were due,
     /// which is the same unless they had to queue.
     pub(crate) fn fastest_ms(&self, row: &IntervalRow) -> Option<f64> {
         let has_no_queue = row.known_late() == Some(0) && row.dropped == 0;
-        row.fastest_ms.or_else(|| {
-            Some(
-                self.quantiles
-                    .get(&(row.start, row.op))
-                    .filter(|_| has_no_queue)?
-                    .0,
-            )
-        })
+        let lowest = self.fastest.get(&(row.start, row.op)).copied();
+        row.fastest_ms.or(lowest.filter(|_| has_no_queue))
     }
 
     /// Returns the planned time range of a phase. The intervals of a load program may begin later and end earlier.
@@ -206,7 +201,7 @@ impl TrialData {
     /// Whether most of a phase was lost. The rest would flatter a system whose stall caused the restarts.
     pub(crate) fn lacked_clients(&self, phase: Phase) -> bool {
         self.planned(phase).is_some_and(|span| {
-            2 * self.lost.within(&(span.start..span.end())) > span.length.duration()
+            2 * self.timeline.lost.within(&(span.start..span.end())) > span.length.duration()
         })
     }
 
@@ -268,7 +263,7 @@ fn row_of(
 
 fn judged(
     mut record: TrialRecord,
-    slots: &[TimeSlot],
+    timeline: &Timeline,
     counted: &CountedIntervals,
     turns: &[Turn],
     log: &WindowLog,
@@ -276,7 +271,7 @@ fn judged(
     if let TrialState::Complete { validity, .. } = &mut record.state
         && *validity == Validity::Valid
     {
-        if let Some(reason) = crate::baseline::unusable_reason(slots) {
+        if let Some(reason) = crate::baseline::unusable_reason(&timeline.total) {
             *validity = Validity::invalid(InvalidCause::Unhealthy, reason);
         } else if let Some(phase) = counted.missed_phase() {
             let reason =
@@ -304,4 +299,16 @@ fn slots(intervals: &[IntervalRow]) -> BTreeMap<TrialTime, TimeSlot> {
             .or_insert_with(|| TimeSlot::of(interval));
     }
     slots
+}
+
+/// Sorts the slot of each interval into the series of its kind of operation.
+fn by_kind(intervals: &[IntervalRow], slots: Vec<TimeSlot>) -> BTreeMap<Ops, Vec<TimeSlot>> {
+    let mut kinds: BTreeMap<Ops, Vec<TimeSlot>> = BTreeMap::new();
+    for (row, slot) in intervals.iter().zip(slots) {
+        kinds.entry(row.op).or_default().push(slot);
+    }
+    for slots in kinds.values_mut() {
+        slots.sort_by_key(|slot| slot.start);
+    }
+    kinds
 }

@@ -4,7 +4,7 @@ use vocab::ids::Phase;
 use vocab::numbers::MedianRange;
 use vocab::units::Span;
 
-use crate::slot::TimeSlot;
+use crate::timeline::TimeSlot;
 
 /// A system is warm once it serves this share of its final throughput.
 const WARM_THROUGHPUT: f64 = 0.8;

@@ -69,6 +69,7 @@ pub fn run_in(environment: &Environment) -> TempRun {
 pub fn setup(cell: &str, number: u32) -> TrialSetup {
     TrialSetup {
         stopping: None,
+        design: None,
         id: TrialId {
             cell: CellId::new(cell),
             number,

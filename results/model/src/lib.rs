@@ -11,7 +11,7 @@ mod simulation;
 mod store;
 
 pub use harm::Harm;
-pub use machine::{Machine, Probe};
+pub use machine::{Gauge, Machine};
 pub use recording::{Recording, plain_value};
 pub use simulation::Simulation;
 pub use store::{Start, Store};

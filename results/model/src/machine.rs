@@ -73,20 +73,20 @@ impl Machine {
 
 /// An imperfect measurement of a machine's speed.
 #[derive(Debug, Clone)]
-pub struct Probe {
-    /// Changes that the probe sees in each half second, but that do not affect the store.
+pub struct Gauge {
+    /// Changes that the gauge sees in each half second, but that do not affect the store.
     pub unrelated: Vec<f64>,
     /// The factors by which the fault itself changes a reading, and by which the harmed store does.
     pub bias: [f64; 2],
 }
 
-impl Probe {
+impl Gauge {
     /// The standard deviation of the reading for one tick, as measured on a shared virtual machine.
     const NOISE: f64 = 0.06;
 
-    /// Draws a probe. A fault moves it by up to a tenth, as a busy hyperthread would, and a harm by up to half as much.
-    pub fn draw(random: &mut StdRng) -> Probe {
-        Probe {
+    /// Draws a gauge. A fault moves it by up to a tenth, as a busy hyperthread would, and a harm by up to half as much.
+    pub fn draw(random: &mut StdRng) -> Gauge {
+        Gauge {
             unrelated: drifting(random.random_range(0.0..0.05), random),
             bias: [0.1, 0.05].map(|most: f64| random.random_range(-most..most).exp()),
         }
@@ -104,7 +104,7 @@ impl Probe {
         let bias: f64 = biases
             .filter_map(|(bias, applies)| applies.then_some(bias))
             .product();
-        let noise = (Probe::NOISE * random.sample::<f64, _>(StandardNormal)).exp();
+        let noise = (Gauge::NOISE * random.sample::<f64, _>(StandardNormal)).exp();
         speed * self.unrelated[step % self.unrelated.len()] * bias * noise
     }
 }

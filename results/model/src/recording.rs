@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use evidence::{Metric, PhaseSummary, Quantiles, Steadiness, TimeSlot, TrialAnalysis, WindowLog};
+use evidence::{Metric, PhaseSummary, Quantiles, TimeSlot, Timeline, TrialAnalysis, WindowLog};
 use records::{
     ErrorKind, EventKind, Interval, Ops, PhaseSpan, RequestSlice, RunDir, SparseLatency,
     TrialSetup, TrialWriter, Validity,
@@ -117,22 +117,26 @@ impl Recording {
             }
         }
 
-        trial.steadiness =
-            Steadiness::of(&Vec::from_iter(self.seconds().map(|(phase, second)| {
-                let [p50_ms, p99_ms] = [Metric::P50, Metric::P99]
-                    .map(|metric| Some(plain_value(second, &metric, Ops::All)));
-                TimeSlot {
-                    phase,
-                    start: second[0].start,
-                    length: length(second),
-                    ok: counts(second, Ops::All).0,
-                    errors: None,
-                    dropped: None,
-                    p50_ms,
-                    p99_ms,
-                    mean_ms: None,
-                }
-            })));
+        let slots = |ops| {
+            Vec::from_iter(
+                self.seconds()
+                    .map(|(phase, second)| slot(phase, second, ops)),
+            )
+        };
+        let kinds = BTreeSet::from_iter(self.phases.values().flatten().map(|slice| slice.op));
+        let total = slots(Ops::All);
+        let of_kind = |ops| {
+            (
+                ops,
+                if kinds.len() > 1 {
+                    slots(ops)
+                } else {
+                    total.clone()
+                },
+            )
+        };
+        let kinds = kinds.iter().copied().map(of_kind).collect();
+        trial.timeline = Timeline::new(total, kinds).into();
         trial.record.setup = setup;
         trial
     }
@@ -145,6 +149,17 @@ impl Recording {
             seconds.map(|second| (*phase, second))
         })
     }
+}
+
+fn slot(phase: Phase, second: &[RequestSlice], ops: Ops) -> TimeSlot {
+    let mut slot = TimeSlot::of(&Interval::new(phase, second[0].start, length(second), ops));
+    let (ok, failed) = counts(second, ops);
+    (slot.ok, slot.errors) = (ok, Some(failed));
+    [slot.p50_ms, slot.p99_ms] = [Metric::P50, Metric::P99]
+        .map(|metric| Some(plain_value(second, &metric, ops)).filter(|ms| ms.is_finite()));
+    let speeds: Option<f64> = second.iter().map(|slice| slice.cpu_speed).sum();
+    slot.speed = speeds.map(|sum| sum / second.len() as f64);
+    slot
 }
 
 fn length(slices: &[RequestSlice]) -> Span {

@@ -11,7 +11,7 @@ use vocab::ids::Phase;
 use vocab::numbers::MedianRange;
 use vocab::units::Span;
 
-use crate::machine::{Machine, Probe};
+use crate::machine::{Gauge, Machine};
 use crate::recording::{Recording, plain_value};
 use crate::store::{Running, Start, Store};
 
@@ -22,7 +22,7 @@ pub struct Simulation {
     /// The speed of the machine in each half second. The sequence repeats.
     pub speeds: Vec<f64>,
     /// What measures that speed, if anything does.
-    pub probe: Option<Probe>,
+    pub gauge: Option<Gauge>,
     /// When its windows stop.
     pub rule: StoppingRule,
     /// The source of all chance.
@@ -47,7 +47,7 @@ impl Simulation {
         Simulation {
             store,
             speeds: machine.speeds(&mut random),
-            probe: None,
+            gauge: None,
             rule: Simulation::RULE,
             random,
             now: Duration::ZERO,
@@ -64,9 +64,9 @@ impl Simulation {
         let mut ended = running.tick(&self.store, faulty, speed, &mut self.random);
         let state = [faulty, running.is_harmed()];
         let cpu_speed = self
-            .probe
+            .gauge
             .as_ref()
-            .map(|probe| probe.read(speed, first, state, &mut self.random));
+            .map(|gauge| gauge.read(speed, first, state, &mut self.random));
         for slice in &mut ended {
             slice.cpu_speed = cpu_speed;
         }
@@ -154,17 +154,28 @@ impl Simulation {
     /// The true ratio of a hold, for all operations together and for each kind. The noise of a machine is part of its tail
     /// latency, so the ratio with the noise and that without it both count as true. The lower one comes first.
     pub fn truth(&mut self, metric: &Metric) -> Vec<(Ops, [f64; 2])> {
-        self.truth_of(metric, false)
+        self.truth_of(metric, Simulation::HOLD, None)
     }
 
-    /// Like [`Simulation::truth`], but if the metric `is_absolute`, returns its average value on this machine.
-    pub fn truth_of(&mut self, metric: &Metric, is_absolute: bool) -> Vec<(Ops, [f64; 2])> {
+    /// Like [`Simulation::truth`], for a fault of some `length`. If the length of a `baseline` is given, returns the average value
+    /// after it on this machine instead of a ratio.
+    pub fn truth_of(
+        &mut self,
+        metric: &Metric,
+        length: Duration,
+        baseline: Option<Duration>,
+    ) -> Vec<(Ops, [f64; 2])> {
+        let is_absolute = baseline.is_some();
         // Both sides get the same random numbers, and so many requests that chance hardly moves their metrics.
         let seed = self.random.random();
         let store = Store {
             rate: 1e6,
             is_regular: true,
-            start: Start::Steady,
+            start: if is_absolute {
+                self.store.start.clone()
+            } else {
+                Start::Steady
+            },
             ..self.store.clone()
         };
         let noisy = (is_absolute || metric.quantile().is_some()).then_some(&self.speeds[..]);
@@ -176,7 +187,8 @@ impl Simulation {
                     [true, false].map(|faulty| {
                         let (mut running, random) =
                             (Running::default(), &mut StdRng::seed_from_u64(seed));
-                        let ticks = 0..Simulation::HOLD.div_duration_f64(store.tick) as usize;
+                        running.age = baseline.unwrap_or_default();
+                        let ticks = 0..length.div_duration_f64(store.tick) as usize;
                         Vec::from_iter(ticks.flat_map(|tick| {
                             running.tick(&store, faulty, speeds[tick * 37 % speeds.len()], random)
                         }))

@@ -71,6 +71,16 @@ pub enum Start {
     Drifting(f64, f64),
 }
 
+impl Start {
+    /// Moves a stall or a dip that was drawn for a baseline of ten seconds into one of this length.
+    pub fn fit_into(&mut self, baseline: Duration) {
+        if let Start::Stalled(seconds) | Start::Dipped(seconds) = self {
+            let scale = baseline.as_secs_f64() / 10.0;
+            *seconds = seconds.start * scale..seconds.end * scale;
+        }
+    }
+}
+
 impl Store {
     /// A store that serves `rate` writes a second in 5 ms each, and that no fault harms.
     pub fn sound(rate: f64) -> Store {

@@ -41,8 +41,8 @@ pub use slice::RequestSlice;
 pub use stopping::{Goal, StoppingRule};
 pub use topic::Topic;
 pub use trial::{
-    AllowedExit, Crash, HistoryVerdict, LoadStart, Parameters, PhaseSpan, TrialRecord, TrialSetup,
-    TrialState,
+    AllowedExit, Crash, Design, HistoryVerdict, LoadStart, Parameters, PhaseSpan, TrialRecord,
+    TrialSetup, TrialState,
 };
 pub use validity::{InvalidCause, TrialOutcome, Validity};
 pub use waits::{WaitCount, WaitEdge, WaitGraph, WaitNode};

@@ -92,4 +92,8 @@ node_sample! {
     machine_steal_ns,
     /// Bytes read from and written to disks by the node's whole machine.
     machine_disk_bytes,
+    /// How often the node's gauge has done its fixed piece of work.
+    gauge_runs,
+    /// The CPU time that those runs took, in nanoseconds.
+    gauge_ns,
 }

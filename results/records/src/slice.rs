@@ -59,12 +59,6 @@ impl RequestSlice {
 
     /// Merges the following slice into this one.
     pub fn extend(&mut self, next: &RequestSlice) {
-        let share =
-            next.length.as_secs_f64() / (self.length.as_secs_f64() + next.length.as_secs_f64());
-        self.cpu_speed = match (self.cpu_speed, next.cpu_speed) {
-            (Some(own), Some(next)) => Some(own + share * (next - own)),
-            (own, next) => own.or(next),
-        };
         self.length = (self.length.duration() + next.length.duration()).into();
         self.ok += next.ok;
         self.timed_out += next.timed_out;

@@ -5,15 +5,15 @@ use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::{Share, Span};
 
-/// Measures each cell until the result is decided or precise enough, instead of for a fixed time. With `phases.paired` it adds
-/// pairs of windows, and otherwise trials.
+/// Measures each cell until the result is decided or precise enough, instead of for a fixed time. It adds trials, and control
+/// trials without a fault among them. With `phases.paired`, it first adds pairs of windows.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct StoppingRule {
     /// The condition on which the measurement stops.
     pub until: Goal,
-    /// The time limit for each cell, which the two sides of `compare` share. With paired windows, it applies to each trial. A
-    /// cell also stops after three invalid trials in a row.
+    /// The time limit for each cell, including its share of the control trials. The two sides of `compare` share one limit.
+    /// A cell also stops after three invalid trials in a row.
     #[serde(default = "longest")]
     pub longest: Span,
     /// The approximate time limit for all cells together. Cells that finish early leave their time to the others. The planned

@@ -3,7 +3,7 @@ use std::fmt;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use vocab::ids::{FaultName, NodeName, Phase, Role, TrialId};
+use vocab::ids::{CellId, FaultName, NodeName, Phase, Role, TrialId};
 use vocab::time::{Monotonic, TrialTime, Wall};
 use vocab::units::Span;
 
@@ -68,6 +68,31 @@ pub struct TrialSetup {
     /// The rule by which the measurement of its cell may stop early. Intervals must allow for that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopping: Option<StoppingRule>,
+    /// How `measure` arranges the trials of the cell. Earlier versions had neither controls nor longer faults.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub design: Option<Design>,
+}
+
+impl TrialSetup {
+    /// Returns the cell of this trial's controls, if it has any.
+    pub fn control(&self) -> Option<&CellId> {
+        self.design.as_ref()?.control.as_ref()
+    }
+
+    /// Whether this is a control trial, which has the phases of other trials but no fault.
+    pub fn is_control(&self) -> bool {
+        self.control() == Some(&self.id.cell)
+    }
+}
+
+/// What `measure` may add to the trials of a cell.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Design {
+    /// The cell of the control trials. A control trial names its own cell.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub control: Option<CellId>,
+    /// Whether the faults stay the same throughout their phase, so that a longer phase asks the same question.
+    pub may_lengthen: bool,
 }
 
 /// An unexpected exit of a member after a fault was injected.

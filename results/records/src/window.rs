@@ -6,13 +6,13 @@ use vocab::units::Span;
 use crate::string_enum;
 
 string_enum! {
-    /// Windows of one length. A trial goes on to a later series when the fault outlasts the windows of an earlier one.
+    /// The kinds of window.
     pub enum WindowSeries {
         /// As long as the experiment says.
         Given = "given",
-        /// Several times as long.
+        /// Several times as long. Only earlier versions ran such windows.
         Longer = "longer",
-        /// The faults are held for long, and then the system rests.
+        /// The faults are held for long. Earlier versions also let the system rest between holds.
         Held = "held",
     }
 }
@@ -22,8 +22,7 @@ string_enum! {
 pub struct WindowRecord {
     /// The series to which the window belongs.
     pub series: WindowSeries,
-    /// The one-based number of the window's pair. It is `None` for the first hold, which is paired with the first rest
-    /// if one follows.
+    /// The one-based number of the window's pair. It is `None` for the hold.
     pub pair: Option<u32>,
     /// Whether the faults were active.
     pub faulty: bool,

@@ -142,22 +142,14 @@ pub(super) fn number(ratio: f64) -> String {
 }
 
 pub(super) fn change(ratio: Ratio) -> Option<Change> {
-    clear_case(ratio).or(Some(Change::of(ratio.estimate, ratio.interval?)))
-}
-
-/// Returns the change if a few values are all far from 1, although their interval includes 1. Verdicts use the same rule.
-fn clear_case(ratio: Ratio) -> Option<Change> {
-    let includes_one = |(low, high)| (low..=high).contains(&1.0);
-    let narrowed = ratio.undecided()?;
-    (includes_one(ratio.interval?) && !includes_one(narrowed))
-        .then(|| Change::of(ratio.estimate, narrowed))
+    Some(Change::of(ratio.estimate, ratio.interval?))
 }
 
 /// Readers take "did not clearly change" for good news, so it is not said of an estimate that is this factor away from 1.
 const NOTABLE_CHANGE_FACTOR: f64 = 4.0 / 3.0;
 
 /// A change by this factor is called sharp.
-pub(super) const SHARP_CHANGE_FACTOR: f64 = 2.0;
+const SHARP_CHANGE_FACTOR: f64 = 2.0;
 
 /// Describes the change that a ratio shows, which is `None` if it has no interval.
 pub(super) fn in_words(change: Option<Change>, ratio: Ratio) -> String {
@@ -194,12 +186,6 @@ pub(super) fn with_numbers(ratio: Ratio) -> String {
     let value = number(ratio.estimate);
     match change(ratio).zip(spread(ratio)) {
         Some(_) if ratio.range.1 == 0.0 => Change::FellTo(0.0).to_string(),
-        Some((change, _)) if clear_case(ratio).is_some() => format!(
-            "{change} ({} measurements gave {} to {})",
-            ratio.count,
-            number(ratio.range.0),
-            number(ratio.range.1)
-        ),
         Some((change, spread)) => format!("{} ({value}, {spread})", in_words(Some(change), ratio)),
         None => in_words(None, ratio),
     }
@@ -305,27 +291,6 @@ mod tests {
             ..Ratio::single(119.0)
         };
         assert_eq!(in_words(change(ratio), ratio), "probably rose sharply");
-    }
-
-    #[test]
-    fn a_clear_case_is_not_called_unclear() {
-        let ratio = Ratio {
-            estimate: 0.4,
-            interval: Some((0.02, 9.0)),
-            range: (0.3, 0.5),
-            count: 2,
-            ..Ratio::single(1.0)
-        };
-
-        assert_eq!(
-            with_numbers(ratio),
-            "fell by at least 30 % (2 measurements gave 0.30 to 0.50)"
-        );
-        let near = Ratio {
-            range: (0.3, 0.9),
-            ..ratio
-        };
-        assert_eq!(change(near), Some(Change::Unclear));
     }
 
     #[test]

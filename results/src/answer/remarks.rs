@@ -3,7 +3,7 @@
 use evidence::{Metric, NOTICEABLE_SPEED, Ratio, Recovery, Symptom};
 use records::Ops;
 use sheet::thousands;
-use verdict::{Bound, BoundVerdict, CellAnalysis, Reason, judge};
+use verdict::{CellAnalysis, Check};
 use vocab::ids::Phase;
 
 use super::caveats::cell::outages;
@@ -25,7 +25,7 @@ pub(super) fn unused_members(cell: &CellAnalysis) -> Option<String> {
 /// Returns a warning if interference in one of the two phases could explain the change in throughput.
 pub(super) fn biased(cell: &CellAnalysis) -> Option<String> {
     let ratio = throughput(cell)?;
-    let ((low, high), (least, most)) = ratio.undecided().zip(ratio.unbiased)?;
+    let ((low, high), (least, most)) = ratio.interval.zip(ratio.doubts.disturbed)?;
     let (least, most) = (least.min(low), most.max(high));
     let is_open = change(ratio)? != Change::Unclear
         && Change::of(ratio.estimate, (least, most)) == Change::Unclear;
@@ -47,7 +47,7 @@ pub(super) fn events(cell: &CellAnalysis) -> Vec<String> {
             trial
                 .effects
                 .time_to_leader_change
-                .filter(|_| trial.windows.is_none())?
+                .filter(|_| !trial.has_windows())?
                 .as_secs_f64(),
         )
     });
@@ -59,7 +59,27 @@ pub(super) fn events(cell: &CellAnalysis) -> Vec<String> {
             .map(|words| words + &when.unwrap_or_default()),
     );
     remarks.extend(recovery(cell));
+    remarks.extend(correction(cell));
     remarks
+}
+
+/// Explains a ratio that visibly differs from that of the values beside it.
+fn correction(cell: &CellAnalysis) -> Option<String> {
+    let ratio = throughput(cell)?;
+    let measured = ratio.measured?;
+    let drift = match cell.controls.len() {
+        0 => String::new(),
+        count => format!(
+            ", and for the drift in {} without a fault",
+            counted(count, "trial")
+        ),
+    };
+    ((measured / ratio.estimate - 1.0).abs() > Metric::Throughput.default_tolerance()).then(|| {
+        format!(
+            "as measured, the throughput was {} times normal, but the ratios allow for the speed of the CPUs{drift}",
+            number(measured)
+        )
+    })
 }
 
 /// Returns the sentences without which the numbers would be misread.
@@ -135,11 +155,10 @@ fn poor_baseline(cell: &CellAnalysis) -> Option<String> {
         let ratio = cell
             .ratio(metric, Phase::Fault)
             .filter(|_| cell.tolerance.is_none())?;
-        let (possible, (low, high)) = ratio.reservation.zip(ratio.undecided())?;
-        let end = metric.harm(metric.worse(low, high));
-        let matters = end < NOTICEABLE_SPEED * metric.harm(possible.ratio)
-            && (metric.more_is_better() || end < 1.0);
-        matters.then(|| Reason::Weak(possible.weakness).to_string())
+        let ranges = [ratio.interval?, ratio.doubts.unsteady_baseline?];
+        let [end, possible] = ranges.map(|(low, high)| metric.harm(metric.worse(low, high)));
+        let matters = end < NOTICEABLE_SPEED * possible && (metric.more_is_better() || end < 1.0);
+        matters.then(|| Check::SteadyBaseline.to_string())
     })
 }
 
@@ -182,34 +201,14 @@ fn recovery(cell: &CellAnalysis) -> Option<String> {
         return None;
     }
     if typical.is_finite() {
-        // Single seconds are often a little slower than the baseline by chance, so the comparison has to bear them out.
-        let normal = Bound::no_worse(&Metric::Throughput, None);
-        let found = judge(
-            cell.comparison(Phase::Recovery),
-            &Metric::Throughput,
-            Some(Ops::All),
-            &[normal],
-        );
-        let is_only_value = found.reason == Some(Reason::SingleValue)
-            && found.ratio?.estimate < 1.0 - Metric::Throughput.default_tolerance();
-        let stays_lower = (is_only_value || found.verdict == BoundVerdict::Outside)
-            && cell
-                .valid_trials()
-                .all(|trial| matches!(trial.effects.recovery, Recovery::NotWithin(_)));
+        let time = Metric::Recovery.show(typical);
         return Some(format!(
-            "throughput was back to {:.0} % or more within {} after the fault{}",
-            100.0 * NOTICEABLE_SPEED,
-            Metric::Recovery.show(typical),
-            if stays_lower {
-                ", but did not return to normal"
-            } else {
-                ""
-            }
+            "the service was normal again within {time} after the fault"
         ));
     }
     let late = cell
         .valid_trials()
-        .filter(|trial| trial.recovery_ms == Some(f64::INFINITY));
+        .filter(|trial| matches!(trial.effects.recovery, Recovery::NotWithin(_)));
     in_trials(
         "the service did not return to normal afterwards",
         late.count(),

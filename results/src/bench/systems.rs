@@ -352,7 +352,7 @@ mod tests {
         comparison.systems[0] = system("one", &[(64, 20.0), (256, 20.0)]);
         let text = comparison.to_string();
         assert!(
-            text.contains("one / two: peak throughput 2.00x [1.92, 2.08], p99 at 6/s 1.00x ["),
+            text.contains("one / two: peak throughput 2.00x [1.96, 2.05], p99 at 6/s 1.00x ["),
             "{text}"
         );
         comparison.systems[1].open = Some(AtRate {

@@ -382,13 +382,13 @@ fn caveats_about_windows_follow_the_numbers() {
         &["With the fault, throughput did not clearly change (1.00, from 0 to "],
     );
     assert!(
-        text.contains("). Windows of 1s may not show what a lasting fault does"),
+        text.contains("). The windows may not show what a lasting fault does"),
         "{text}"
     );
 }
 
 #[test]
-fn a_slightly_slower_recovery_is_reported_only_after_a_loss() {
+fn a_slightly_slower_service_has_recovered() {
     let is_reported = |fault: usize, recovery: usize| {
         let run = run();
         let mut writer = run.trial(setup("etcd", 1), wall()).unwrap();
@@ -420,6 +420,6 @@ fn a_slightly_slower_recovery_is_reported_only_after_a_loss() {
             is_reported(500, 900),
             is_reported(1000, 500)
         ],
-        [false, true, true]
+        [false, false, true]
     );
 }

@@ -58,7 +58,7 @@ fn ratios_pair_the_valid_trials_of_each_block() {
     ]);
     assert_eq!(
         throughput_rows(&run, "ratios.csv"),
-        ["a,2.0000,1.6000,2.5000,2", "b,0.5000,0.4000,0.6250,2"]
+        ["a,2.0000,1.9139,2.0900,2", "b,0.5000,0.4785,0.5225,2"]
     );
 }
 
@@ -76,10 +76,10 @@ fn comparable_cells_follow_the_first_that_has_results() {
         Vec::from_iter(sheet.rows.iter().map(|row| row[index].as_str()))
     };
     assert_eq!(column("cell"), ["lost", "a", "b", "other"]);
-    assert_eq!(column("throughput")[..2], ["", "100/s [80, 125]"]);
+    assert_eq!(column("throughput")[..2], ["", "100/s [96, 104]"]);
     assert_eq!(
         column("throughput ratio"),
-        ["", "reference", "2.00x [1.60, 2.50]", ""]
+        ["", "reference", "2.00x [1.91, 2.09]", ""]
     );
 }
 

@@ -82,7 +82,7 @@ fn a_finished_trial_reads_back() {
     assert_eq!(trial.intervals[1].errors[&ErrorKind::Timeout], 2);
     let latency = &trial.latencies[&(Phase::Baseline, Ops::Only(OpKind::Write))];
     assert_eq!(latency.count(), 12);
-    let p99 = trial.slots[3].p99_ms.unwrap();
+    let p99 = trial.slots()[3].p99_ms.unwrap();
     assert_eq!((p99 * 100.0).round(), 300.0);
     assert_eq!(trial.events[0].detail, "a \"quoted\", odd word");
     assert_eq!(trial.events[0].at, seconds(-0.5));
@@ -314,7 +314,7 @@ fn latencies_stay_with_their_seconds_when_lines_are_taken_out_or_sorted() {
     let edited = [lines[0], lines[4], lines[3], lines[1], ""].join("\n");
     fs::write(&path, edited).unwrap();
     let data = TrialData::load(&trial).unwrap();
-    let slots = data.slots.iter();
+    let slots = data.slots().iter();
     let shown = slots.map(|slot| (slot.start, slot.p50_ms.map(f64::round)));
     let expected = [(0.0, 1.0), (2.0, 3.0), (3.0, 4.0)];
     assert!(shown.eq(expected.map(|(start, p50)| (seconds(start), Some(p50)))));

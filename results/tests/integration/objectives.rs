@@ -4,7 +4,8 @@ use std::ops::Range;
 
 use depbench_results::answer::{Answer, Digest};
 use depbench_results::stats::BoundVerdict::{self, Inside, Outside, Undecided};
-use depbench_results::{Analysis, ErrorKind, PhaseSpan, TrialSetup, Validity};
+use depbench_results::stats::Recovery::NotWithin;
+use depbench_results::{Analysis, ErrorKind, OpKind, PhaseSpan, TrialSetup, Validity};
 use model::fixture::{run, second, seconds, setup, wall};
 use vocab::ids::Phase::{Baseline, Fault, Recovery};
 use vocab::units::Span;
@@ -173,6 +174,39 @@ fn recovering(first: &[(u64, u64)]) -> Analysis {
     Analysis::of(&run).unwrap()
 }
 
+/// Reads are nine tenths of the load, so the total is back at 92 %.
+#[test]
+fn a_service_has_not_recovered_while_most_writes_fail() {
+    let run = run();
+    for number in 1..=3 {
+        let phases = [Baseline, Fault, Recovery];
+        let planned = TrialSetup {
+            phases: PhaseSpan::in_turn(phases.map(|phase| (phase, Span::seconds(10)))),
+            ..setup("etcd", number)
+        };
+        let mut writer = run.trial(planned, wall()).unwrap();
+        for start in 0..30_usize {
+            let (phase, failed) = (phases[start / 10], if start < 10 { 0 } else { 16 });
+            let mut writes = second(phase, start as f64, &vec![1000; 20 - failed]);
+            writes.errors.insert(ErrorKind::Server, failed as u64);
+            let mut reads = second(phase, start as f64, &[1000; 180]);
+            reads.op = OpKind::Read.into();
+            writer.interval(&writes).unwrap();
+            writer.interval(&reads).unwrap();
+        }
+        writer.finish(Validity::Valid, wall()).unwrap();
+    }
+    let mut analysis = Analysis::of(&run).unwrap();
+    let expected = serde_json::json!({"of": "recovery", "at_most": "5s", "during": "recovery"});
+    analysis.expect(&[serde_json::from_value(expected).unwrap()]);
+    let cell = &analysis.cells[0];
+    assert_eq!(cell.expectations[0].verdict, Outside);
+    assert_eq!(
+        cell.trials[0].effects.recovery,
+        NotWithin(Span::seconds(10))
+    );
+}
+
 #[test]
 fn a_recovery_counts_only_if_it_lasts_and_leaves_no_backlog() {
     let (normal, slow, backlog, down) = ((100, 10), (50, 20), (150, 900), (0, 0));
@@ -180,7 +214,7 @@ fn a_recovery_counts_only_if_it_lasts_and_leaves_no_backlog() {
     for (first, verdict, shown) in [
         (&[down, normal, slow][..], Inside, "2.0 s"),
         (&[backlog; 4], Outside, "5.0 s"),
-        (&[normal, slow, slow].repeat(3), Outside, "10.0 s"),
+        (&[normal, slow, slow].repeat(3), Outside, "not recovered"),
         (&[normal, slow, slow, slow], Outside, "5.0 s"),
         (&[normal, normal, normal, normal, down], Outside, "6.0 s"),
         (&[slow; 10], Outside, "not recovered"),

@@ -263,7 +263,7 @@ fn one_trial(seconds: &[Second], events: &[(f64, EventKind, &str)]) -> TrialAnal
 
 #[test]
 fn zero_throughput_is_not_recovery_after_an_uneven_baseline() {
-    // Mean 252, standard deviation 497: the mean less the deviation is below zero.
+    // The median second has too few requests to be the normal one, so their mean of 252 counts.
     let baseline = [1000, 0, 4, 4].map(|count| served(Baseline, count));
     let recovery = |counts: [usize; 3]| {
         let after = counts.map(|count| served(Phase::Recovery, count));
@@ -272,7 +272,7 @@ fn zero_throughput_is_not_recovery_after_an_uneven_baseline() {
         trial.effects.recovery
     };
     assert_eq!(recovery([0, 0, 0]), Recovery::NotWithin(Span::seconds(3)));
-    assert_eq!(recovery([0, 100, 130]), Recovery::After(Span::seconds(2)));
+    assert_eq!(recovery([0, 220, 230]), Recovery::After(Span::seconds(2)));
 }
 
 #[test]
@@ -425,7 +425,7 @@ fn no_tail_metric_hides_an_outage() {
 fn a_load_at_a_fixed_rate_has_recovered_when_it_is_back_at_that_rate() {
     let seconds = [Baseline, Baseline, Phase::Recovery].map(|phase| served(phase, 150));
     let trial = one_trial(&seconds, &[(2.0, FaultCleared, "")]);
-    assert_eq!(trial.effects.recovery, Recovery::After(Span::ZERO));
+    assert_eq!(trial.effects.recovery, Recovery::After(Span::seconds(1)));
 }
 
 #[test]

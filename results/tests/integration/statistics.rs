@@ -124,7 +124,7 @@ fn windows_are_compared_in_pairs() {
         text.lines()
             .nth(1)
             .unwrap()
-            .contains(",3,0.9000,0.8654,0.9360,2.0"),
+            .contains(",3,0.9000,0.8802,0.9203,2.0"),
         "{text}"
     );
     let pairs = std::fs::read_to_string(run.path().join("pairs.csv")).unwrap();
@@ -162,7 +162,7 @@ fn invalid_trials_are_listed_and_never_averaged() {
     let text = table::text(&analysis);
     for expected in [
         format!("etcd, trial 4  invalid: {reason}").as_str(),
-        "0.60x [0.31, 1.36]",
+        "0.60x [0.38, 1.20]",
         "[..] is the 95 % interval",
     ] {
         assert!(text.contains(expected), "{expected} in {text}");
@@ -177,7 +177,7 @@ fn invalid_trials_are_listed_and_never_averaged() {
     let summary = read("summary.csv");
     for expected in [
         "etcd,etcd,{},fault,all,3,1,472,0,50.0,6.0,180.0,1.000",
-        ",0.6000,0.3061,1.3647,",
+        ",0.6000,0.3759,1.1970,",
         ",0.5000,0.9000,",
     ] {
         assert!(summary.contains(expected), "{expected} in {summary}");
@@ -212,8 +212,8 @@ fn the_kinds_of_a_mix_add_up() {
         300.0
     );
     let trial = TrialData::load(&run.trials().unwrap()[0]).unwrap();
-    assert_eq!(trial.slots.len(), 2);
-    assert_eq!((trial.slots[0].p50_ms.unwrap() * 100.0).round(), 300.0);
+    assert_eq!(trial.slots().len(), 2);
+    assert_eq!((trial.slots()[0].p50_ms.unwrap() * 100.0).round(), 300.0);
 }
 
 proptest! {

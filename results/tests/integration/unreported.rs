@@ -114,7 +114,7 @@ fn errors_without_a_reason_count() {
     let data = TrialData::load(&run.trials().unwrap()[0]).unwrap();
     assert_eq!(data.intervals[0].errors[&ErrorKind::Unknown], 3);
     assert_eq!(
-        (data.slots[0].p99_ms, data.slots[0].errors),
+        (data.slots()[0].p99_ms, data.slots()[0].errors),
         (Some(2.0), Some(3))
     );
     let analysis = Analysis::of(&run).unwrap();

@@ -3,6 +3,7 @@
 mod assertions;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use evidence::{LateService, Symptom, TrialAnalysis, TrialData};
 use records::{ResultsError, RunDir, Topic, TrialRecord};
@@ -20,6 +21,8 @@ use crate::search::Search;
 pub struct Analysis {
     /// The cells in the order of the experiment.
     pub cells: Vec<CellAnalysis>,
+    /// The control trials, including the invalid ones. They belong to no cell, and appear in no table.
+    pub control_trials: Vec<TrialAnalysis>,
     /// Each candidate against its reference, if the experiment compares two sides.
     pub comparisons: Vec<CandidateComparison>,
     /// The searches that came before the trials.
@@ -33,7 +36,7 @@ pub struct Analysis {
     /// The faults of each cell in each phase, in words that can follow "With". It is empty if the experiment is not known.
     pub faults: BTreeMap<(CellId, Phase), String>,
     /// The cells that have no fault at all.
-    pub controls: BTreeSet<CellId>,
+    pub without_faults: BTreeSet<CellId>,
     /// The cells for which those words name the nodes, and not only their roles.
     pub faults_name_nodes: BTreeSet<CellId>,
     /// Cells with the same number ran under the same conditions, and may be compared. A cell without one is not compared.
@@ -62,38 +65,60 @@ impl Analysis {
     /// # Errors
     /// Fails if a file cannot be read.
     pub fn continued(run: &RunDir, earlier: Option<Analysis>) -> Result<Analysis, ResultsError> {
-        let earlier = earlier.into_iter().flat_map(|earlier| earlier.cells);
+        let earlier = earlier.into_iter().flat_map(|earlier| {
+            let of_cells = earlier
+                .cells
+                .into_iter()
+                .flat_map(|cell| cell.evidence.trials);
+            of_cells.chain(earlier.control_trials)
+        });
         let key = |record: &TrialRecord| (record.setup.id.clone(), record.began.unix_nanos());
         let mut known: BTreeMap<_, _> = earlier
-            .flat_map(|cell| cell.evidence.trials)
             .filter(|trial| trial.record.is_complete())
             .map(|trial| (key(&trial.record), trial))
             .collect();
-        let mut cells: Vec<Vec<TrialAnalysis>> = Vec::new();
+        let mut trials = Vec::new();
         for dir in run.trials()? {
-            let trial = match known.remove(&key(dir.record())) {
+            trials.push(match known.remove(&key(dir.record())) {
                 Some(trial) => trial,
                 None => TrialAnalysis::of(&TrialData::load(&dir)?, run.environment()),
-            };
-            match cells.last_mut() {
-                Some(cell) if cell[0].record.setup.id.cell == trial.record.setup.id.cell => {
-                    cell.push(trial);
-                }
-                _ => cells.push(vec![trial]),
-            }
+            });
         }
-        let cells = cells.into_iter().filter_map(|trials| {
-            let setup = trials.first()?.record.setup.clone();
-            Some(CellAnalysis::new(&setup, trials))
-        });
         Ok(Analysis {
-            cells: cells.collect(),
-
             searches: Search::all_of(run)?,
             limitations: run.environment().limitations.clone(),
             topics: run.environment().topics.clone(),
-            ..Analysis::default()
+            ..Analysis::of_trials(trials)
         })
+    }
+
+    /// Combines trials into their cells, and gives each cell its controls. The trials of a cell must follow each other.
+    pub fn of_trials(mut trials: Vec<TrialAnalysis>) -> Analysis {
+        let control_trials =
+            Vec::from_iter(trials.extract_if(.., |trial| trial.record.setup.is_control()));
+        let mut shared = BTreeMap::<CellId, Arc<[TrialAnalysis]>>::new();
+        let mut cells = Vec::new();
+        let mut trials = trials.into_iter().peekable();
+        while let Some(setup) = trials.peek().map(|first| first.record.setup.clone()) {
+            let is_own = |trial: &TrialAnalysis| trial.record.setup.id.cell == setup.id.cell;
+            let own = std::iter::from_fn(|| trials.next_if(is_own));
+            let mut cell = CellAnalysis::new(&setup, own.collect());
+            if let Some(id) = setup.control() {
+                cell.controls = Arc::clone(shared.entry(id.clone()).or_insert_with(|| {
+                    let valid = control_trials.iter().filter(|trial| trial.is_valid());
+                    valid
+                        .filter(|trial| trial.record.setup.id.cell == *id)
+                        .cloned()
+                        .collect()
+                }));
+            }
+            cells.push(cell);
+        }
+        Analysis {
+            cells,
+            control_trials,
+            ..Analysis::default()
+        }
     }
 
     /// Judges each expectation in every cell to which it applies.

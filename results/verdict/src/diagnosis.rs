@@ -18,7 +18,8 @@ const HURT_THRESHOLDS: [(Metric, f64, f64); 4] = [
     (Metric::P99, 2.0, 5.0),
 ];
 
-const MAY_BE_NOISE: &str = "the loss was too brief or too uneven to tell from noise; run more trials, or use paired windows";
+const MAY_BE_NOISE: &str =
+    "the loss was too brief or too uneven to tell from noise; run more trials";
 
 /// Whether the clients of a cell were worse off with the fault.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -15,7 +15,7 @@ use vocab::ids::Phase;
 use vocab::problem::{FieldPath, Problems, Validate};
 
 use crate::bound::{Bound, BoundVerdict};
-use crate::judge::{Judgement, checks, judge};
+use crate::judge::{Judgement, applied, judge};
 
 pub use absence::{Absence, AbsenceResult};
 pub use entry::ExpectEntry;
@@ -24,8 +24,7 @@ pub use limit::Limit;
 /// Bounds on a metric in a phase: either on its value, or on its ratio to the time without the faults.
 ///
 /// The expectation holds if the whole 95 % interval of the ratio is within the bounds, is broken if the whole interval
-/// is outside them, and is otherwise undecided. Two to five trials also decide it if all of them are far from the
-/// bound.
+/// is outside them, and is otherwise undecided.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Expectation {
@@ -89,8 +88,8 @@ impl Expectation {
     }
 
     /// Pairs each bound with the operations among `kinds` that must keep it.
-    pub(crate) fn checks(&self, kinds: &[Ops]) -> Vec<(Ops, Bound)> {
-        checks(
+    pub(crate) fn applied(&self, kinds: &[Ops]) -> Vec<(Ops, Bound)> {
+        applied(
             &self.of,
             self.op,
             &Vec::from_iter(self.bounds()),

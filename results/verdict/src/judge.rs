@@ -2,10 +2,11 @@
 
 use std::fmt;
 
-use evidence::{Comparison, Crashes, Metric, Outlasting, Ratio, Weakness};
+use evidence::{Comparison, Crashes, Metric, Outlasting, Ratio};
 use records::Ops;
 
 use crate::bound::{Bound, BoundVerdict};
+use crate::check::Check;
 
 /// The verdict on a metric of a comparison.
 #[derive(Debug, Clone, PartialEq)]
@@ -29,18 +30,14 @@ pub enum Reason {
     ReferenceCrashed(Crashes),
     /// There is no interval.
     SingleValue,
-    /// Other work on the machines could explain the result.
-    Disturbed,
+    /// The interval lies on one side of the bound, but this check objects.
+    Check(Check),
     /// A percentile has only the first number of requests, and needs the second.
     TooFewRequests([u64; 2]),
-    /// The parts of a trial with windows disagree.
+    /// The windows may not show what a lasting fault does.
     Windows(Outlasting),
     /// An outage lasted until the end of its phase, so its length is unknown.
     UnendedOutage,
-    /// The samples may flatter the system.
-    Weak(Weakness),
-    /// This many values decide without their interval.
-    ClearCase(usize),
 }
 
 /// Judges bounds on a metric for the operations `op`, or else for the total and each kind.
@@ -50,7 +47,7 @@ pub fn judge(
     op: Option<Ops>,
     bounds: &[Bound],
 ) -> Judgement {
-    let checks = checks(
+    let checks = applied(
         metric,
         op,
         bounds,
@@ -86,7 +83,7 @@ pub fn judge(
 
 /// Pairs each bound with the operations among `kinds` that must keep it. A bound that limits harm applies to every kind of
 /// operation, whereas a bound that demands harm applies only to the total. So does an absolute throughput.
-pub(crate) fn checks(
+pub(crate) fn applied(
     metric: &Metric,
     op: Option<Ops>,
     bounds: &[Bound],
@@ -110,24 +107,19 @@ fn reason(
     metric: &Metric,
     doubt: Option<Outlasting>,
 ) -> Option<Reason> {
-    match bound.judge(Some(ratio)) {
+    match Check::judge(&Check::ALL, bound, &ratio) {
         _ if ratio.interval.is_none() => Some(Reason::SingleValue),
-        BoundVerdict::Undecided
+        (_, Some(check)) => Some(Reason::Check(check)),
+        (BoundVerdict::Undecided, _)
             if *metric == Metric::Outage && ratio.count > 1 && ratio.range.1.is_infinite() =>
         {
             Some(Reason::UnendedOutage)
         }
-        BoundVerdict::Undecided => bound
-            .is_vetoed(ratio)
-            .then_some(Reason::Disturbed)
-            .or(ratio.too_few_requests().map(Reason::TooFewRequests))
-            .or(doubt.map(Reason::Windows))
-            .or(bound
-                .withheld_by(ratio)
-                .map(|possible| Reason::Weak(possible.weakness))),
-        _ => bound
-            .is_clear_case(ratio)
-            .then_some(Reason::ClearCase(ratio.count)),
+        (BoundVerdict::Undecided, _) => ratio
+            .too_few_requests()
+            .map(Reason::TooFewRequests)
+            .or(doubt.map(Reason::Windows)),
+        _ => None,
     }
 }
 
@@ -172,39 +164,15 @@ impl fmt::Display for Reason {
             Reason::ReferenceCrashed(crashes) => write!(f, "the reference {crashes}"),
             Reason::UnendedOutage => f.write_str("an outage was not over when the phase ended"),
             Reason::SingleValue => f.write_str("a single value has no interval"),
-            Reason::Disturbed => f.write_str(
-                "the machines were not quiet, and disturbed one phase so much more than the \
-                 other that this could be the cause",
-            ),
+            Reason::Check(check) => check.fmt(f),
             Reason::TooFewRequests([found, needed]) => write!(
                 f,
                 "this rests on only {found} requests, but this percentile needs {needed}, so \
                  lengthen the phases or raise the load"
             ),
-            Reason::Windows(doubt) if doubt.needs_trials() => write!(
+            Reason::Windows(doubt) => write!(
                 f,
-                "{doubt}, so deciding it takes whole trials, which need a longer time limit"
-            ),
-            Reason::Windows(doubt) => write!(f, "{doubt}, so deciding it takes more holds"),
-            Reason::Weak(Weakness::UnevenBaseline) => f.write_str(
-                "the service dipped in the baseline, which makes the fault look milder, so \
-                 lengthen `phases.warmup` or `phases.baseline`",
-            ),
-            Reason::Weak(Weakness::RisingBaseline) => f.write_str(
-                "the system seemed to be getting faster in the baseline, which makes the fault \
-                 look milder, so lengthen `phases.warmup`",
-            ),
-            Reason::Weak(Weakness::ShortBaseline) => f.write_str(
-                "the baseline is too short or too noisy to rule out permanent harm, so lengthen \
-                 `phases.baseline`",
-            ),
-            Reason::Weak(Weakness::FewHolds) => f.write_str(
-                "the holds were too noisy to prove it for a lasting fault, so deciding it takes \
-                 more holds",
-            ),
-            Reason::ClearCase(count) => write!(
-                f,
-                "this is decided because all {count} values are far from the bound"
+                "{doubt}, so deciding it takes plain trials, which need a longer time limit"
             ),
         }
     }

@@ -2,7 +2,8 @@
 
 mod blocks;
 mod goal;
+mod length;
 
 pub use self::blocks::Blocks;
 pub(crate) use self::blocks::{are_twins, took};
-pub(crate) use self::goal::{effort_to_decide, is_precise_enough, more_time};
+pub(crate) use self::goal::{effort_to_decide, is_reached, more_time};

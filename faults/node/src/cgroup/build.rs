@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::files::{read, write, write_all};
+use super::limit::weights;
 use super::node::{Child, NodeCgroup, NodeSpec};
 use super::{CgroupController, CgroupError, CgroupMode, CpuSet, Scope, vacate};
 use crate::error::cannot;
@@ -36,6 +37,9 @@ impl NodeCgroup {
         if let Some(budget) = spec.budget {
             let dir = self.dir(CgroupController::Cpu, Scope::Node)?;
             write_all(&self.quota_files(&dir, budget))?;
+            // The budget already limits the node, so other programs need not get its CPU time when they compete for it.
+            let (name, _, (_, highest)) = weights(self.mode());
+            write(&dir.join(name), &highest.to_string())?;
         }
         Ok(())
     }

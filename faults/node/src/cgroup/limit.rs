@@ -166,12 +166,17 @@ impl NodeCgroup {
     }
 }
 
-/// Returns the control file and the value for a weight.
-fn weight_file(mode: CgroupMode, weight: Weight) -> (&'static str, String) {
-    let (name, normal, range) = match mode {
+/// Returns the control file for weights, its default, and the lowest and the highest value.
+pub(super) fn weights(mode: CgroupMode) -> (&'static str, f64, (f64, f64)) {
+    match mode {
         CgroupMode::V1 => ("cpu.shares", 1024.0, (2.0, 262_144.0)),
         CgroupMode::V2 | CgroupMode::None => ("cpu.weight", 100.0, (1.0, 10_000.0)),
-    };
+    }
+}
+
+/// Returns the control file and the value for a weight.
+fn weight_file(mode: CgroupMode, weight: Weight) -> (&'static str, String) {
+    let (name, normal, range) = weights(mode);
     let value = (normal * weight.ratio()).round().clamp(range.0, range.1);
     (name, format!("{value}"))
 }

@@ -134,8 +134,8 @@ fn work() -> Duration {
     }
 }
 
-/// Binds the calling thread to the CPUs of the node's server.
-fn pin(cpus: &[u32]) {
+/// Binds the calling thread to these CPUs, unless there are none.
+pub(super) fn pin(cpus: &[u32]) {
     let mut set = CpuSet::new();
     if !cpus.is_empty() && cpus.iter().all(|cpu| set.set(*cpu as usize).is_ok()) {
         let _unpinned = sched_setaffinity(Pid::from_raw(0), &set);

@@ -80,6 +80,8 @@ pub(super) fn sample(
         whole.net_tx_bytes = Some(network.tx_bytes);
     }
     of_machine(&mut whole);
+    let gauge = resources.and_then(|resources| resources.gauge.totals());
+    (whole.gauge_runs, whole.gauge_ns) = gauge.unzip();
     samples.push(whole);
     let at = clock::now();
     let sample = |usage: NodeSample| {

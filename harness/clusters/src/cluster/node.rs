@@ -323,11 +323,17 @@ impl Node {
     /// # Errors
     /// Fails if the agent is lost.
     pub async fn sample(&self, every: Span) -> Result<(), NodeError> {
-        self.sample_with(every, false, None).await
+        let request = AgentRequest::Sample {
+            every,
+            canary: false,
+            gauge: false,
+            observe: None,
+        };
+        self.done(request, REQUEST_TIMEOUT).await
     }
 
-    /// Like [`Node::sample`]. Until the next call, a server node also runs its canary if `canary` is set, and observes
-    /// its member if `observe` is.
+    /// Like [`Node::sample`]. Until the next call, the node also runs its gauge. A server node runs its canary if `canary`
+    /// is set, and observes its member if `observe` is.
     ///
     /// # Errors
     /// Fails if the agent is lost.
@@ -342,6 +348,7 @@ impl Node {
             AgentRequest::Sample {
                 every,
                 canary,
+                gauge: matches!(self.kind(), NodeKind::Server | NodeKind::Client),
                 observe,
             },
             REQUEST_TIMEOUT,

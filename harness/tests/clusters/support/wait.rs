@@ -4,8 +4,8 @@ use std::fmt::Debug;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-/// This is longer than any wait in these tests should take, even on a busy machine.
-pub const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
+/// This is longer than any wait in these tests should take, even on a busy machine. An audit takes four minutes on a quiet one.
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The polling interval.
 const PAUSE: Duration = Duration::from_millis(50);

@@ -25,7 +25,10 @@ fn paper(name: &str, scale: PaperScale) -> Experiment {
 fn figure(experiment: &Experiment, executor: &mut SimulatedExecutor<'_>) -> FigureData {
     let outcomes = executor.finish().unwrap();
     let analysis = outcomes.analysis().unwrap();
-    assert_eq!(analysis.planned, Some(executor.trials.len()));
+    assert_eq!(
+        analysis.planned,
+        Some(executor.trials.len() - analysis.control_trials.len())
+    );
     FigureData::of(
         &experiment.spec.figures[0],
         &support::run(),
@@ -48,12 +51,12 @@ fn starve(trial: &mut TrialAnalysis, factor: f64) {
 fn starved_trials_neither_refute_nor_confirm_and_are_repeated() {
     let experiment = experiment(&format!("{FAULT}{CLAIM}"));
     for (loss, bias, truth) in [(0.0, 0.5, Holds), (0.5, 2.0, Fails)] {
-        // Six trials fit into the time, and each may be repeated once.
+        // Four trials and their controls fit into the time, and each may be repeated once.
         for (spell, expected, trials) in [
             (0, truth, 3),
             (2, truth, 5),
             (4, truth, 8),
-            (12, Undecided, 12),
+            (8, Undecided, 8),
         ] {
             let adjust = |index, trial: &mut TrialAnalysis, _: &mut StdRng| {
                 if index < spell {
@@ -129,7 +132,10 @@ fn a_repetition_hides_nothing_that_could_fail_the_run() {
             results::Assertion::overall(&assertions),
             BoundVerdict::Outside
         );
-        assert_eq!(executor.log.len(), executor.trials.len());
+        assert_eq!(
+            executor.log.len() + executor.controls,
+            executor.trials.len()
+        );
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use experiment::{Cell, Experiment};
 use futures_util::FutureExt;
 use rand::prelude::*;
-use results::stats::{CellAnalysis, TrialAnalysis};
+use results::stats::TrialAnalysis;
 use results::{
     Analysis, InvalidCause, PhaseSpan, Search, SearchPoint, TrialRecord, TrialSetup, TrialState,
     Validity,
@@ -35,8 +35,9 @@ pub(crate) struct SimulatedExecutor<'a> {
     now: Duration,
     pub(crate) trials: BTreeMap<TrialId, TrialAnalysis>,
     pub(crate) points: BTreeMap<(SearchId, usize), SearchPoint>,
-    /// Every trial that was run, in order.
+    /// Every trial that was run, in order, except the controls.
     pub(crate) log: Vec<PlannedTrial>,
+    pub(crate) controls: usize,
     /// Whether each valid trial that was exposed to the harm suffered from it.
     pub(crate) hits: Vec<bool>,
     pub(crate) skipped: Vec<CellId>,
@@ -57,6 +58,7 @@ impl<'a> SimulatedExecutor<'a> {
             trials: BTreeMap::new(),
             points: BTreeMap::new(),
             log: Vec::new(),
+            controls: 0,
             hits: Vec::new(),
             skipped: Vec::new(),
             impossible: Vec::new(),
@@ -89,9 +91,10 @@ impl<'a> SimulatedExecutor<'a> {
 
     /// Returns the trial's own random numbers, which do not depend on interruptions.
     fn begin(&mut self, planned: &PlannedTrial) -> Result<StdRng, Interrupted> {
-        let done = self.log.len() + self.points.len();
+        let done = self.log.len() + self.controls + self.points.len();
         match self.interrupt_after.take_if(|count| *count == done) {
             Some(_) => Err(Interrupted),
+            None if planned.order == 0 => Ok(StdRng::seed_from_u64(self.model.seed ^ planned.seed)),
             None => Ok(StdRng::seed_from_u64(
                 (self.model.seed << 20) + planned.order as u64,
             )),
@@ -115,6 +118,7 @@ impl<'a> SimulatedExecutor<'a> {
             target: cell.target.target().name().to_owned(),
             parameters: cell.parameters(),
             stopping: self.experiment.spec.measure,
+            design: self.experiment.spec.measure.map(|_| cell.design()),
             ..support::setup("model", 0)
         };
         phases.retain(|(phase, _)| *phase != Phase::Warmup);
@@ -132,10 +136,14 @@ impl<'a> SimulatedExecutor<'a> {
             validity,
             ended: self.wall(),
         };
-        (self.adjust)(self.log.len(), &mut trial, random);
+        if trial.record.setup.is_control() {
+            self.controls += 1;
+        } else {
+            (self.adjust)(self.log.len(), &mut trial, random);
+            self.log.push(planned.clone());
+        }
         let earlier = self.trials.insert(planned.id.clone(), trial);
         assert!(earlier.is_none(), "{} was run twice: {model:?}", planned.id);
-        self.log.push(planned.clone());
         Ok(())
     }
 }
@@ -227,17 +235,13 @@ impl Executor for SimulatedExecutor<'_> {
     }
 
     fn analyse(&mut self, _: Option<Analysis>) -> Result<Analysis, Interrupted> {
-        let cells = self.experiment.cells.iter().filter_map(|cell| {
-            let trials = self
-                .trials
-                .values()
-                .filter(|trial| trial.record.setup.id.cell == cell.id);
-            let setup = &trials.clone().next()?.record.setup;
-            Some(CellAnalysis::new(setup, trials.cloned().collect()))
+        let mut trials = Vec::from_iter(self.trials.values().cloned());
+        let cells = &self.experiment.cells;
+        trials.sort_by_cached_key(|trial| {
+            cells
+                .iter()
+                .position(|cell| cell.id == trial.record.setup.id.cell)
         });
-        Ok(Analysis {
-            cells: cells.collect(),
-            ..Analysis::default()
-        })
+        Ok(Analysis::of_trials(trials))
     }
 }

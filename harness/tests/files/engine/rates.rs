@@ -121,13 +121,13 @@ impl Scenario {
         format!("workload: {{{load}}}\n{question}\n{length}")
     }
 
-    /// The true value of what is reported, which is the median trial for an expectation and the mean for a comparison.
+    /// The value that the interval should contain, which is the geometric mean for an expectation and the mean for a comparison.
     fn true_ratio(&self) -> f64 {
         let Model { harm, loss, .. } = self.model;
         match (harm, self.question) {
             (Harm::Latency | Harm::OneKind, _) => 1.0 / (1.0 - loss),
             (Harm::MostTrials | Harm::SomeTrials, Question::Expectation) => {
-                self.model.median_ratio()
+                self.model.typical_ratio()
             }
             _ => 1.0 - loss,
         }

@@ -32,10 +32,10 @@ fn planned_trials_run_in_the_order_of_the_plan() {
 fn measure_stops_at_a_verdict_at_its_time_limit_or_after_three_invalid_trials() {
     let experiment = experiment(&format!("{FAULT}{MEASURE}"));
     for (loss, invalid, expected) in [
-        (0.6, 0.0, (3, BoundVerdict::Outside)),
-        (0.0, 0.0, (8, BoundVerdict::Inside)),
-        (0.2, 0.0, (18, BoundVerdict::Undecided)),
-        (0.6, 1.0, (3, BoundVerdict::Undecided)),
+        (0.6, 0.0, ((3, 1), BoundVerdict::Outside)),
+        (0.0, 0.0, ((5, 3), BoundVerdict::Inside)),
+        (0.2, 0.0, ((11, 6), BoundVerdict::Undecided)),
+        (0.6, 1.0, ((3, 0), BoundVerdict::Undecided)),
     ] {
         let model = Model {
             invalid,
@@ -44,7 +44,21 @@ fn measure_stops_at_a_verdict_at_its_time_limit_or_after_three_invalid_trials() 
         let mut executor = SimulatedExecutor::new(&experiment, model);
         let outcomes = executor.finish().unwrap();
         let verdict = Assertion::overall(&outcomes.analysis().unwrap().assertions());
-        assert_eq!((executor.log.len(), verdict), expected, "{model:?}");
+        let counts = (executor.log.len(), executor.controls);
+        assert_eq!((counts, verdict), expected, "{model:?}");
+    }
+}
+
+#[test]
+fn a_pass_includes_one_longer_fault_and_a_failure_does_not_wait_for_it() {
+    let experiment = experiment(&format!("{FAULT}{MEASURE}"));
+    for (loss, expected) in [(0.0, "4s 4s 16s 4s 4s"), (0.6, "4s 4s 4s")] {
+        let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::Steady, loss));
+        executor.finish().unwrap();
+        let faulty = executor.log.iter();
+        let lengths =
+            Vec::from_iter(faulty.map(|trial| trial.cell.phases.fault.unwrap().to_string()));
+        assert_eq!(lengths.join(" "), expected);
     }
 }
 
@@ -64,7 +78,7 @@ fn a_run_that_is_resumed_at_any_trial_ends_like_an_uninterrupted_one() {
             };
             let mut whole = SimulatedExecutor::new(&experiment, model);
             let expected = whole.finish().unwrap();
-            for count in 0..whole.log.len() + whole.points.len() {
+            for count in 0..whole.log.len() + whole.controls + whole.points.len() {
                 let context = format!("DEPBENCH_SEED={seed}, interrupted after {count}:\n{text}");
                 let mut executor = SimulatedExecutor::new(&experiment, model);
                 executor.interrupt_after = Some(count);
@@ -156,15 +170,15 @@ fn an_impossible_cell_gets_no_search_and_a_cell_without_a_load_no_trial() {
     assert!(outcomes.complete.iter().map(|id| &id.cell).eq([impossible]));
 }
 
-/// The time allows two whole trials after the windows, whose interval would be thousands of times as wide as the ratio.
+/// The harm lasts for good, so the windows see none of it, and the hold finds it right on the bound.
 #[test]
-fn two_vague_whole_trials_never_replace_the_windows() {
+fn plain_trials_follow_a_hold_that_leaves_the_goal_open() {
     let expected = serde_json::from_str(r#"{"of": "throughput", "at_least": "0.8x"}"#).unwrap();
     let adjust = |index, trial: &mut TrialAnalysis, random: &mut StdRng| {
         if index == 0 {
             let store = Store {
                 lingering: u32::MAX,
-                slowdown: 2.0,
+                slowdown: 1.25,
                 ..Store::sound(CAPACITY)
             };
             let log = Simulation::new(store, Machine::Quiet, StdRng::from_rng(random))
@@ -173,15 +187,14 @@ fn two_vague_whole_trials_never_replace_the_windows() {
             trial
                 .readings
                 .extend(log.reading(&Metric::Throughput, Ops::All));
-            trial.windows = Some(trial.readings[0].choice);
         }
     };
-    for (goal, trials) in [("decided", 4), ("{precision: 10%}", 1)] {
+    for (goal, trials) in [("decided, longest: 70s", 4), ("decided, longest: 55s", 1)] {
         let experiment = experiment(&format!(
             "faults: [net.delay=40ms]
 phases: {{warmup: 1s, baseline: 3s, paired: {{on: 500ms, off: 500ms, hold: 8s}}}}
 expect: [throughput >= 0.8x]
-measure: {{until: {goal}, longest: 55s}}"
+measure: {{until: {goal}}}"
         ));
         let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::Steady, 0.2));
         executor.adjust = &adjust;

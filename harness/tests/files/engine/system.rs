@@ -96,10 +96,10 @@ impl Model {
         }
     }
 
-    /// The median throughput ratio of many trials with the phases of [`super::FAULT`].
-    pub(crate) fn median_ratio(&self) -> f64 {
+    /// The geometric mean of the throughput ratios of many trials with the phases of [`super::FAULT`].
+    pub(crate) fn typical_ratio(&self) -> f64 {
         let random = &mut StdRng::seed_from_u64(self.seed);
-        let mut ratios = Vec::from_iter((0..401).map(|first| {
+        let logs = Vec::from_iter((0..401).map(|first| {
             let phases = [
                 (Phase::Baseline, Span::seconds(3)),
                 (Phase::Fault, Span::seconds(4)),
@@ -114,9 +114,9 @@ impl Model {
             let [baseline, fault] = phases.map(|(phase, _)| {
                 plain_value(&trial.phases[&phase], &Metric::Throughput, Ops::All)
             });
-            fault / baseline
+            (fault / baseline).ln()
         }));
-        *ratios.select_nth_unstable_by(200, f64::total_cmp).1
+        (logs.iter().sum::<f64>() / logs.len() as f64).exp()
     }
 
     /// Simulates a trial that begins `now`. A candidate has its loss in every phase.
@@ -165,7 +165,7 @@ impl Model {
         let speed = self.draw_jitter(random);
         let mut simulation = Simulation {
             rule: Simulation::RULE,
-            probe: None,
+            gauge: None,
             store,
             speeds,
             random: StdRng::from_rng(random),

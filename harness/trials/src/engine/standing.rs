@@ -1,48 +1,128 @@
 //! Judges expectations and comparisons by the trials so far, and derives how many trials are needed.
 
 mod claims;
-mod whole_trials;
+mod controls;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use experiment::{Cell, Experiment};
-use results::stats::{BoundVerdict, CellAnalysis};
+use results::stats::{BoundVerdict, CellAnalysis, TrialAnalysis};
 use results::{Analysis, Blocks, CandidateComparison, ExpectEntry, Goal, StoppingRule};
 use vocab::ids::CellId;
+use vocab::units::Span;
+
+use self::controls::Controls;
 
 /// The measurements that are still needed.
 #[derive(Debug, Default)]
 pub(crate) struct Standing {
     /// How many trials each cell must have, as far as is known now.
     pub(super) wanted: BTreeMap<CellId, u32>,
+    /// How many control trials of each kind there must be.
+    pub(super) controls: BTreeMap<CellId, u32>,
+    /// The length of the fault in the next trials of each cell, where that is not the cell's own.
+    pub(super) lengths: BTreeMap<CellId, Span>,
+    /// Whether a cell goes on after a look. A run that is resumed must find the same controls at that look.
+    pub(super) has_looked: bool,
     /// How long the cells that need more trials may still take.
     pub(super) time_left: Duration,
 }
 
-/// The number of trials that run regardless of `measure.total`, because fewer rarely decide anything.
-const MIN_TRIALS: u32 = 3;
+/// What all cells of a run have in common when they ask for trials.
+struct Budget<'a> {
+    /// The number of planned trials.
+    least: u32,
+    /// The time that all trials of the run have taken.
+    spent: Duration,
+    controls: Controls<'a>,
+}
+
+impl Budget<'_> {
+    /// Returns the time that these cells may still take, not counting their controls.
+    fn left(&self, cells: &[&CellAnalysis], rule: StoppingRule) -> Duration {
+        let blocks = Blocks::of(cells);
+        let controls = cells.iter().map(|cell| self.controls.time(cell)).sum();
+        let left = rule
+            .longest
+            .duration()
+            .saturating_sub(blocks.took())
+            .saturating_sub(controls);
+        // Fewer trials than those of the first look rarely decide anything, so they run regardless of `measure.total`.
+        let is_early =
+            blocks.count() < Blocks::LOOKS[0] && cells.iter().all(|cell| cell.tolerance.is_none());
+        let total = rule.total.filter(|_| !is_early);
+        total.map_or(left, |total| {
+            left.min(total.duration().saturating_sub(self.spent))
+        })
+    }
+}
 
 impl Standing {
-    /// Returns how many trials these cells must have. `spent` is the time that all trials of the run have taken.
+    /// Returns how many trials these cells must have.
     fn ask(
         &mut self,
         cells: &[&CellAnalysis],
-        least: u32,
-        mut rule: StoppingRule,
+        rule: StoppingRule,
         is_reached: bool,
-        spent: Duration,
+        budget: &Budget<'_>,
     ) -> u32 {
-        let blocks = Blocks::of(cells);
-        if let Some(total) = rule.total.filter(|_| blocks.count() >= MIN_TRIALS) {
-            let left = total.duration().saturating_sub(spent);
-            rule.longest = rule.longest.min((blocks.took() + left).into());
+        let (blocks, left) = (Blocks::of(cells), budget.left(cells, rule));
+        if cells.iter().any(|cell| budget.controls.are_missing(cell)) {
+            self.time_left += left;
+            return blocks.count().max(budget.least);
         }
-        let wanted = blocks.wanted(least, rule, is_reached);
+        let longest = (blocks.took() + left).into();
+        let wanted = blocks.wanted(budget.least, StoppingRule { longest, ..rule }, is_reached);
         if wanted > blocks.count() {
-            self.time_left += rule.longest.duration().saturating_sub(blocks.took());
+            self.has_looked |= blocks.is_look(budget.least);
+            self.time_left += left;
         }
         wanted
+    }
+
+    /// Returns how many trials a cell with paired windows must have. Plain trials follow if the windows leave the goal open.
+    fn after_windows(
+        &mut self,
+        cell: &Cell,
+        found: &CellAnalysis,
+        rule: StoppingRule,
+        budget: &Budget<'_>,
+    ) -> u32 {
+        let (blocks, is_reached) = (
+            Blocks::of(&[found]),
+            found.decides(rule.until, &cell.expect),
+        );
+        let begun = budget.least.max(found.trials.len() as u32);
+        if blocks.is_of_earlier_version() {
+            return begun;
+        } else if blocks.replaced() > 0 {
+            let may_stop = rule.until != Goal::Decided
+                || has_failed(&[found], None)
+                || blocks.suffice_to_pass();
+            return self.ask(&[found], rule, is_reached && may_stop, budget);
+        }
+        let is_sound = found.trials.iter().all(TrialAnalysis::is_valid) && blocks.count() == begun;
+        let left = budget.left(&[found], rule);
+        let first_look = cell.with_whole_fault().phases.total().duration() * Blocks::LOOKS[0];
+        let is_open =
+            !is_reached || (found.doubts_windows(&cell.expect) && !has_failed(&[found], None));
+        let goes_on = is_sound && is_open && first_look <= left;
+        self.time_left += left * u32::from(goes_on);
+        begun + u32::from(goes_on)
+    }
+
+    /// Chooses the length of the fault in the next trial of a cell.
+    fn lengthen(&mut self, cell: &Cell, found: &CellAnalysis, left: Duration, least: u32) {
+        let plain = cell.with_whole_fault().phases;
+        let longer = plain.fault.and_then(|usual| {
+            let rest = plain.total().duration() - usual.duration();
+            found.longer_fault(usual, least, |count, length| {
+                (rest + length.duration()) * count <= left
+            })
+        });
+        self.lengths
+            .extend(longer.map(|length| (cell.id.clone(), length)));
     }
 }
 
@@ -77,8 +157,15 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
     let least = experiment.spec.trials.get();
     let (mut standing, mut comparisons) = (Standing::default(), Vec::new());
     let trials = analysis.cells.iter().flat_map(|cell| &cell.trials);
+    let trials = trials.chain(&analysis.control_trials);
     let spent: Duration = trials.map(|trial| trial.record.time_spent()).sum();
-    // Paired windows report their own undecided results, so the whole trials that would replace them are optional.
+    let controls = Controls::of(analysis, experiment);
+    let budget = Budget {
+        least,
+        spent,
+        controls,
+    };
+    // Paired windows report their own undecided results, so the plain trials that would replace them are optional.
     let mut optional = 0;
     for group in experiment.groups() {
         let cells = group.iter().map(|cell| by_id.get(&cell.id).copied());
@@ -103,12 +190,14 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
                 && (rule.until != Goal::Decided
                     || has_failed(&cells, comparison.as_ref())
                     || Blocks::of(&cells).suffice_to_pass());
-            wanted = standing.ask(&cells, least, rule, is_reached, spent);
+            wanted = standing.ask(&cells, rule, is_reached, &budget);
         }
         if let (Some(rule), [found]) = (group[0].measure, &cells[..]) {
-            let (trials, time_left) = whole_trials::wanted(group[0], found, rule, least, spent);
-            (wanted, standing.time_left) = (trials, standing.time_left + time_left);
-            optional += usize::from(!time_left.is_zero());
+            wanted = standing.after_windows(group[0], found, rule, &budget);
+            optional += usize::from(wanted > least.max(found.trials.len() as u32));
+        }
+        if let (Some(rule), [found]) = (experiment.spec.measure, &cells[..]) {
+            standing.lengthen(group[0], found, budget.left(&cells, rule), least);
         }
         let ids = group.iter().map(|cell| cell.id.clone());
         standing.wanted.extend(ids.map(|id| (id, wanted)));
@@ -129,7 +218,7 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
         }
         for set in claims::compared_cells(analysis, experiment) {
             let cells = Vec::from_iter(set.cells.iter().map(|id| by_id[id]));
-            let wanted = standing.ask(&cells, least, rule, set.is_decided, spent);
+            let wanted = standing.ask(&cells, rule, set.is_decided, &budget);
             for id in set.cells {
                 standing
                     .wanted
@@ -143,6 +232,7 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
             .time_left
             .min(total.duration().saturating_sub(spent));
     }
+    standing.controls = budget.controls.wanted(&standing.wanted);
     analysis.comparisons = comparisons;
     analysis.planned = Some(
         standing

@@ -1,22 +1,35 @@
-//! The strategies for whole trials. Both take them from the randomised blocks of the plan, in which the two sides of a comparison
+//! The strategies for trials. Both take them from the randomised blocks of the plan, in which the two sides of a comparison
 //! form one group.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use experiment::Experiment;
 use vocab::ids::TrialId;
 
+use super::standing::Standing;
 use super::{Batch, Group, Outcomes, Step, Strategy};
-use crate::plan::Plan;
+use crate::plan::{Plan, PlannedTrial, ShuffleRng};
 
 /// Runs the number of trials that the experiment states.
-pub(super) struct PlannedTrials<'a>(pub(super) &'a Experiment);
+pub(super) struct PlannedTrials<'a> {
+    pub(super) experiment: &'a Experiment,
+    /// Whether [`AddedTrials`] follows. It then takes over after the first block, if it has control trials to mix in.
+    pub(super) is_followed: bool,
+}
 
 impl Strategy for PlannedTrials<'_> {
     fn next(&self, outcomes: &Outcomes) -> Option<Step> {
-        batch(open(planned(self.0), &outcomes.complete, outcomes), || {
-            Plan::longest(self.0)
+        let has_controls = self
+            .experiment
+            .cells
+            .iter()
+            .any(|cell| cell.control.is_some());
+        let is_own = |group: &Group| !(self.is_followed && has_controls) || group[0].id.number == 1;
+        let groups = planned(self.experiment).filter(is_own);
+        batch(open(groups, &outcomes.complete, outcomes), || {
+            Plan::longest(self.experiment)
         })
     }
 }
@@ -37,10 +50,49 @@ impl Strategy for AddedTrials<'_> {
         let wanted = blocks
             .flatten()
             .filter(|group| group[0].id.number <= standing.wanted[&group[0].id.cell]);
-        batch(open(wanted, &outcomes.complete, outcomes), || {
-            Some(standing.time_left)
-        })
+        let mut groups = open(wanted, &outcomes.complete, outcomes);
+        for trial in groups.iter_mut().flatten() {
+            let length = standing.lengths.get(&trial.id.cell);
+            if length.is_some() && trial.id.number > experiment.spec.trials.get() {
+                Arc::make_mut(&mut trial.cell).phases.fault = length.copied();
+            }
+        }
+        for control in open_controls(experiment, standing, outcomes) {
+            let first = usize::from(standing.has_looked).min(groups.len());
+            let place = first + ShuffleRng::new(control.seed).below(groups.len() + 1 - first);
+            groups.insert(place, vec![control]);
+        }
+        batch(groups, || Some(standing.time_left))
     }
+}
+
+/// The control trials that are wanted but not complete. Each has the load of the cells that use it.
+fn open_controls(
+    experiment: &Experiment,
+    standing: &Standing,
+    outcomes: &Outcomes,
+) -> Vec<PlannedTrial> {
+    let mut random = ShuffleRng::new(!experiment.spec.seed);
+    let mut trials = Vec::new();
+    for (control, users) in experiment.controls() {
+        let (cell, mut seeds) = (Arc::new(control), ShuffleRng::new(random.draw()));
+        let workload = users
+            .iter()
+            .find_map(|user| outcomes.loads.get(&user.id)?.clone());
+        let wanted = standing.controls.get(&cell.id).copied().unwrap_or(0);
+        trials.extend((1..=wanted).map(|number| PlannedTrial {
+            id: TrialId {
+                cell: cell.id.clone(),
+                number,
+            },
+            order: 0,
+            cell: Arc::clone(&cell),
+            seed: seeds.draw(),
+            workload: workload.clone(),
+        }));
+    }
+    trials.retain(|trial| !outcomes.complete.contains(&trial.id));
+    trials
 }
 
 /// The planned trials that are still to be run, or to be repeated because a node failed.

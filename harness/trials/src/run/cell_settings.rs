@@ -80,14 +80,8 @@ pub(super) fn check(
             continue;
         };
         let planned = plan.trials.iter().find(|trial| trial.id == *id);
-        let whole = experiment
-            .replaces_windows(cell, id.number)
-            .then(|| cell.with_whole_fault());
-        let mut changes = changes_of_setup(
-            record,
-            whole.as_ref().unwrap_or(cell),
-            planned.map(|trial| trial.seed),
-        );
+        let is_added = record.setup.stopping.is_some() && id.number > experiment.spec.trials.get();
+        let mut changes = changes_of_setup(record, cell, planned.map(|trial| trial.seed), is_added);
         if compared.insert(&id.cell) {
             changes.extend(changes_of_cell(&cell_dir(dir, &id.cell), cell)?);
         }
@@ -132,15 +126,20 @@ fn cell_dir(dir: &RunDir, cell: &CellId) -> PathBuf {
 }
 
 /// Compares with the record of a trial, which older versions have written as well.
-fn changes_of_setup(record: &TrialRecord, cell: &Cell, seed: Option<u64>) -> Vec<String> {
+fn changes_of_setup(
+    record: &TrialRecord,
+    cell: &Cell,
+    seed: Option<u64>,
+    is_added: bool,
+) -> Vec<String> {
     let setup = &record.setup;
     let (target, parameters) = (cell.target.target().name(), cell.parameters());
     let phases = PhaseSpan::in_turn(cell.phases.list());
     let changes = [
         (setup.target != target).then(|| format!("target was {}, is {target}", setup.target)),
         (setup.parameters != parameters).then(|| "the swept values differ".to_owned()),
-        // How long paired windows go on is decided in the trial.
-        (setup.phases != phases && cell.phases.paired.is_none())
+        // How long paired windows go on is decided in the trial, and `measure` may lengthen the fault of a trial that it adds.
+        (setup.phases != phases && cell.phases.paired.is_none() && !is_added)
             .then(|| "the lengths of the phases differ".to_owned()),
         (seed.is_some_and(|seed| seed != setup.seed)).then(|| "the seed differs".to_owned()),
     ];

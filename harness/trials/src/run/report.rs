@@ -49,7 +49,7 @@ impl RunReport {
         if let Ok(experiment) = &experiment {
             standing::judge(&mut analysis, experiment);
             analysis.faults = experiment.cells.iter().flat_map(faults_in_words).collect();
-            analysis.controls = experiment
+            analysis.without_faults = experiment
                 .cells
                 .iter()
                 .filter(|cell| cell.faults.is_empty())

@@ -175,7 +175,8 @@ impl<'a> RunSession<'a> {
             .cells
             .iter()
             .position(|cell| cell.id == planned.id.cell)
-            .unwrap_or_default();
+            // Control trials come after those of all cells.
+            .unwrap_or(experiment.cells.len());
         let setup = TrialSetup {
             id: planned.id.clone(),
             cell_index: cell_index as u32,
@@ -184,6 +185,7 @@ impl<'a> RunSession<'a> {
             seed: planned.seed,
             phases: PhaseSpan::in_turn(planned.cell.phases.list()),
             stopping,
+            design: stopping.map(|_| planned.cell.design()),
         };
         let files = dir.trial(setup, Wall::now())?;
         // A trial that `measure` adds may have other phases than its cell.

@@ -87,6 +87,9 @@ struct CellExpectation<'a> {
     ratio: Option<f64>,
     interval: Option<(f64, f64)>,
     judgement: String,
+    /// The median of the ratios before the gauge and the control trials were allowed for, if they were.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    measured: Option<f64>,
     /// The smallest and the largest of the ratios.
     range: Option<(f64, f64)>,
     /// Whether the median is infinite because requests were not served.
@@ -232,6 +235,7 @@ impl<'a> CellExpectation<'a> {
             ratio: judged.ratio.map(|ratio| ratio.estimate),
             interval: judged.ratio.and_then(|ratio| ratio.interval),
             judgement: judged.verdict.to_string(),
+            measured: judged.ratio.and_then(|ratio| ratio.measured),
             range: judged.ratio.map(|ratio| ratio.range),
             not_served: judged
                 .ratio

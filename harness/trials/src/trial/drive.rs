@@ -30,7 +30,7 @@ use super::objection::Objection;
 use super::own_metrics::MetricPolls;
 use super::recorder::{TrialRecorder, event};
 use super::roles::Roles;
-use super::windows::{self, Cue};
+use super::windows::Cue;
 use super::workers::LoadWorkers;
 use phase_plan::PhasePlan;
 use running_faults::{FaultSchedule, RunningFaults};
@@ -63,6 +63,9 @@ pub(super) async fn drive(
     let names = deployment.names();
     let (member_roles, watched) = watch::channel(context.roles.of(&names));
     let schedule = FaultSchedule::new(trial, zero, watched);
+    if trial.cell.phases.paired.is_some() {
+        context.recorder.expect_windows();
+    }
     let mut running = RunningTrial {
         trial,
         deployment,
@@ -81,7 +84,6 @@ pub(super) async fn drive(
             clients: trial.cell.workload.clients,
             service: &mut symptoms.service,
             meter: &schedule.meter,
-            speed_probe: windows::speed_probe(trial.cell, zero),
             joiners: Default::default(),
             exits: &mut symptoms.exits,
             objections: Vec::new(),

@@ -22,7 +22,7 @@ use super::objection::Objection;
 use super::recorder::{TrialRecorder, event};
 use super::roles::{LeaderChange, Roles};
 use super::service::ServiceWatch;
-use super::windows::{RowJoiner, SpeedProbe, WindowMeter};
+use super::windows::{RowJoiner, WindowMeter};
 
 /// An update about a running trial, for the terminal.
 #[derive(Debug)]
@@ -66,7 +66,6 @@ pub(super) struct TrialObserver<'a> {
     pub(super) service: &'a mut ServiceWatch,
     /// The window meter, which is only used in a paired fault phase.
     pub(super) meter: &'a RefCell<WindowMeter>,
-    pub(super) speed_probe: Option<SpeedProbe>,
     /// The joiners for the ticks of a paired phase. One merges by window for the files, and the other by second for the
     /// terminal.
     pub(super) joiners: [RowJoiner; 2],
@@ -88,7 +87,7 @@ impl TrialObserver<'_> {
                 self.record_load(&windows, &rows, &seconds)?;
                 let meter = self.meter.borrow();
                 if !meter.log().windows.is_empty() {
-                    self.recorder.files().window_requests(&meter.log().slices)?;
+                    self.recorder.window_requests(&meter.log().slices)?;
                 }
                 if totals.ok == 0 {
                     self.object(InvalidCause::Unhealthy, "no operation succeeded".into());
@@ -111,11 +110,7 @@ impl TrialObserver<'_> {
         self.service.interval(interval);
         // This is queried first, because this interval may end the window.
         let at_edge = self.meter.borrow().is_edge(interval.start);
-        let cpu_speed = self.speed_probe.as_mut().and_then(|probe| {
-            let start = u64::try_from(interval.start.nanos()).ok()?;
-            probe.during(Duration::from_nanos(start), interval.length.duration())
-        });
-        let windows = self.meter.borrow_mut().interval(interval, cpu_speed);
+        let windows = self.meter.borrow_mut().interval(interval);
         let [rows, seconds] = &mut self.joiners;
         let (rows, seconds) = (rows.take(interval, at_edge), seconds.take(interval, false));
         self.record_load(&windows, &rows, &seconds)

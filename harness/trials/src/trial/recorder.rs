@@ -7,7 +7,8 @@ use clusters::agent::clock;
 use clusters::agent::wire::Sample;
 use clusters::secrets::mask;
 use history::Operation;
-use results::record::MemberObservation;
+use results::record::{MemberObservation, RequestSlice};
+use results::stats::Gauge;
 use results::{EventKind, LoadStart, NodeSample, ResultsError, TrialEvent, TrialWriter};
 use vocab::ids::NodeName;
 use vocab::time::{Monotonic, TrialTime, Wall};
@@ -28,6 +29,8 @@ pub(super) struct TrialRecorder {
     history: TrialHistory,
     /// How long the two logs of each member were at known times.
     log_lengths: BTreeMap<NodeName, Vec<(TrialTime, [u64; 2])>>,
+    /// The samples and the injections so far, if the requests of windows are to be written with the speed of the CPUs.
+    gauged: Option<(Vec<NodeSample>, Vec<TrialEvent>)>,
 }
 
 impl TrialRecorder {
@@ -38,7 +41,23 @@ impl TrialRecorder {
             early: Vec::new(),
             history: TrialHistory::default(),
             log_lengths: BTreeMap::new(),
+            gauged: None,
         }
+    }
+
+    /// Notes that the trial has paired windows.
+    pub(super) fn expect_windows(&mut self) {
+        self.gauged = Some(Default::default());
+    }
+
+    /// Records the requests of the windows, with the speed that the gauges showed meanwhile.
+    pub(super) fn window_requests(&mut self, slices: &[RequestSlice]) -> Result<(), ResultsError> {
+        let (samples, events) = self.gauged.take().unwrap_or_default();
+        let (gauge, mut slices) = (Gauge::of(&samples, &events), slices.to_vec());
+        for slice in &mut slices {
+            slice.cpu_speed = gauge.speed(slice.start, slice.end());
+        }
+        self.writer.window_requests(&slices)
     }
 
     /// Notes that these members are to be checked for linearizability, so that even an empty history gets a verdict.
@@ -130,7 +149,12 @@ impl TrialRecorder {
                 activity,
             })?;
         }
-        self.writer.sample(&NodeSample { at, ..sample.usage })
+        let sample = NodeSample { at, ..sample.usage };
+        self.writer.sample(&sample)?;
+        if let Some((samples, _)) = &mut self.gauged {
+            samples.push(sample);
+        }
+        Ok(())
     }
 
     /// Removes and returns how long the logs of a node's member were at known times.
@@ -162,6 +186,9 @@ impl TrialRecorder {
         let at = self.time(at);
         if event.kind == EventKind::FaultEffective {
             self.history.first_fault.get_or_insert(at);
+        }
+        if let (Some((_, events)), EventKind::FaultCommanded) = (&mut self.gauged, event.kind) {
+            events.push(event.clone());
         }
         self.writer.event(&TrialEvent { at, ..event })
     }

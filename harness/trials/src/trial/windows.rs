@@ -1,15 +1,13 @@
 //! A paired fault phase: switches the faults on and off, window by window, until enough is measured.
 //!
 //! [`results::windows`] chooses the windows and measures them. `rows` joins the short intervals that the load reports for the
-//! files and the terminal, and `speed_probe` measures the speed of the machine during each of them.
+//! files and the terminal.
 
 mod rows;
-mod speed_probe;
 
 use std::cell::RefCell;
 use std::time::Duration;
 
-use clusters::spec::ClusterSpec;
 use experiment::{Cell, Paired};
 use futures_util::future::try_join_all;
 pub(super) use results::windows::WindowMeter;
@@ -24,7 +22,6 @@ use super::error::TrialError;
 use super::fault::{PROBE_AFTER, SwitchedFault};
 use crate::plan::ShuffleRng;
 pub(super) use rows::RowJoiner;
-pub(super) use speed_probe::SpeedProbe;
 
 /// A phase with no more than this left runs to its planned end, because the load could hardly end it sooner.
 const MIN_TIME_SAVED: Duration = Duration::from_secs(2);
@@ -48,12 +45,6 @@ pub(super) fn meter(cell: &Cell) -> WindowMeter {
         .duration()
         .min(patience.unwrap_or(Duration::MAX));
     WindowMeter::new(cell.measure.is_some(), cell.workload.is_open(), timeout)
-}
-
-/// Starts a probe if the cell has windows and its servers run on this machine. Without one, the holds are judged as they were measured.
-pub(super) fn speed_probe(cell: &Cell, zero: Instant) -> Option<SpeedProbe> {
-    let is_useful = cell.phases.paired.is_some() && matches!(cell.cluster, ClusterSpec::Local(_));
-    is_useful.then(|| SpeedProbe::start(zero).ok())?
 }
 
 /// A message from the [`Conductor`] to the trial's main loop.
@@ -106,7 +97,10 @@ impl Conductor<'_> {
         loop {
             let step = schedule.next(self.meter.borrow().log(), end.saturating_sub(at));
             let Some(step) = step else { break };
-            self.announce(&schedule, step);
+            if matches!(step, Step::Hold(_)) {
+                let note = "holding the faults, to see whether they hurt more when they last";
+                self.cue(Cue::Step(note.to_owned()));
+            }
             // Judging a long trial takes time, so the start is chosen afterwards.
             if at > begin {
                 at = self.next_start(begin);
@@ -114,8 +108,8 @@ impl Conductor<'_> {
             let windows = step.windows(at, &mut pairs, || coin.below(2) == 1);
             self.conduct(&windows).await?;
             self.wait_for_numbers().await;
-            if let Step::Pairs(series, ..) = step {
-                self.tell_progress(series);
+            if matches!(step, Step::Pairs(..)) {
+                self.tell_progress();
             }
             at = self.next_start(begin);
         }
@@ -210,43 +204,18 @@ impl Conductor<'_> {
         if into_second > LATEST_IN_SECOND {
             sleep(SECOND.saturating_sub(into_second)).await;
         }
-        let may_vary =
-            self.cell.longest_phases() != self.cell.phases.list() || self.cell.measure.is_some();
+        // A fault in the recovery phase needs that phase to start at a fixed time.
+        let may_vary = self
+            .cell
+            .faults
+            .iter()
+            .all(|fault| fault.during == Phase::Fault);
         if may_vary && self.now() + MIN_TIME_SAVED < end {
             self.cue(Cue::EndPhase);
         }
     }
 
-    fn announce(&self, schedule: &Schedule<'_>, step: Step) {
-        let meter = self.meter.borrow();
-        let log = meter.log();
-        let note = match step {
-            Step::Hold(_) => {
-                "holding the faults, to see whether they hurt more when they last".to_owned()
-            }
-            Step::Proof(_) => {
-                "holding the faults briefly, to verify that they take effect".to_owned()
-            }
-            Step::Rest(_) => match schedule.doubt(log) {
-                Some(why) => format!("continuing with rests and further holds, because {why}"),
-                None => {
-                    "continuing with rests and further holds, because one hold is not conclusive"
-                        .to_owned()
-                }
-            },
-            Step::Pairs(series, ..) => match log
-                .too_short(WindowSeries::Given)
-                .filter(|_| log.of(series).next().is_none())
-            {
-                Some(why) => format!("continuing with longer windows, because {why}"),
-                None => return,
-            },
-            Step::HeldPair(_) => return,
-        };
-        self.cue(Cue::Step(note));
-    }
-
-    fn tell_progress(&self, series: WindowSeries) {
+    fn tell_progress(&self) {
         let meter = self.meter.borrow();
         let (log, expected) = (meter.log(), self.cell.expect.first());
         let usual = if log.fixed_rate {
@@ -256,15 +225,13 @@ impl Conductor<'_> {
         };
         let metric = expected.map_or(usual, |expected| &expected.of);
         let is_absolute = expected.is_some_and(results::Expectation::is_absolute);
-        let reading = if is_absolute {
+        let found = if is_absolute {
             log.absolute_reading(metric, Ops::All)
+                .and_then(|reading| reading.ratio)
         } else {
-            log.reading(metric, Ops::All)
+            log.paired_ratio(metric, Ops::All)
         };
-        if let Some(found) = reading
-            .filter(|reading| reading.choice.series == series)
-            .and_then(|reading| reading.ratio)
-        {
+        if let Some(found) = found {
             let found = if is_absolute {
                 found.show_as(metric)
             } else {
@@ -272,7 +239,7 @@ impl Conductor<'_> {
             };
             self.cue(Cue::Estimate(format!(
                 "after {} pairs of windows: {metric} {found}",
-                log.pairs(series).len()
+                log.pairs().len()
             )));
         }
     }

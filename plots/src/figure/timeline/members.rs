@@ -54,7 +54,10 @@ pub(super) struct MemberPanel<'a> {
 /// CPU and memory if a member had a fault, and the system's own metrics.
 pub(super) fn panels<'a>(trial: &'a TrialData, bands: &[Band]) -> Vec<MemberPanel<'a>> {
     let faulted = BTreeSet::from_iter(bands.iter().filter_map(|band| band.node.as_ref()));
-    let end = trial.slots.last().map_or(0.0, |slot| slot.end().seconds());
+    let end = trial
+        .slots()
+        .last()
+        .map_or(0.0, |slot| slot.end().seconds());
     let leaders = trial.leaders();
     let part = |node, at: f64| {
         if faulted.contains(node) {

@@ -95,17 +95,13 @@ mod tests {
         let turns = Turns::take(&mut many, at(100)).unwrap();
         assert_eq!((many, turns.span()), (vec![(at(80), at(100))], (0.0, 59.0)));
         let covered = [0, 1, 58, 59, 90].map(|start| {
-            turns.covers(&TimeSlot {
-                phase: Phase::Fault,
-                start: at(start),
-                length: Span::seconds(1),
-                ok: 1,
-                errors: None,
-                dropped: None,
-                p50_ms: None,
-                p99_ms: None,
-                mean_ms: None,
-            })
+            let second = results::Interval::new(
+                Phase::Fault,
+                at(start),
+                Span::seconds(1),
+                results::Ops::All,
+            );
+            turns.covers(&TimeSlot::of(&second))
         });
         assert_eq!(covered, [true, false, true, false, false]);
     }

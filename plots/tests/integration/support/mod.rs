@@ -154,6 +154,7 @@ pub(crate) fn write_trial(
     let parameters = cell.parameters.iter();
     let setup = TrialSetup {
         stopping: None,
+        design: None,
         id: TrialId {
             cell: CellId::new(&name),
             number,

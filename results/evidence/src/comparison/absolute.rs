@@ -3,9 +3,11 @@
 use records::Ops;
 use vocab::ids::Phase;
 
-use super::Comparison;
+use super::{Comparison, Contrast};
 use crate::metric::Metric;
 use crate::ratio::Ratio;
+use crate::scale::SLOW_THROUGHPUT;
+use crate::timeline::Recovery;
 
 impl Comparison<'_> {
     pub(super) fn level(self, metric: &Metric, ops: Ops) -> Option<Ratio> {
@@ -21,21 +23,23 @@ impl Comparison<'_> {
         let values = trials.map(|(own, trial)| {
             own.map(|(value, noise)| (value, [noise, trial.interference.noise(Phase::Baseline)]))
         });
-        let of_trials = self
-            .over_trials(&Vec::from_iter(values), metric)
+        let of_trials = Ratio::of_absolute_trials(&Vec::from_iter(values), metric, self.looks())
             .map(|found| found.based_on([self.subject.requests(metric, ops), u64::MAX], metric));
         if *metric == Metric::Recovery {
             // A system can lose a quarter of its speed just because its data grows, so only a clearly slow service breaks the bound.
+            let slow_for = cell
+                .valid_trials()
+                .map(|trial| trial.timeline.back_at(SLOW_THROUGHPUT));
+            let slow_for = slow_for.filter_map(Recovery::milliseconds);
             let mut found = of_trials?;
-            found.include(
-                cell.valid_trials()
-                    .filter_map(|trial| trial.slow_for_ms)
-                    .fold(f64::INFINITY, f64::min),
-            );
+            found.include(slow_for.fold(f64::INFINITY, f64::min));
             return Some(found);
         }
         if cell.tolerance.is_none() || phase > Phase::Fault {
-            return of_trials;
+            let mut found = of_trials?;
+            found.doubts.growing_harm = Contrast::of(cell, phase, metric, ops)
+                .if_harm_grows(&found, |trial| super::value(trial, phase, metric, ops));
+            return Some(found);
         }
         let each = cell.valid_trials().map(|trial| match phase {
             Phase::Fault => trial.log.absolute_reading(metric, ops)?.ratio,
@@ -44,24 +48,14 @@ impl Comparison<'_> {
         match each.collect::<Option<Vec<_>>>()?[..] {
             [only] => Some(only),
             ref several => {
-                let all = Ratio {
-                    unbiased: None,
-                    ..of_trials?
-                };
-                several
-                    .iter()
-                    .try_fold(all, |all, trial| all.cover(trial, metric))
+                let mut all = of_trials?;
+                all.doubts.disturbed = None;
+                for trial in several {
+                    all.include(trial.worse_end(metric)?);
+                }
+                Some(all)
             }
         }
-    }
-
-    /// Like [`Ratio::of_absolute_trials`], but a value that was infinite in every trial is certain.
-    fn over_trials(self, trials: &[Option<(f64, [f64; 2])>], metric: &Metric) -> Option<Ratio> {
-        let mut found = Ratio::of_absolute_trials(trials, metric, self.looks())?;
-        if found.range.0.is_infinite() {
-            found.interval = found.interval.and(Some(found.range));
-        }
-        Some(found)
     }
 
     /// An outage that was seen in any trial is certain. The upper end allows for how much the trials differ.
@@ -80,11 +74,12 @@ impl Comparison<'_> {
         let possible = each
             .iter()
             .map(|trial| trial.map(|outage| (outage.possible, [0.0; 2])));
-        let possible = self.over_trials(&Vec::from_iter(possible), &Metric::Outage)?;
+        let possible =
+            Ratio::of_absolute_trials(&Vec::from_iter(possible), &Metric::Outage, self.looks())?;
         let range = (
             seen,
             possible
-                .undecided()
+                .interval
                 .map_or(f64::INFINITY, |(_, high)| high.max(possible.range.1)),
         );
         Some(Ratio {

@@ -38,7 +38,7 @@ pub(crate) fn value(trial: &TrialAnalysis, phase: Phase, metric: &Metric, ops: O
         Metric::Trace(label) => trial.traced_ms.get(label).copied(),
         Metric::Recovery => trial
             .comparable(phase, Ops::All)
-            .and(trial.recovery_ms)
+            .and(trial.effects.recovery.milliseconds())
             .filter(|_| phase == Phase::Recovery),
         Metric::Outage => trial
             .comparable(phase, Ops::All)

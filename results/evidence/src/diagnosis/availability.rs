@@ -1,13 +1,14 @@
 //! The two ways in which a failure detector can be wrong: it misses a member that is stuck, or it deposes a leader that is well.
 
-use records::{EventKind, IntervalRow};
+use records::EventKind;
 
 use super::Sighting;
 use super::partial_outage::partial_outage;
 use super::period::{Stretch, length};
 use super::scene::Scene;
 use super::symptoms::{end_of, is_long_enough, undecided, worst};
-use crate::operation::{OperationSeries, seconds, served};
+use crate::timeline::TimeSlot;
+use crate::timeline::{Series, seconds, served};
 
 /// A kind of operation that has less than this share of its normal throughput is down. It is above zero so that a few stray
 /// successes cannot hide an outage.
@@ -51,7 +52,7 @@ fn ends_down(scene: &Scene<'_>, episode: &Stretch) -> Sighting {
         let last_success = rows.iter().rposition(|row| row.ok > 0);
         let mut silence = rows[last_success.map_or(0, |last| last + 1)..].to_vec();
         // The interval in which the fault ends cannot prove that the system worked, but it can prove that it did not.
-        let closing = series.rows.iter().rfind(|row| row.start.seconds() < episode.end);
+        let closing = series.slots.iter().rfind(|row| row.start.seconds() < episode.end);
         silence.extend(closing.filter(|row| row.ok == 0 && !end.includes(row.start, row.length)));
         if is_down(series, &rows) && series.was_exercised(&rows) {
             let scope = if is_total { String::new() } else { format!(" for {noun}s") };
@@ -74,9 +75,9 @@ fn ends_down(scene: &Scene<'_>, episode: &Stretch) -> Sighting {
 }
 
 /// Clients that are answered in most seconds are only slow, however large the loss is.
-fn is_down(series: &OperationSeries<'_>, rows: &[&IntervalRow]) -> bool {
+fn is_down(series: &Series, rows: &[&TimeSlot]) -> bool {
     let silent = rows.iter().filter(|row| row.ok == 0).count();
-    2 * silent > rows.len() && served(rows) < DOWN_THROUGHPUT * series.baseline_rps * seconds(rows)
+    2 * silent > rows.len() && served(rows) < DOWN_THROUGHPUT * series.normal.rps * seconds(rows)
 }
 
 /// Without terms, an election that the previous leader wins leaves no trace.
@@ -84,7 +85,7 @@ fn without_election(scene: &Scene<'_>) -> Sighting {
     let record = &scene.trial.record;
     let end = scene
         .trial
-        .slots
+        .slots()
         .last()
         .map_or(scene.faults.end, |slot| slot.end().seconds());
     match record.term_seen {

@@ -4,15 +4,13 @@
 //! therefore not independent, and more of them do not make a small difference certain. A period counts as harmed only if the harm
 //! lasts to its end, and is large beside the variation of single seconds. A simulation measures how often noise passes this test.
 
-use records::IntervalRow;
-use vocab::numbers::MedianRange;
-
 use super::period::Period;
 use super::scene::Scene;
 use crate::metric::Metric;
-use crate::operation::{OperationSeries, seconds};
 use crate::ratio::student::moments;
 use crate::scale::{MIN_DUE_REQUESTS, NOTICEABLE_SPEED, SEVERE_LATENCY, SEVERE_THROUGHPUT};
+use crate::timeline::TimeSlot;
+use crate::timeline::{Series, seconds};
 
 /// By how many standard deviations of single seconds a period must be worse than the baseline. This is about the usual 95 %
 /// range of a normal distribution.
@@ -46,15 +44,16 @@ impl Speeds {
     /// Measures speed by throughput. Returns `None` if too few requests were due.
     pub(super) fn throughput(
         scene: &Scene<'_>,
-        series: &OperationSeries<'_>,
+        series: &Series,
         period: &Period<'_>,
     ) -> Option<Speeds> {
         let rows = [&scene.normal, period].map(|period| period.rows(series));
-        if series.baseline_rps * seconds(&rows[1]) < MIN_DUE_REQUESTS {
+        if series.normal.rps * seconds(&rows[1]) < MIN_DUE_REQUESTS {
             return None;
         }
         Speeds::new(
-            rows.map(|rows| rows.into_iter().map(IntervalRow::rps).collect()),
+            rows.map(|rows| rows.into_iter().map(TimeSlot::rps).collect()),
+            series.normal.rps,
             SEVERE_THROUGHPUT,
         )
     }
@@ -62,16 +61,20 @@ impl Speeds {
     /// Measures speed by the median latency, or by the mean if a load program reports only that.
     pub(super) fn latency(
         scene: &Scene<'_>,
-        series: &OperationSeries<'_>,
+        series: &Series,
         period: &Period<'_>,
     ) -> Option<Speeds> {
         let speeds = [&scene.normal, period].map(|period| {
             let rows = period.rows(series).into_iter();
-            rows.filter_map(|row| scene.trial.p50_ms(row).or(row.figures.mean))
+            rows.filter_map(|row| row.value(&Metric::P50))
                 .map(f64::recip)
                 .collect()
         });
-        Speeds::new(speeds, SEVERE_LATENCY.recip())
+        Speeds::new(
+            speeds,
+            series.normal.p50_ms?.recip(),
+            SEVERE_LATENCY.recip(),
+        )
     }
 
     /// Measures speed by the p99 of all requests, with failed requests counting as the slowest.
@@ -79,11 +82,11 @@ impl Speeds {
         let speeds = [&scene.normal, period].map(|period| {
             let slots = scene
                 .trial
-                .slots
+                .slots()
                 .iter()
                 .filter(|slot| period.includes(slot.start, slot.length));
             let speeds = slots.filter_map(|slot| {
-                if 99 * (slot.errors.unwrap_or(0) + slot.dropped.unwrap_or(0)) > slot.ok {
+                if 99 * slot.failed() > slot.ok {
                     Some(0.0)
                 } else {
                     slot.p99_ms.map(f64::recip)
@@ -91,11 +94,11 @@ impl Speeds {
             });
             speeds.collect()
         });
-        Speeds::new(speeds, SEVERE_LATENCY.recip())
+        let normal = scene.trial.timeline.total.normal.p99_ms?.recip();
+        Speeds::new(speeds, normal, SEVERE_LATENCY.recip())
     }
 
-    fn new(both: [Vec<f64>; 2], severe: f64) -> Option<Speeds> {
-        let normal = MedianRange::of(both[0].iter().copied())?.median;
+    fn new(both: [Vec<f64>; 2], normal: f64, severe: f64) -> Option<Speeds> {
         let [baseline, values] =
             both.map(|all| Vec::from_iter(all.iter().map(|speed| speed / normal)));
         (normal.is_normal() && !values.is_empty()).then_some(Speeds {
@@ -153,7 +156,7 @@ pub(super) fn beyond_noise(scene: &Scene<'_>) -> Vec<Metric> {
     let whole = Period::within(scene.trial, scene.faults.clone());
     // Elections and periodic pauses do harm that does not last, but they are seen directly.
     let is_interrupted = scene.elections().next().is_some()
-        || kinds().any(|series| series.outages(&whole.rows(series)).count() > 1);
+        || kinds().any(|series| Series::outages(&whole.rows(series)).count() > 1);
     let rate = kinds().any(|series| is_harmed(Speeds::throughput(scene, series, &scene.faulty)));
     let median = kinds().any(|series| is_harmed(Speeds::latency(scene, series, &scene.faulty)));
     // A single stall sets the p99 of its second, so even a tenfold rise is noise if the baseline had stalls as long.

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use records::{IntervalRow, Ops};
+use records::Ops;
 use vocab::ids::Phase;
 use vocab::numbers::MedianRange;
 
@@ -13,8 +13,9 @@ use super::period::{Period, length};
 use super::scene::Scene;
 use super::symptoms::{GRACE, end_of, is_long_enough, undecided};
 use super::words::percent;
-use crate::operation::{OperationSeries, seconds, served};
 use crate::scale::MIN_DUE_REQUESTS;
+use crate::timeline::TimeSlot;
+use crate::timeline::{Series, seconds, served};
 
 /// A fault is worse than a dead member if it leaves less than this share of the service that the dead member leaves. The
 /// two come from different trials, and a shared machine can halve its speed.
@@ -77,14 +78,14 @@ impl LateService {
             is_disturbed: scene.is_disturbed(Phase::Fault, &end),
             ..LateService::default()
         };
-        for series in &scene.operations {
+        for series in scene.operations {
             let rows = end.rows(series);
-            let due = Some(series.baseline_rps * seconds(&rows))
-                .filter(|due| *due >= MIN_DUE_REQUESTS)?;
+            let due =
+                Some(series.normal.rps * seconds(&rows)).filter(|due| *due >= MIN_DUE_REQUESTS)?;
             service.shares.insert(series.ops, served(&rows) / due);
             let declines = decline(series, &whole.rows(series)).into_iter();
             service.declined_to = declines.chain(service.declined_to).reduce(f64::min);
-            if let Some([.., last]) = series.outages(&whole.rows(series)).next() {
+            if let Some([.., last]) = Series::outages(&whole.rows(series)).next() {
                 let until = last.start.plus(last.length).seconds() - scene.episode.start;
                 service.outage_seconds = service.outage_seconds.max(until);
             }
@@ -155,9 +156,9 @@ impl LateService {
 }
 
 /// The share of the normal throughput in the last of these intervals, if it is clearly below that of all of them.
-fn decline(series: &OperationSeries<'_>, rows: &[&IntervalRow]) -> Option<f64> {
+fn decline(series: &Series, rows: &[&TimeSlot]) -> Option<f64> {
     let count = ((FINAL_SHARE * rows.len() as f64) as usize).max(MIN_FINAL_INTERVALS);
-    let due = |rows: &[&IntervalRow]| series.baseline_rps * seconds(rows);
+    let due = |rows: &[&TimeSlot]| series.normal.rps * seconds(rows);
     let mut ends = (count..rows.len()).map(|count| &rows[rows.len() - count..]);
     let last = ends.find(|last| due(last) >= MIN_FINAL_REQUESTS)?;
     let [at_end, overall] = [last, rows].map(|rows| served(rows) / due(rows));

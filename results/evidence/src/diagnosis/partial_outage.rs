@@ -3,7 +3,7 @@
 //! Its sign is a steady share of failed requests. Clients that keep asking a faulty member show the same sign, although the other
 //! members would serve them, so the traffic or the roles must rule that out.
 
-use records::{ErrorKind, EventKind, IntervalRow};
+use records::EventKind;
 use vocab::ids::{NodeName, Role};
 
 use super::Sighting;
@@ -11,14 +11,9 @@ use super::period::{Stretch, length};
 use super::scene::Scene;
 use super::symptoms::{end_of, undecided};
 use super::words::percent;
-use crate::operation::served;
-
-/// The share of failed requests must exceed the baseline's by this much. That finds one shard among about twenty, and a lower
-/// value would count the stray timeouts of a system that is only slow.
-const MIN_FAILING_SHARE: f64 = 0.05;
-
-/// Each half of the judged time needs this many failures. One or two can come from a single broken connection.
-const MIN_FAILURES: f64 = 3.0;
+use crate::scale::{MIN_FAILED_REQUESTS, MIN_FAILING_SHARE};
+use crate::timeline::TimeSlot;
+use crate::timeline::served;
 
 /// The failures have ended if this many more were due after the last one. Chance leaves such a gap in under 1 % of trials.
 const MAX_MISSING_FAILURES: f64 = 5.0;
@@ -59,11 +54,12 @@ pub(super) fn partial_outage(scene: &Scene<'_>, episode: &Stretch) -> Sighting {
 }
 
 /// The share of failed requests in `rows`, if they failed throughout and to the end.
-fn steady_failures(normal: &[&IntervalRow], rows: &[&IntervalRow]) -> Option<f64> {
-    let share = |rows: &[&IntervalRow]| failed(rows) / (failed(rows) + served(rows));
+fn steady_failures(normal: &[&TimeSlot], rows: &[&TimeSlot]) -> Option<f64> {
+    let share = |rows: &[&TimeSlot]| failed(rows) / (failed(rows) + served(rows));
     let (earlier, later) = rows.split_at(rows.len() / 2);
     let is_steady = [earlier, later].into_iter().all(|half| {
-        failed(half) >= MIN_FAILURES && share(half) >= share(normal) + MIN_FAILING_SHARE
+        failed(half) >= MIN_FAILED_REQUESTS as f64
+            && share(half) >= share(normal) + MIN_FAILING_SHARE
     });
     let last_failure = rows.iter().rposition(|row| failed(&[row]) > 0.0)?;
     let (failing, after) = rows.split_at(last_failure + 1);
@@ -71,11 +67,8 @@ fn steady_failures(normal: &[&IntervalRow], rows: &[&IntervalRow]) -> Option<f64
 }
 
 /// A system that sheds load or redirects a client is not down.
-fn failed(rows: &[&IntervalRow]) -> f64 {
-    let errors = rows.iter().flat_map(|row| &row.errors);
-    let failures =
-        errors.filter(|(kind, _)| !matches!(kind, ErrorKind::Overload | ErrorKind::Redirect));
-    failures.map(|(_, count)| count).sum::<u64>() as f64
+fn failed(rows: &[&TimeSlot]) -> f64 {
+    rows.iter().map(|row| row.unserved as f64).sum()
 }
 
 fn has_shard_without_leader(scene: &Scene<'_>, episode: &Stretch) -> bool {

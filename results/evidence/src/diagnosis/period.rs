@@ -9,8 +9,8 @@ use vocab::numbers::MedianRange;
 use vocab::time::TrialTime;
 use vocab::units::Span;
 
-use crate::operation::OperationSeries;
-use crate::slot::TimeSlot;
+use crate::timeline::Series;
+use crate::timeline::TimeSlot;
 use crate::trial_data::TrialData;
 
 /// A shorter interval is the remainder at the end of a phase, and has too few requests to be compared.
@@ -53,7 +53,7 @@ impl<'a> Period<'a> {
             stretches: Vec::from_iter(
                 stretches
                     .into_iter()
-                    .flat_map(|stretch| trial.lost.remainder(stretch)),
+                    .flat_map(|stretch| trial.timeline.lost.remainder(stretch)),
             ),
             observed: BTreeMap::new(),
         };
@@ -129,7 +129,7 @@ impl<'a> Period<'a> {
     /// Returns the intervals of the load that lie mostly within the period.
     pub(super) fn slots(&self) -> impl Iterator<Item = &'a TimeSlot> {
         self.trial
-            .slots
+            .slots()
             .iter()
             .filter(|slot| self.share_within(slot.start, slot.length) > 0.5)
     }
@@ -147,8 +147,8 @@ impl<'a> Period<'a> {
     }
 
     /// Returns the intervals of `series` that belong to this period.
-    pub(super) fn rows(&self, series: &OperationSeries<'a>) -> Vec<&'a IntervalRow> {
-        let rows = series.rows.iter().copied();
+    pub(super) fn rows<'s>(&self, series: &'s Series) -> Vec<&'s TimeSlot> {
+        let rows = series.slots.iter();
         rows.filter(|row| self.includes(row.start, row.length))
             .collect()
     }

@@ -10,10 +10,10 @@ use super::period::{Period, Stretch, length, part};
 use crate::fault_activity::FaultActivity;
 use crate::interference::Interference;
 use crate::metric::Metric;
-use crate::operation::OperationSeries;
 use crate::ratio::heavier_by;
 use crate::scale::{MIN_DUE_REQUESTS, SEVERE_LATENCY, SEVERE_THROUGHPUT};
 use crate::summary::PhaseSummary;
+use crate::timeline::Series;
 use crate::trial_data::TrialData;
 
 /// The seconds to cut from the end of each fault, which is recorded as cleared slightly after it has ended.
@@ -96,7 +96,7 @@ pub(super) struct Scene<'a> {
     phases: &'a [PhaseSummary],
     interference: &'a Interference,
     /// The kinds of operation that worked in the baseline.
-    pub(super) operations: Vec<OperationSeries<'a>>,
+    pub(super) operations: &'a [Series],
     /// The members that had a fault.
     pub(super) slow: Vec<&'a NodeName>,
     pub(super) healthy: Vec<&'a NodeName>,
@@ -107,7 +107,7 @@ pub(super) struct Scene<'a> {
     pub(super) baseline: Stretch,
     /// The time from the start of the first fault in the fault phase to the end of the last.
     pub(super) faults: Stretch,
-    /// The longest times for which the faults were active without a break, such as the holds of paired windows.
+    /// The longest times for which the faults were active without a break, such as the hold of paired windows.
     pub(super) episodes: Vec<Stretch>,
     /// The first of the episodes. It shows memory and queues best, because later ones reuse the memory that it has freed.
     pub(super) episode: Stretch,
@@ -164,8 +164,7 @@ impl<'a> Scene<'a> {
                 .iter()
                 .map(|observation| &observation.node),
         );
-        let rests = trial.log.rests_as_reference(&trial.readings);
-        let normal = Period::of(trial, rests.unwrap_or_else(|| vec![baseline.clone()]));
+        let normal = Period::within(trial, baseline.clone());
         let sent: f64 = members.iter().map(|node| normal.member(node).sent()).sum();
         let busiest = members
             .iter()
@@ -202,7 +201,7 @@ impl<'a> Scene<'a> {
             trial,
             phases,
             interference,
-            operations: OperationSeries::all(trial),
+            operations: &trial.timeline.kinds,
             slow,
             healthy,
             leaders,
@@ -311,10 +310,9 @@ impl<'a> Scene<'a> {
         self.operations.iter().all(|series| {
             let rows = self.faulty.rows(series);
             let fast = rows.iter().filter(|row| {
-                row.ok > row.error_count()
-                    && self
-                        .trial
-                        .p50_ms(row)
+                row.ok > row.errors.unwrap_or(0)
+                    && row
+                        .p50_ms
                         .is_some_and(|p50| p50 < MIN_SHARE_OF_DELAY * delay)
             });
             2 * fast.count() > rows.len()
@@ -397,7 +395,7 @@ impl<'a> Scene<'a> {
             .filter(|reading| reading.node == *slow);
         let first = self
             .trial
-            .slots
+            .slots()
             .iter()
             .find(|slot| slot.end().seconds() > self.episode.start);
         // A delay of the disk holds the very next operation, whereas a limit may first have to be used up.

@@ -12,8 +12,8 @@ use super::period::{MemberPeriod, Period, Stretch, length, part};
 use super::scene::Scene;
 use super::words::{bytes, percent};
 use super::{Sighting, Symptom, availability};
-use crate::operation::{OperationSeries, seconds, served};
 use crate::scale::{SLOW_LATENCY, SLOW_THROUGHPUT};
+use crate::timeline::{Recovery, Series, seconds, served};
 
 /// A system gets this share of a phase to react, and is judged by the rest. A smaller share would report a failover or a
 /// catch-up that is still in progress, and a larger one would leave too few seconds to judge.
@@ -99,13 +99,8 @@ pub(super) fn of(scene: &Scene<'_>) -> BTreeMap<Symptom, Sighting> {
 
 /// Returns the time from the end of the last fault to the end of the load, if it is long enough.
 fn recovery(scene: &Scene<'_>) -> Option<Stretch> {
-    let cleared = scene
-        .trial
-        .events
-        .iter()
-        .filter(|event| event.kind == EventKind::FaultCleared);
-    let after =
-        cleared.map(|event| event.at).max()?.seconds()..scene.trial.slots.last()?.end().seconds();
+    let cleared = scene.trial.timeline.cleared?.seconds();
+    let after = cleared..scene.trial.slots().last()?.end().seconds();
     Some(after).filter(is_long_enough)
 }
 
@@ -208,7 +203,7 @@ fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {
         Period::within(scene.trial, after.clone()),
         end_of(scene, after),
     );
-    let judge = |series: &OperationSeries<'_>| {
+    let judge = |series: &Series| {
         let noun = series.noun();
         let Some(throughput) =
             Speeds::throughput(scene, series, &end).map(|speeds| speeds.sustained())
@@ -256,19 +251,24 @@ fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {
             "the service was slow at the end, but depbench was still restarting many clients, which may be the reason; use fewer \
              clients or a longer timeout",
         ),
+        Sighting::Seen(_) if matches!(scene.trial.timeline.recovery(), Recovery::After(_)) => {
+            undecided(
+                "the service was normal again only at the very end; lengthen the recovery phase",
+            )
+        }
         sighting => sighting,
     }
 }
 
 /// A system that stalls again and again has good seconds in between, so only its total shows that it is slow.
-fn keeps_stalling(series: &OperationSeries<'_>, whole: &Period<'_>, end: &Period<'_>) -> Sighting {
+fn keeps_stalling(series: &Series, whole: &Period<'_>, end: &Period<'_>) -> Sighting {
     /// A busy machine freezes now and then, but hardly so often in one phase.
     const MIN_STALLS: usize = 3;
     let [whole, end] = [whole, end].map(|period| period.rows(series));
     let [overall, at_end] =
-        [&whole, &end].map(|rows| served(rows) / seconds(rows) / series.baseline_rps);
-    let (stalls, noun) = (series.outages(&whole).count(), series.noun());
-    if at_end >= SLOW_THROUGHPUT || series.outages(&end).next().is_none() {
+        [&whole, &end].map(|rows| served(rows) / seconds(rows) / series.normal.rps);
+    let (stalls, noun) = (Series::outages(&whole).count(), series.noun());
+    if at_end >= SLOW_THROUGHPUT || Series::outages(&end).next().is_none() {
         Sighting::Absent
     } else if stalls >= MIN_STALLS && overall < SLOW_THROUGHPUT {
         Sighting::Seen(format!(

@@ -1,11 +1,11 @@
 //! Uses a machine's counters to find the times at which other work disturbed its nodes.
 
-use records::{NodeSample, SampleScope};
-use vocab::ids::NodeName;
+use records::NodeSample;
 use vocab::time::TrialTime;
 use vocab::units::Span;
 
-use super::{InterferenceSource, TimeRange};
+use super::InterferenceSource;
+use crate::counters::{Counter, CounterSeries, TimeRange};
 
 /// The CPU utilisation at which a machine counts as saturated. Below it, other programs can use CPU time that the nodes
 /// leave idle.
@@ -33,36 +33,6 @@ const WRITEBACK_DELAY: Span = Span::seconds(35);
 /// If a node reads back this many pages a second, its own swapping keeps the disk busy.
 const SWAPPING_FAULTS: f64 = 100.0;
 
-/// The samples of a node as a whole.
-pub(super) struct CounterSeries<'a>(Vec<&'a NodeSample>);
-
-type MachineCounter = fn(&NodeSample) -> Option<u64>;
-
-impl<'a> CounterSeries<'a> {
-    pub(super) fn of(node: &NodeName, samples: &'a [NodeSample]) -> CounterSeries<'a> {
-        let of_node =
-            |sample: &&NodeSample| sample.node == *node && sample.scope == SampleScope::Node;
-        let mut samples: Vec<&NodeSample> = samples.iter().filter(of_node).collect();
-        samples.sort_by_key(|sample| sample.at);
-        CounterSeries(samples)
-    }
-
-    /// Returns the value of a counter at a time, interpolated linearly between samples.
-    fn at(&self, at: TrialTime, counter: MachineCounter) -> Option<f64> {
-        let next = self.0.partition_point(|sample| sample.at < at);
-        let after = self.0.get(next).or(self.0.last())?;
-        let before = self.0.get(next.checked_sub(1).unwrap_or(next))?;
-        let (from, to) = (counter(before)? as f64, counter(after)? as f64);
-        let length = (after.at.nanos() - before.at.nanos()) as f64;
-        let share = (at.nanos() - before.at.nanos()) as f64 / length.max(1.0);
-        Some(from + (to - from) * share.clamp(0.0, 1.0))
-    }
-
-    pub(super) fn grown(&self, (start, end): TimeRange, counter: MachineCounter) -> Option<f64> {
-        Some((self.at(end, counter)? - self.at(start, counter)?).max(0.0))
-    }
-}
-
 /// Returns the bytes read and written, which are zero for a node without a disk, such as the hub.
 fn disk_bytes(sample: &NodeSample) -> Option<u64> {
     Some(sample.disk_read_bytes.unwrap_or(0) + sample.disk_write_bytes.unwrap_or(0))
@@ -84,17 +54,17 @@ pub(super) fn disturbances(
         if seconds <= 0.0 {
             continue;
         }
-        let all = |counter: MachineCounter| {
+        let all = |counter: Counter| {
             // In earlier versions the hub was not sampled.
             let sampled = nodes.iter().filter(|node| !node.0.is_empty());
             let each = sampled.map(|node| node.grown(moment, counter));
             each.sum::<Option<f64>>()
         };
-        let most = |counter: MachineCounter| {
+        let most = |counter: Counter| {
             let each = nodes.iter().filter_map(|node| node.grown(moment, counter));
             each.fold(0.0, f64::max) / seconds
         };
-        let machine = |counter: MachineCounter| first.grown(moment, counter);
+        let machine = |counter: Counter| first.grown(moment, counter);
         let capacity = cpus * 1e9 * seconds;
         if let Some(stolen) = machine(|sample| sample.machine_steal_ns)
             && stolen / capacity >= MIN_STEAL
@@ -155,6 +125,8 @@ impl OthersDiskTraffic {
 
 #[cfg(test)]
 mod tests {
+    use records::SampleScope;
+
     use super::*;
 
     fn seconds(seconds: f64) -> TrialTime {

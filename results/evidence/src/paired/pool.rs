@@ -150,16 +150,6 @@ impl<'a> Pool<'a> {
         (self.value / factor, self.value * factor)
     }
 
-    /// Returns a latency that the percentile at `share` is unlikely to exceed, because even with its margin, the share of slower
-    /// requests is too small. Unlike [`Pool::range`], this does not take frequent short stalls as a sign of long ones.
-    pub(super) fn ceiling(samples: &[Sample<'a>], share: f64, deviations: f64) -> Option<f64> {
-        let (samples, tail) = (Vec::from_iter(samples), 1.0 - share);
-        [2.0, 3.0, 4.0, 6.0].into_iter().find_map(|part| {
-            let higher = Pool::of_percentile(&samples, 1.0 - tail / part)?;
-            (tail / part + deviations * higher.deviation() <= tail).then_some(higher.value)
-        })
-    }
-
     /// [`Pool::range`] relative to the value, which must be finite and positive.
     pub(super) fn margin(&self, deviations: f64) -> Margin {
         let (low, high) = self.range(deviations);

@@ -1,12 +1,12 @@
-//! The ratio of a metric in the pairs of one series.
+//! The ratio of a metric in the pairs of windows.
 
-use records::{Ops, WindowSeries};
+use records::Ops;
 
+use super::WindowLog;
 use super::pool::Pool;
 use super::sample::Sample;
-use super::{WindowLog, WindowPair};
 use crate::metric::Metric;
-use crate::ratio::{Looks, Ratio, widen_for_small_sample};
+use crate::ratio::{Looks, Ratio, limited};
 
 /// A fault-free window that served no request makes the faults look milder. One such pair in this many is tolerated as
 /// a stall of the machine, but more prevent a bound from holding.
@@ -14,23 +14,18 @@ const PAIRS_PER_STALL: usize = 20;
 
 impl WindowLog {
     /// Returns the ratio of the pooled windows with the faults to the pooled windows without.
-    pub(super) fn paired_ratio(
-        &self,
-        series: WindowSeries,
-        metric: &Metric,
-        ops: Ops,
-    ) -> Option<Ratio> {
-        let (pairs, looks) = (
-            self.pairs(series),
-            Looks::of_series(series, self.sequential),
-        );
+    pub fn paired_ratio(&self, metric: &Metric, ops: Ops) -> Option<Ratio> {
+        let (pairs, looks) = (self.pairs(), Looks::of(self.sequential));
         let samples = pairs
             .iter()
             .map(|pair| pair.spans.map(|span| Sample::of(self.between(span), ops)));
         let samples = Vec::from_iter(samples);
         let ratio = match metric {
             Metric::Errors => return failed_share(samples.iter().map(|[fault, _]| fault), looks),
-            Metric::Throughput if ops == Ops::All => of_summaries(pairs.iter(), metric, looks)?,
+            Metric::Throughput if ops == Ops::All => {
+                let values = pairs.iter().map(|pair| (pair.fault.rps, pair.free.rps));
+                Ratio::of_values(values, metric, looks)?
+            }
             _ => {
                 let value = |sample| Some(Pool::new([sample], metric)?.value);
                 let values = samples
@@ -66,14 +61,20 @@ fn pooled(
         [0, 1].map(|side| Pool::new(samples.iter().map(|pair| &pair[side]), metric));
     let (fault, free) = (fault?, free.filter(|free| free.value.is_normal())?);
     let (estimate, count) = (fault.value / free.value, samples.len());
-    let interval = (count > 1).then(|| fault.paired_interval(&free, looks.error(count)));
+    let interval = (count > 1).then(|| fault.paired_interval(&free, looks.error()));
+    let (least, most) = of_windows.range;
+    let range = (least.min(estimate), most.max(estimate));
     Some(Ratio {
         estimate,
-        interval: interval.map(|ends| widen_for_small_sample(ends, estimate, count)),
-        range: (
-            of_windows.range.0.min(estimate),
-            of_windows.range.1.max(estimate),
-        ),
+        // The tails of short windows rest on too few requests to limit that of all.
+        interval: interval.map(|ends| {
+            if metric.is_tail() {
+                ends
+            } else {
+                limited(ends, range, count)
+            }
+        }),
+        range,
         ..of_windows
     })
 }
@@ -86,18 +87,4 @@ pub(super) fn failed_share<'s, 'a: 's>(
         .map(|sample| sample.failed.map(|_| (sample.not_served, sample.ok)))
         .collect();
     Ratio::of_failures(&counts?, looks)
-}
-
-/// The ratio from the summary of each window alone.
-pub(super) fn of_summaries<'a>(
-    pairs: impl Iterator<Item = &'a WindowPair>,
-    metric: &Metric,
-    looks: Looks,
-) -> Option<Ratio> {
-    let values = pairs.filter_map(|pair| match metric {
-        Metric::Throughput => Some((pair.fault.rps, pair.free.rps)),
-        Metric::P50 => pair.fault.p50_of_all.zip(pair.free.p50_of_all),
-        _ => None,
-    });
-    Ratio::of_values(values, metric, looks)
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 use records::{Ops, RequestSlice, SparseLatency, WindowSummary};
 
 use super::pool::Pool;
-use crate::downtime::Downtime;
 use crate::metric::Metric;
+use crate::timeline::unanswered;
 
 /// The requests of a stretch of time. They share the noise of that time, so statistics treat them as one observation.
 #[derive(Debug, Clone, Default)]
@@ -31,7 +31,7 @@ impl<'a> Sample<'a> {
             failed: Some(0),
             ..Sample::default()
         };
-        let mut served = Vec::new();
+        let (mut up, mut silence) = (Duration::ZERO, Duration::ZERO);
         for moment in by_start(slices) {
             let before = sample.ok;
             for slice in moment {
@@ -40,13 +40,16 @@ impl<'a> Sample<'a> {
                 }
             }
             sample.seconds += moment[0].length.as_secs_f64();
-            served.push((moment[0].length.duration(), sample.ok - before));
+            if sample.ok > before {
+                (up, silence) = (up + moment[0].length.duration(), Duration::ZERO);
+            } else {
+                silence += moment[0].length.duration();
+            }
         }
-        sample.not_served = sample.failed.unwrap_or(0);
-        if sample.ok > 0 && served.last().is_some_and(|(_, ok)| *ok == 0) {
-            sample.not_served =
-                Downtime::of_counts(&served).not_served(sample.ok, sample.not_served);
-        }
+        sample.not_served = sample
+            .failed
+            .unwrap_or(0)
+            .max(unanswered(sample.ok, up, silence));
         sample
     }
 
@@ -72,7 +75,7 @@ impl<'a> Sample<'a> {
     }
 }
 
-pub(super) fn by_start(slices: &[RequestSlice]) -> impl Iterator<Item = &[RequestSlice]> {
+fn by_start(slices: &[RequestSlice]) -> impl Iterator<Item = &[RequestSlice]> {
     slices.chunk_by(|slice, next| slice.start == next.start)
 }
 

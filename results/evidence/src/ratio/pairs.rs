@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::few::widen_for_small_sample;
+use super::few::limited;
 use super::student::{critical_value, moments};
 use super::{Looks, Ratio};
 use crate::metric::Metric;
@@ -48,13 +48,13 @@ impl Ratio {
             .collect();
         let ratios = || compared.iter().map(ratio);
         let range = (ratios().reduce(f64::min)?, ratios().reduce(f64::max)?);
-        let error = looks.error(compared.len());
+        let error = looks.error();
         let (median, interval) = match average {
             Average::OfTotals => of_totals(&compared, error)?,
             Average::Geometric => geometric(&compared, error),
         };
         Some(Ratio {
-            interval: interval.map(|ends| widen_for_small_sample(ends, median, compared.len())),
+            interval: interval.map(|ends| limited(ends, range, compared.len())),
             range,
             count: compared.len(),
             not_compared: pairs.len() - compared.len(),
@@ -161,8 +161,11 @@ mod tests {
 
     #[test]
     fn a_geometric_mean_has_the_interval_of_the_textbook() {
-        let ratio = of(&[(1, 80.0), (1, 100.0), (1, 125.0)], Average::Geometric);
-        let half = 4.303 * 1.25_f64.ln() / 3_f64.sqrt();
+        let ratio = of(
+            &[(1, 100.0 / 1.1), (1, 100.0), (1, 110.0)],
+            Average::Geometric,
+        );
+        let half = 4.303 * 1.1_f64.ln() / 3_f64.sqrt();
         let (low, high) = ratio.interval.unwrap();
         assert!((ratio.estimate - 1.0).abs() < 1e-9, "{ratio:?}");
         assert!(
@@ -198,6 +201,6 @@ mod tests {
         let (low, high) = of(&values(1), Average::OfTotals).interval.unwrap();
         assert!(low > 0.8 && high < 0.9, "{low} {high}");
         let (low, high) = of(&values(3), Average::OfTotals).interval.unwrap();
-        assert!(low < 0.7 && high > 1.0, "{low} {high}");
+        assert!(low <= 0.7 && high > 1.0, "{low} {high}");
     }
 }

@@ -1,10 +1,7 @@
 //! The rule that a few requests cannot put an upper bound on a high percentile, however well the trials or windows agree.
 
-use super::Ratio;
+use super::{Looks, Ratio};
 use crate::metric::Metric;
-
-/// The probability with which one end of an interval may be wrong.
-const ERROR_OF_ONE_END: f64 = 0.025;
 
 impl Metric {
     /// Returns the number of requests that a percentile above the median needs, which is 368 for p99. Fewer would too often
@@ -12,7 +9,9 @@ impl Metric {
     pub fn min_requests(&self) -> u64 {
         self.quantile()
             .filter(|_| self.is_tail())
-            .map_or(0, |share| ERROR_OF_ONE_END.log(share).ceil() as u64)
+            .map_or(0, |share| {
+                (Looks::Once.error() / 2.0).log(share).ceil() as u64
+            })
     }
 }
 

@@ -2,12 +2,10 @@
 //!
 //! All calculations use the logarithm of the harm, which is the factor by which a fault makes a metric worse.
 
-use std::f64::consts::TAU;
-
 use super::samples::MetricSamples;
 use crate::metric::Metric;
 use crate::ratio::student::{critical_value, moments, satterthwaite_freedom};
-use crate::ratio::{Looks, allowance, rank};
+use crate::ratio::{Looks, reach};
 
 /// With fewer values, the standard deviation is too uncertain for a useful bound.
 const MIN_VALUES: usize = 5;
@@ -75,25 +73,17 @@ fn of_trials(runs: &[&MetricSamples], sign: f64, error: f64) -> Option<f64> {
     let (mean, variance) = moments(&logs).filter(|(mean, _)| mean.is_finite())?;
     let later = runs.last()?.count().max(2);
     let (past, freedom) = (logs.len() as f64, logs.len() as f64 - 1.0);
-    let deviations = match rank(later, Looks::Once.error(later)) {
-        // The worst trial decides, so each gets its part of the error.
-        0 | 1 => one_sided(error / later as f64, freedom) * (1.0 + 1.0 / past).sqrt(),
-        // The trial of this rank is a quantile, whose place and variance follow from the normal distribution.
-        rank => {
-            let beyond = rank as f64 / (later + 1) as f64;
-            let place = one_sided(beyond, NORMAL_DEGREES_OF_FREEDOM);
-            let density = (-place * place / 2.0).exp() / TAU.sqrt();
-            let of_rank = beyond * (1.0 - beyond) / later as f64 / density.powi(2);
-            let of_past = 1.0 / past + place * place / (2.0 * freedom);
-            place * inflation(error, freedom)
-                + one_sided(error, freedom) * (of_rank + of_past).sqrt()
-        }
-    };
-    // The interval of fewer than five trials is wide, so they must pass as a clear case.
-    let margin = allowance(later)
-        .filter(|_| later < MIN_VALUES)
-        .unwrap_or(MIN_MARGIN);
-    Some(mean + deviations * variance.sqrt() + margin.ln())
+    let (count, deviation) = (later as f64, runs.last()?.widening() * variance.sqrt());
+    // The end of Student's interval moves with the later run's standard deviation, and at most as much as its median.
+    let half = critical_value(Looks::Once.error(), count - 1.0) / count.sqrt();
+    let spread =
+        (std::f64::consts::FRAC_PI_2 / count + 1.0 / past + half * half / (2.0 * (count - 1.0)))
+            .sqrt();
+    let students =
+        (half * inflation(error, freedom) + one_sided(error, freedom) * spread) * deviation;
+    // No interval extends further than its reach beyond the worst trial, and each trial gets its part of the error.
+    let worst = one_sided(error / count, freedom) * (1.0 + 1.0 / past).sqrt() * deviation;
+    Some(mean + students.min(worst + reach(later).ln()).max(MIN_MARGIN.ln()))
 }
 
 fn of_windows(runs: &[&MetricSamples], sign: f64, error: f64) -> Option<f64> {
@@ -104,7 +94,7 @@ fn of_windows(runs: &[&MetricSamples], sign: f64, error: f64) -> Option<f64> {
         let (half, own) = ((high - low) / 2.0, windows.pairs as f64 - 1.0);
         logs.push(sign * ratio);
         reach += half / count;
-        within += (half / critical_value(Looks::Once.error(windows.pairs), own)).powi(2) / count;
+        within += (half / critical_value(Looks::Once.error(), own)).powi(2) / count;
         freedom += own;
     }
     let mean = logs.iter().sum::<f64>() / count;
@@ -162,7 +152,7 @@ mod tests {
                         values: [value, 1.0],
                         noise: [0.0; 2],
                     };
-                    Ratio::of_trials(values.map(pair).map(Some), &samples.of, Looks::Once)
+                    Ratio::of_trials(values.map(pair).map(Some), &[], &samples.of, Looks::Once)
                 });
                 metrics.push(samples);
             }

@@ -38,6 +38,9 @@ pub struct MetricSamples {
     /// The factor by which the ratio may be worse than its interval allows, if the samples may have flattered the system.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reservation: Option<f64>,
+    /// The number of control trials by which all values were divided.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub controls: Option<usize>,
 }
 
 /// The overall ratio of all pairs of windows in a cell. `None` stands for infinity.
@@ -121,6 +124,12 @@ impl MetricSamples {
         self.windows.map_or(trials, |windows| windows.pairs)
     }
 
+    /// The factor by which the mean is less certain than the values show, because they all share the error of their controls.
+    pub(super) fn widening(&self) -> f64 {
+        let share = |controls: usize| self.count() as f64 / controls.max(1) as f64;
+        (1.0 + self.controls.map_or(0.0, share)).sqrt()
+    }
+
     /// Returns the quiet values, followed by the disturbed ones.
     pub(super) fn values(&self) -> Vec<f64> {
         let all = self.quiet.iter().chain(&self.disturbed);
@@ -162,6 +171,7 @@ impl MetricSamples {
             noise: disturbed.iter().map(|(_, noise)| *noise).collect(),
             windows: None,
             reservation: None,
+            controls: None,
         }
     }
 }

@@ -4,7 +4,7 @@ use vocab::numbers::MedianRange;
 
 use super::samples::{MetricSamples, WindowsRatio};
 use crate::ratio::student::{critical_value, difference};
-use crate::ratio::{Looks, Ratio, heavier_by, max_noise_harm, widen_for_small_sample};
+use crate::ratio::{Looks, Ratio, heavier_by, limited, max_noise_harm};
 
 /// Returns the ratio of `after` to `before`, or `None` if either has fewer than two values.
 pub(crate) fn ratio(before: &MetricSamples, after: &MetricSamples, looks: Looks) -> Option<Ratio> {
@@ -18,17 +18,24 @@ pub(crate) fn ratio(before: &MetricSamples, after: &MetricSamples, looks: Looks)
     let (old, new) = old.zip(new)?;
     let range = (quotient(new.min, old.max), quotient(new.max, old.min));
     // An outage has no logarithm. Then the smallest and the largest ratio of any two trials stand for the interval.
-    let interval = interval(&values[0], &values[1], looks.error(count)).unwrap_or(range);
-    let ratio = Ratio {
-        interval: Some(widen_for_small_sample(interval, estimate, count)),
+    let (low, high) = interval(&values[0], &values[1], looks.error()).unwrap_or(range);
+    let (low, high) = limited((low, high), range, count);
+    let widening = before.widening().max(after.widening());
+    let widened = |end: f64| {
+        if estimate.is_normal() && widening > 1.0 {
+            estimate * (end / estimate).powf(widening)
+        } else {
+            end
+        }
+    };
+    let mut ratio = Ratio {
+        interval: Some((widened(low), widened(high))),
         range,
         count,
         ..Ratio::single(estimate)
     };
-    Some(Ratio {
-        unbiased: unbiased([before, after], &ratio),
-        ..ratio
-    })
+    ratio.doubts.disturbed = unbiased([before, after], &ratio);
+    Some(ratio)
 }
 
 /// Divides `after` by `before`. Two zeros or two infinities, which both mean two outages, give 1.
@@ -85,7 +92,7 @@ fn unbiased(runs: [&MetricSamples; 2], ratio: &Ratio) -> Option<(f64, f64)> {
     let metric = &runs[0].of;
     let shown = steepest_effect(&trials).map(|slope| (slope * heavier.abs()).exp());
     let harm = max_noise_harm(metric, heavier.abs()).min(shown.unwrap_or(f64::INFINITY));
-    let (low, high) = ratio.undecided()?;
+    let (low, high) = ratio.interval?;
     let is_lowered = (heavier > 0.0) == metric.more_is_better();
     Some(match is_lowered {
         _ if !is_known && runs[0].relative => (low / harm, high * harm),
@@ -117,8 +124,7 @@ fn steepest_effect(runs: &[Vec<(f64, f64)>; 2]) -> Option<f64> {
     let slope = sum(&|(noise, log)| noise * log) / spread;
     let freedom = centred.len() as f64 - 3.0;
     let variance = sum(&|(noise, log)| (log - slope * noise).powi(2)) / freedom;
-    let half =
-        critical_value(Looks::Once.error(centred.len()), freedom) * (variance / spread).sqrt();
+    let half = critical_value(Looks::Once.error(), freedom) * (variance / spread).sqrt();
     Some(slope.abs() + half).filter(|steepest| steepest.is_finite())
 }
 

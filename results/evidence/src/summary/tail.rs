@@ -5,7 +5,7 @@ use records::Latency;
 use vocab::numbers::{MedianRange, quantile};
 
 use super::Quantiles;
-use crate::slot::TimeSlot;
+use crate::timeline::TimeSlot;
 
 /// Tail latencies of all requests in milliseconds. `T` is a number for one trial, and a [`MedianRange`] for several.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -49,10 +49,7 @@ pub(crate) struct TailBuilder {
 
 impl TailBuilder {
     pub(crate) fn add(&mut self, slot: &TimeSlot, latency: &Latency) {
-        let failed = slot
-            .errors
-            .unwrap_or(0)
-            .saturating_add(slot.dropped.unwrap_or(0));
+        let failed = slot.failed();
         let nanos = slot.length.duration().as_nanos() as u64;
         // A second without any request is either chance or part of an outage.
         let Some(weight) = nanos.checked_div(latency.count().saturating_add(failed)) else {

@@ -8,7 +8,7 @@ use vocab::ids::NodeName;
 use super::TrialData;
 use crate::fault_activity::FaultActivity;
 use crate::scale::NEGLIGIBLE_FACTOR;
-use crate::slot::TimeSlot;
+use crate::timeline::TimeSlot;
 
 /// The service while one follower had the fault.
 #[derive(Debug, Clone, PartialEq)]
@@ -35,7 +35,7 @@ impl Turn {
     fn of(trial: &TrialData, node: &NodeName) -> Option<Turn> {
         let activity = FaultActivity::of(&trial.events, Some(node));
         let slots = trial
-            .slots
+            .slots()
             .iter()
             .filter(|slot| activity.shows(slot.start, slot.length, true));
         Some(Turn {

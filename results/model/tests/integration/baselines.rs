@@ -1,11 +1,11 @@
 //! A baseline that flatters a store must not let its harm pass.
 
 use depbench_model::{Machine, Simulation, Start, Store, fixture};
-use evidence::{Metric, Weakness};
+use evidence::Metric;
 use rand::prelude::*;
 use records::Validity;
 use verdict::regression::{RunComparison, RunMetrics};
-use verdict::{Analysis, Bound, BoundVerdict, Reason, judge};
+use verdict::{Analysis, Bound, BoundVerdict, Check, Reason, judge};
 use vocab::ids::Phase;
 use vocab::units::Span;
 
@@ -25,32 +25,12 @@ fn analysis(store: Store) -> Analysis {
 
 #[test]
 fn a_flawed_baseline_passes_neither_a_bound_nor_a_comparison_of_runs() {
-    for (start, metric, weakness) in [
-        (
-            Start::Dipped(2.0..5.0),
-            Metric::Throughput,
-            Weakness::UnevenBaseline,
-        ),
-        (
-            Start::Dipped(4.0..7.0),
-            Metric::Throughput,
-            Weakness::UnevenBaseline,
-        ),
-        (
-            Start::Stalled(1.4..2.9),
-            Metric::Mean,
-            Weakness::UnevenBaseline,
-        ),
-        (
-            Start::Stalled(1.2..1.8),
-            Metric::P99,
-            Weakness::UnevenBaseline,
-        ),
-        (
-            Start::Drifting(0.5, 9.0),
-            Metric::Throughput,
-            Weakness::RisingBaseline,
-        ),
+    for (start, metric) in [
+        (Start::Dipped(2.0..5.0), Metric::Throughput),
+        (Start::Dipped(4.0..7.0), Metric::Throughput),
+        (Start::Stalled(1.4..2.9), Metric::Mean),
+        (Start::Stalled(1.2..1.8), Metric::P99),
+        (Start::Drifting(0.5, 9.0), Metric::Throughput),
     ] {
         let sound = Store {
             is_open_loop: !metric.more_is_better(),
@@ -74,7 +54,11 @@ fn a_flawed_baseline_passes_neither_a_bound_nor_a_comparison_of_runs() {
             )
         });
         assert_eq!(sound.verdict, BoundVerdict::Inside, "{sound:?}");
-        assert_eq!(flawed.reason, Some(Reason::Weak(weakness)), "{flawed:?}");
+        assert_eq!(
+            flawed.reason,
+            Some(Reason::Check(Check::SteadyBaseline)),
+            "{flawed:?}"
+        );
         let [a, b] = runs.map(|run| RunMetrics::of(&fixture::environment(), &run, |_| true.into()));
         let compared = RunComparison::of(&a, &b, Some(0.2), &[format!("fault.{metric}_ratio")]);
         assert_eq!(

@@ -2,5 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "a test may fail anywhere")]
 
 mod baselines;
+mod checks;
 mod diagnosis;
-mod windows;
+mod measure;
+mod verdicts;

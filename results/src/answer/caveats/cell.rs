@@ -26,9 +26,9 @@ pub fn outages(cell: &CellEvidence) -> Vec<String> {
     let mut partial: BTreeMap<_, Vec<f64>> = BTreeMap::new();
     for (key, length) in cell
         .valid_trials()
-        .flat_map(|trial| &trial.effects.partial_outages)
+        .flat_map(|trial| trial.timeline.partial_outages())
     {
-        partial.entry(*key).or_default().push(length.as_secs_f64());
+        partial.entry(key).or_default().push(length.as_secs_f64());
     }
     let partial = partial.into_iter().map(|((phase, ops), lengths)| {
         let longest = lengths.iter().copied().fold(0.0, f64::max);

@@ -1,11 +1,11 @@
 //! The sentence that names the system, the fault and the effect.
 
-use evidence::{Metric, NOTICEABLE_SPEED, Ratio, Symptom};
+use evidence::{Metric, NOTICEABLE_SPEED, Symptom};
 use verdict::{Analysis, CellAnalysis};
 use vocab::ids::Phase;
 use vocab::numbers::MedianRange;
 
-use crate::answer::change::{self, Change, SHARP_CHANGE_FACTOR, in_words};
+use crate::answer::change::{Change, change, in_words};
 use crate::answer::finding::{Finding, has_fault_phase, has_violation};
 use crate::answer::remarks::biased;
 use crate::answer::{reasons, sentence};
@@ -155,15 +155,6 @@ fn effect(cell: &CellAnalysis, system: &str, is_brief: bool) -> String {
     }
 }
 
-/// A few trials that agree can show more than their interval. The table has only the interval, so that is said only of a sharp change.
-fn change(ratio: Ratio) -> Option<Change> {
-    if ratio.estimate.max(ratio.estimate.recip()) >= SHARP_CHANGE_FACTOR {
-        change::change(ratio)
-    } else {
-        Some(Change::of(ratio.estimate, ratio.interval?))
-    }
-}
-
 /// Whether a metric is noticeably worse with the faults, and its interval does not put that in doubt.
 fn has_suffered(cell: &CellAnalysis, metric: &Metric) -> bool {
     cell.ratio(metric, Phase::Fault).is_some_and(|ratio| {
@@ -192,7 +183,7 @@ pub(super) fn setup(analysis: &Analysis) -> Option<String> {
     let trials = analysis
         .cells
         .iter()
-        .filter(|cell| !analysis.controls.contains(&cell.id))
+        .filter(|cell| !analysis.without_faults.contains(&cell.id))
         .flat_map(|cell| cell.valid_trials());
     let lengths = trials.filter_map(|trial| {
         trial

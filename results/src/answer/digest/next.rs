@@ -4,9 +4,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use evidence::Cause;
-use evidence::Weakness;
 use records::InvalidCause;
-use verdict::{Analysis, BoundVerdict, CellAnalysis, Reason};
+use verdict::{Analysis, BoundVerdict, CellAnalysis, Check, Reason};
 use vocab::ids::Phase;
 
 use super::headline::is_harmed;
@@ -128,10 +127,7 @@ fn to_decide(cell: &CellAnalysis) -> String {
         return longer(absence.expectation.never.phase());
     }
     let phase = open.find_map(|result| match result.reason {
-        Some(Reason::Weak(Weakness::RisingBaseline)) => Some(Phase::Warmup),
-        Some(Reason::Weak(Weakness::ShortBaseline | Weakness::UnevenBaseline)) => {
-            Some(Phase::Baseline)
-        }
+        Some(Reason::Check(Check::SettledHarm)) => Some(Phase::Fault),
         Some(Reason::UnendedOutage) => Some(result.expectation.during),
         _ => None,
     });
@@ -146,7 +142,7 @@ fn to_decide(cell: &CellAnalysis) -> String {
 
 /// Returns the option that lengthens a phase.
 fn longer(cell: &CellAnalysis, phase: Phase) -> String {
-    let first = &cell.trials[0];
+    let first = cell.valid_trials().next().unwrap_or(&cell.trials[0]);
     let planned = first
         .record
         .setup

@@ -72,11 +72,12 @@ impl<'a> Subject<'a> {
 
     /// Returns the shortest time for which any valid trial held the faults.
     pub(super) fn fault_length(&self) -> Span {
-        let lengths = self.valid_trials().map(|trial| match trial.windows {
-            Some(_) => trial.longest_window,
-            None => trial
-                .phase(Phase::Fault, Ops::All)
-                .map(|phase| phase.covered),
+        let lengths = self.valid_trials().map(|trial| {
+            if trial.has_windows() {
+                trial.longest_window
+            } else {
+                Some(trial.phase(Phase::Fault, Ops::All)?.covered)
+            }
         });
         lengths.min().flatten().unwrap_or(Span::ZERO)
     }
@@ -248,10 +249,10 @@ pub(super) fn without_starved_trials(cell: &CellAnalysis) -> Cow<'_, CellAnalysi
         .partition(|trial| trial.is_valid() && trial.starvation.is_some());
     match starved.first() {
         Some(first) if cell.crashes().is_none() && others.iter().any(|trial| trial.is_valid()) => {
-            Cow::Owned(CellAnalysis::new(
-                &first.record.setup,
-                others.into_iter().cloned().collect(),
-            ))
+            let others = others.into_iter().cloned().collect();
+            let mut rest = CellAnalysis::new(&first.record.setup, others);
+            rest.evidence.controls = std::sync::Arc::clone(&cell.controls);
+            Cow::Owned(rest)
         }
         _ => Cow::Borrowed(cell),
     }

@@ -141,7 +141,7 @@ mod tests {
                 .map(|side| side.map(|failed| FailureCount { failed, requests }));
             let failures = Failures {
                 trials: [new.into(), old.into()],
-                looks: Looks::of_trials(true),
+                looks: Looks::Three,
             };
             assert_eq!(
                 ComparisonOutcome::from(judge(&failures, 0.1).unwrap()),

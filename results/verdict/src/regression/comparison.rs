@@ -9,6 +9,7 @@ use vocab::ids::{CellId, Phase};
 use super::RunMetrics;
 use crate::assertion::Assertion;
 use crate::bound::{Bound, BoundVerdict};
+use crate::check::Check;
 use crate::judge::{Judgement, Reason};
 use crate::outcome::{ComparisonOutcome, FailureComparison};
 
@@ -338,8 +339,8 @@ impl MetricChange {
             doubt: match (judgement.reason, judgement.ratio) {
                 (None, None) => Some(Doubt::TooFew),
                 (Some(Reason::TooFewRequests(_)), _) => Some(Doubt::TooFewRequests),
-                (Some(Reason::Weak(_)), _) => Some(Doubt::WeakBaseline),
-                (Some(Reason::Disturbed), _) => Some(Doubt::NotQuiet),
+                (Some(Reason::Check(Check::SteadyBaseline)), _) => Some(Doubt::WeakBaseline),
+                (Some(Reason::Check(Check::Undisturbed)), _) => Some(Doubt::NotQuiet),
                 _ => None,
             },
         }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use evidence::{Looks, TrialAnalysis};
+use evidence::TrialAnalysis;
 use records::{Goal, StoppingRule};
 
 use crate::cell::CellAnalysis;
@@ -11,8 +11,8 @@ use crate::cell::CellAnalysis;
 /// After this many consecutive blocks with an invalid trial, more blocks are unlikely to help.
 const MAX_CONSECUTIVE_INVALID: usize = 3;
 
-/// Harm that hits every second start is missed by three trials once in 8 runs, and by this many once in 256.
-const MIN_TRIALS_TO_PASS: usize = 8;
+/// The control trials for each trial of a single cell.
+const CONTROLS_PER_TRIAL: f64 = 0.6;
 
 /// The trials of cells that are measured together, grouped by trial number. The cells are either a single cell, or a
 /// reference and its candidate.
@@ -24,6 +24,10 @@ pub struct Blocks<'a> {
 }
 
 impl<'a> Blocks<'a> {
+    /// The numbers of valid blocks at the first two looks. The third is at the time limit. A pass waits for the second, because
+    /// three trials would too often miss harm that hits only some starts.
+    pub const LOOKS: [u32; 2] = [3, 5];
+
     /// Groups the trials of these cells into blocks.
     pub fn of(cells: &[&'a CellAnalysis]) -> Blocks<'a> {
         let complete = |cell: &'a CellAnalysis| {
@@ -51,9 +55,59 @@ impl<'a> Blocks<'a> {
             .filter(|block| is_valid(block))
     }
 
+    /// Whether a block is superseded: one with windows by a plain one, and a plain one by two whose faults are longer.
+    fn is_replaced(&self, block: &[&TrialAnalysis]) -> bool {
+        let own = block[0].plain_length();
+        let longer = self.valid().filter(|other| other[0].plain_length() > own);
+        is_valid(block) && longer.count() > usize::from(own.is_some())
+    }
+
+    fn current(&self) -> impl Iterator<Item = &[&'a TrialAnalysis]> {
+        let all = self.complete.iter().map(Vec::as_slice);
+        all.filter(|block| !self.is_replaced(block))
+    }
+
+    /// The number of complete blocks that later ones have superseded.
+    pub fn replaced(&self) -> u32 {
+        self.count() - self.current().count() as u32
+    }
+
+    fn current_valid(&self) -> u32 {
+        self.current().filter(|block| is_valid(block)).count() as u32
+    }
+
     /// Whether there are enough valid blocks to stop early with a pass.
     pub fn suffice_to_pass(&self) -> bool {
-        self.valid().count() >= MIN_TRIALS_TO_PASS
+        self.current_valid() >= Blocks::LOOKS[1]
+    }
+
+    /// Whether the measurement may stop or change its course now, if `least` blocks were planned.
+    pub fn is_look(&self, least: u32) -> bool {
+        let valid = self.current_valid();
+        if self.is_of_earlier_version() {
+            return valid >= Blocks::LOOKS[0];
+        }
+        let planned = self.complete.iter().take(least as usize);
+        let planned = planned.filter(|block| is_valid(block) && !self.is_replaced(block));
+        let planned = planned.count() as u32;
+        Blocks::LOOKS.map(|look| look.max(planned)).contains(&valid)
+    }
+
+    /// Whether the run was begun by a version that had other looks, and no control trials.
+    pub fn is_of_earlier_version(&self) -> bool {
+        let first = self.complete.first();
+        first.is_some_and(|block| block[0].record.setup.design.is_none())
+    }
+
+    /// Returns how long the next block will probably take.
+    pub fn each(&self) -> Duration {
+        self.current().map(took).sum::<Duration>() / self.current().count().max(1) as u32
+    }
+
+    /// Returns the number of controls that go with this many plain trials in each of the `sharing` cells. Five trials get three,
+    /// and a plain failure waits for only one. The number grows with the root of that of the cells, as in Dunnett's design.
+    pub fn controls(trials: u32, sharing: usize) -> u32 {
+        (f64::from(trials) * (CONTROLS_PER_TRIAL * (sharing as f64).sqrt()).min(1.0)) as u32
     }
 
     /// The number of complete blocks.
@@ -73,8 +127,10 @@ impl<'a> Blocks<'a> {
         if done < begun {
             return begun;
         }
-        let may_stop = is_reached && Looks::of_trials(true).is_due(self.valid().count());
-        let is_late = self.took() + self.took() / done.max(1) > rule.longest.duration();
+        let may_stop = is_reached && self.is_look(least);
+        // Trials that replace others always get to their first look, because fewer would say less than those did.
+        let is_late = self.took() + self.each() > rule.longest.duration()
+            && (self.replaced() == 0 || done - self.replaced() >= Blocks::LOOKS[0]);
         let latest = self.complete.iter().rev();
         let is_hopeless =
             latest.take_while(|block| !is_valid(block)).count() >= MAX_CONSECUTIVE_INVALID;

@@ -11,7 +11,11 @@ use crate::cell::CellAnalysis;
 use crate::expect::Expectation;
 
 /// Whether the goal is reached, given each bound with its ratio, and the throughput ratio. Call this only when a look is due.
-fn is_reached(goal: Goal, bounded: &[(Bound, Option<Ratio>)], throughput: Option<Ratio>) -> bool {
+pub(crate) fn is_reached(
+    goal: Goal,
+    bounded: &[(Bound, Option<Ratio>)],
+    throughput: Option<Ratio>,
+) -> bool {
     let mut verdicts = bounded.iter().map(|(bound, ratio)| bound.judge(*ratio));
     match goal {
         Goal::Decided => BoundVerdict::of_all(verdicts) != BoundVerdict::Undecided,
@@ -21,7 +25,7 @@ fn is_reached(goal: Goal, bounded: &[(Bound, Option<Ratio>)], throughput: Option
 }
 
 /// Whether the ratio of the throughput has the precision that the goal asks for, if it asks for one.
-pub(crate) fn is_precise_enough(goal: Goal, throughput: Option<Ratio>) -> bool {
+fn is_precise_enough(goal: Goal, throughput: Option<Ratio>) -> bool {
     let Goal::Precision(wanted) = goal else {
         return true;
     };
@@ -50,6 +54,14 @@ impl CellAnalysis {
         )
     }
 
+    /// Whether the cell's windows may not show what a lasting fault does to the metrics of these expectations.
+    pub fn doubts_windows(&self, expected: &[Expectation]) -> bool {
+        let mut readings = self.valid_trials().flat_map(|trial| &trial.readings);
+        readings.any(|reading| {
+            reading.doubt.is_some() && expected.iter().any(|one| one.of == reading.metric)
+        })
+    }
+
     /// Estimates the additional measuring time needed to decide the cell's expectations, or to reach the requested
     /// precision. Returns `None` if nothing is undecided, or if there is no interval to estimate from.
     pub fn more_time_needed(&self) -> Option<Duration> {
@@ -69,15 +81,15 @@ impl CellAnalysis {
         more_time(effort, &steps)
     }
 
-    fn expected(&self) -> Vec<Expectation> {
+    pub(super) fn expected(&self) -> Vec<Expectation> {
         let judged = self.expectations.iter();
         judged.map(|result| result.expectation.clone()).collect()
     }
 
-    fn bounded(&self, expected: &[Expectation]) -> Vec<(Bound, Option<Ratio>)> {
+    pub(super) fn bounded(&self, expected: &[Expectation]) -> Vec<(Bound, Option<Ratio>)> {
         let bounded = expected.iter().flat_map(|expectation| {
             let comparison = expectation.comparison(self);
-            let checks = expectation.checks(&comparison.kinds()).into_iter();
+            let checks = expectation.applied(&comparison.kinds()).into_iter();
             checks.map(move |(ops, bound)| (bound, comparison.ratio(&expectation.of, ops)))
         });
         bounded.collect()

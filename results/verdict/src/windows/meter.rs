@@ -106,17 +106,14 @@ impl WindowMeter {
         self.log.leader_changed |= self.steady.len() > 1;
     }
 
-    /// Records an interval of the load and the speed of the machine during it, and returns the windows that ended before it.
-    pub fn interval(&mut self, interval: &Interval, cpu_speed: Option<f64>) -> Vec<WindowRecord> {
+    /// Records an interval of the load, and returns the windows that ended before it.
+    pub fn interval(&mut self, interval: &Interval) -> Vec<WindowRecord> {
         let timeouts = interval
             .errors
             .get(&ErrorKind::Timeout)
             .copied()
             .unwrap_or(0);
-        let ended = RequestSlice {
-            cpu_speed,
-            ..RequestSlice::of(interval, &interval.latency)
-        };
+        let ended = RequestSlice::of(interval, &interval.latency);
         self.requests(interval.phase, ended, timeouts)
     }
 
@@ -277,13 +274,10 @@ mod tests {
         let mut over = Vec::new();
         for tick in 8..17 {
             let start = TrialTime::from_nanos(tick * 100_000_000);
-            over.extend(meter.interval(
-                &Interval {
-                    ok: 1,
-                    ..Interval::new(Phase::Fault, start, TICK, OpKind::Write)
-                },
-                None,
-            ));
+            over.extend(meter.interval(&Interval {
+                ok: 1,
+                ..Interval::new(Phase::Fault, start, TICK, OpKind::Write)
+            }));
         }
         assert!(over.len() == 1 && !meter.is_waiting());
         over[0].measured.map(|seen| seen.n)
@@ -319,7 +313,7 @@ mod tests {
                 9 => interval.latency.record_micros(300_000),
                 _ => {}
             }
-            meter.interval(&interval, None);
+            meter.interval(&interval);
         }
         assert_eq!(meter.log().slices[0].timed_out, 1200.0);
         let slices = meter.log().slices.iter();

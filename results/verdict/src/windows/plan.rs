@@ -8,13 +8,7 @@ use records::WindowSeries;
 /// The maximum time needed to receive the results of a window and to choose the next step.
 pub const MAX_DECISION_TIME: Duration = Duration::from_secs(3);
 
-/// How many times longer the windows get when a fault outlasts them.
-const LONGER_FACTOR: u32 = 8;
-
-/// The maximum length of lengthened windows. Beyond it, holds take no longer and show more.
-const MAX_LONGER: Duration = Duration::from_secs(10);
-
-/// The lengths of the windows of a series and of their washouts. A washout is the start of a window, which is not measured.
+/// The lengths of the windows of a pair and of their washouts. A washout is the start of a window, which is not measured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct WindowLengths {
     /// The length and the washout of a window with the faults.
@@ -41,46 +35,13 @@ pub struct WindowPlan {
     pub hold: Option<Duration>,
 }
 
-impl WindowPlan {
-    /// Returns the window lengths of a series. Returns `None` if no hold is planned for `Held`, or if `Longer` would
-    /// not at least double the given length.
-    pub fn lengths(&self, series: WindowSeries) -> Option<WindowLengths> {
-        let seconds = |span: Duration| Duration::from_secs(span.as_millis().div_ceil(1000) as u64);
-        match series {
-            WindowSeries::Given => Some(self.given),
-            WindowSeries::Longer => {
-                let given = self.given.on.0.max(self.given.off.0);
-                let length = seconds(given.saturating_mul(LONGER_FACTOR).min(MAX_LONGER));
-                let window = (length, seconds(length / 4));
-                (length / 2 >= given).then_some(WindowLengths {
-                    on: window,
-                    off: window,
-                })
-            }
-            WindowSeries::Held => self.hold.map(|hold| {
-                let rest = seconds(hold / 2);
-                WindowLengths {
-                    on: (hold, self.given.on.1),
-                    off: (rest, rest.saturating_sub(seconds(hold / 4))),
-                }
-            }),
-        }
-    }
-}
-
-/// Windows that follow each other without a pause. Each has a length and a washout.
+/// Windows that follow each other without a pause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Step {
     /// The given number of pairs of short windows, each pair in random order.
-    Pairs(WindowSeries, WindowLengths, usize),
-    /// The first long window with the faults.
+    Pairs(WindowLengths, usize),
+    /// The long window with the faults, with its length and its washout.
     Hold((Duration, Duration)),
-    /// A window with the faults that is not measured. It only gives their probes time.
-    Proof(Duration),
-    /// A long window without the faults, which forms a pair with the first hold.
-    Rest((Duration, Duration)),
-    /// A further hold and its rest. Their order is fixed, because two holds in a row would be one of twice the length.
-    HeldPair(WindowLengths),
 }
 
 impl Step {
@@ -103,33 +64,18 @@ impl Step {
             });
             start += length;
         };
-        let mut next_pair = || {
-            *pairs += 1;
-            Some(*pairs)
-        };
-        let held = WindowSeries::Held;
         match self {
-            Step::Pairs(series, lengths, count) => {
+            Step::Pairs(lengths, count) => {
                 for _ in 0..count {
-                    let (pair, fault_first) = (next_pair(), coin());
+                    *pairs += 1;
+                    let fault_first = coin();
                     for faulty in [fault_first, !fault_first] {
-                        add(
-                            series,
-                            pair,
-                            faulty,
-                            if faulty { lengths.on } else { lengths.off },
-                        );
+                        let window = if faulty { lengths.on } else { lengths.off };
+                        add(WindowSeries::Given, Some(*pairs), faulty, window);
                     }
                 }
             }
-            Step::Hold(window) => add(held, None, true, window),
-            Step::Proof(length) => add(held, None, true, (length, length)),
-            Step::Rest(window) => add(held, next_pair(), false, window),
-            Step::HeldPair(lengths) => {
-                let pair = next_pair();
-                add(held, pair, true, lengths.on);
-                add(held, pair, false, lengths.off);
-            }
+            Step::Hold(window) => add(WindowSeries::Held, None, true, window),
         }
         windows
     }

@@ -253,7 +253,9 @@ impl ClusterExecutor<'_, '_> {
             if planned.id.number == session.experiment.spec.trials.get() + 1
                 && cells.any(|cell| cell.id == planned.id.cell && cell.measure.is_some())
             {
-                self.progress.say("continuing with whole trials on fresh servers, because windows cannot measure this fault");
+                self.progress.say(
+                    "continuing with plain trials, because the windows have left the question open",
+                );
             }
             let dir = session.results()?;
             let own = group[index..]

@@ -1,14 +1,16 @@
 //! Checks that the clients were served well enough for the baseline to represent the healthy system.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
+use results::stats::{Series, TimeSlot};
 use results::{ErrorKind, Interval};
 use vocab::terminal::escape_control;
 use vocab::time::TrialTime;
 use workloads::report::NoticeKind;
 
-/// The longest outage at the end of a baseline, in nanoseconds. A leader can change without a fault, too.
-const MAX_ELECTION_NS: i64 = 3_000_000_000;
+/// The longest outage at the end of a baseline. A leader can change without a fault, too.
+const MAX_ELECTION: Duration = Duration::from_secs(3);
 
 /// The share of the requests that may be refused, second after second. Conflicts between transactions stay below it.
 const MAX_REFUSED_SHARE: f64 = 0.2;
@@ -22,6 +24,7 @@ const MAX_FAILED_SHARE: f64 = 0.5;
 pub(super) struct Baseline {
     /// The intervals by start time, merged over all kinds of operation.
     intervals: BTreeMap<TrialTime, Counts>,
+    slots: BTreeMap<TrialTime, TimeSlot>,
     /// A description of the last problem that the clients reported.
     last_problem: Option<String>,
 }
@@ -29,7 +32,6 @@ pub(super) struct Baseline {
 /// The outcomes of the requests in an interval.
 #[derive(Debug, Clone, Default)]
 struct Counts {
-    end: TrialTime,
     ok: u64,
     errors: BTreeMap<ErrorKind, u64>,
 }
@@ -65,8 +67,11 @@ impl Counts {
 impl Baseline {
     pub(super) fn add(&mut self, interval: &Interval) {
         let counts = self.intervals.entry(interval.start).or_default();
-        counts.end = interval.start.plus(interval.length);
         counts.add(interval.ok, &interval.errors);
+        self.slots
+            .entry(interval.start)
+            .and_modify(|slot| slot.add(interval))
+            .or_insert_with(|| TimeSlot::of(interval));
     }
 
     /// Records a notice from the clients.
@@ -81,23 +86,21 @@ impl Baseline {
 
     /// Describes the outage with which the baseline ended, if it did.
     pub(super) fn outage(&self) -> Option<String> {
-        let start = self.intervals.keys().next()?.nanos();
-        let length = self.intervals.values().next_back()?.end.nanos() - start;
-        let last_served = self.intervals.values().rfind(|counts| counts.ok > 0);
-        let served = last_served.map_or(0, |counts| counts.end.nanos() - start);
-        let outage = length - served;
-        if 2 * outage <= length && outage <= MAX_ELECTION_NS {
+        let series = Series::of_total(self.slots.values().cloned().collect());
+        let length: Duration = series.slots.iter().map(|slot| slot.length.duration()).sum();
+        let outage = Series::final_outage(&Vec::from_iter(&series.slots));
+        if 2 * outage <= length && outage <= MAX_ELECTION {
             return None;
         }
         let errors = self.total().errors_in_words();
-        Some(match served {
-            0 => format!(
+        Some(match length - outage {
+            Duration::ZERO => format!(
                 "no client was served in the baseline ({errors}){}",
                 self.cause()
             ),
             served => format!(
                 "no client was served any more from {:.0} s of the baseline on, before there was a fault ({errors}){}",
-                served as f64 / 1e9,
+                served.as_secs_f64(),
                 self.cause()
             ),
         })

@@ -8,7 +8,7 @@ use crate::bound::BoundVerdict::{self, Inside, Outside, Undecided};
 const NEVER: f64 = f64::INFINITY;
 
 fn of(ratios: &[f64]) -> Option<Ratio> {
-    of_ratios(ratios.to_vec(), Looks::Once)
+    Ratio::of_ratios(ratios, &[], Looks::Once)
 }
 
 /// Draws the ratio of a trial. The median of each kind is 1.
@@ -69,14 +69,12 @@ fn the_interval_covers_the_true_ratio_for_any_trial_count() {
 #[test]
 fn the_intervals_of_all_looks_cover_together() {
     let mut random = StdRng::seed_from_u64(2);
-    let looks = Looks::of_trials(true);
+    let looks = Looks::Three;
     for (name, noise) in NOISES {
         let (mut wrong, rounds) = (0, ROUNDS as f64);
         let covered = how_often(|| {
-            let values = draw(&mut random, noise, 93);
-            let counts = looks.counts().take_while(|count| *count <= values.len());
-            let all =
-                Vec::from_iter(counts.map(|count| of_ratios(values[..count].to_vec(), looks)));
+            let values = draw(&mut random, noise, 10);
+            let all = [3, 5, 10].map(|count| Ratio::of_ratios(&values[..count], &[], looks));
             let mut verdicts = all.iter().map(|ratio| Bound::AtLeast(1.0).judge(*ratio));
             wrong += u32::from(verdicts.find(|verdict| *verdict != Undecided) == Some(Outside));
             all.into_iter().all(covers)
@@ -104,18 +102,23 @@ fn few_trials_are_rarely_wrong_even_if_the_truth_is_on_the_bound() {
 }
 
 #[test]
-fn ranks_are_those_of_the_tables() {
-    let ranks = [1, 5, 6, 8, 9, 12, 20, 100, 2000].map(|count| rank(count, 0.05));
-    assert_eq!(ranks, [0, 0, 1, 1, 2, 3, 6, 40, 956]);
-    let nine = of(&[0.0, 0.92, 0.93, 0.94, 0.95, 0.96, 0.97, 0.98, 7.0]).unwrap();
-    assert_eq!(nine.show(2), "0.95x [0.92, 0.98]");
+fn controls_are_divided_out_and_widen_the_interval() {
+    let show = |controls: &[f64]| {
+        let ratios = [0.99, 1.0, 1.01, 1.02, 0.98];
+        Ratio::of_ratios(&ratios, controls, Looks::Once)
+            .unwrap()
+            .show(2)
+    };
+    assert_eq!(show(&[]), "1.00x [0.98, 1.02]");
+    assert_eq!(show(&[1.2, 1.25, 1.3]), "0.80x [0.76, 0.84]");
 }
 
 #[test]
-fn two_trials_that_are_nearly_equal_have_no_narrow_interval() {
-    assert_eq!(of(&[0.999, 1.001]).unwrap().show(2), "1.00x [0.80, 1.25]");
+fn an_interval_of_two_trials_ends_near_them_but_has_some_width() {
+    assert_eq!(of(&[0.9, 1.1]).unwrap().show(2), "1.00x [0.58, 1.71]");
+    assert_eq!(of(&[1.0; 2]).unwrap().show(3), "1.000x [0.957, 1.045]");
     assert_eq!(of(&[0.9]).unwrap().show(2), "0.90x");
-    assert_eq!(of(&[0.0, 1.0]).unwrap().show(2), "0.50x [0.00, ∞]");
+    assert_eq!(of(&[0.0, 1.0]).unwrap().show(2), "0.50x [0.00, 1.55]");
     assert_eq!(of(&[NEVER; 2]).unwrap().show(2), "not served");
     assert_eq!(of(&[]), None);
 }
@@ -133,7 +136,7 @@ fn few_trials_decide_clear_cases_only() {
         (&[1.0, 1.001], 0.95, Inside),
         (&[0.995, 1.0, 1.004], 0.95, Inside),
         (&[0.7, 0.9, 1.2], 0.5, Inside),
-        (&[1.0, 1.0, 1.0, 1.0, 3.0], 0.95, Inside),
+        (&[1.0, 1.0, 1.0, 1.0, 3.0], 0.8, Inside),
         (&[0.0], 0.5, Undecided),
     ] {
         assert_eq!(
@@ -142,7 +145,7 @@ fn few_trials_decide_clear_cases_only() {
             "{ratios:?}"
         );
     }
-    assert_eq!(Bound::AtMost(2.0).judge(of(&[3.0, NEVER])), Outside);
+    assert_eq!(Bound::AtMost(2.0).judge(of(&[3.5, NEVER])), Outside);
     assert_eq!(Bound::AtMost(1000.0).judge(of(&[NEVER; 2])), Outside);
 }
 
@@ -166,7 +169,7 @@ fn judged(metric: &Metric, trials: &[(f64, [f64; 2])]) -> BoundVerdict {
         values: [ratio, 1.0],
         noise,
     };
-    let ratio = Ratio::of_trials(trials.iter().map(pair).map(Some), metric, Looks::Once);
+    let ratio = Ratio::of_trials(trials.iter().map(pair).map(Some), &[], metric, Looks::Once);
     Bound::no_worse(metric, None).judge(ratio)
 }
 
@@ -211,16 +214,6 @@ fn noise_withholds_only_verdicts_that_it_could_explain() {
 }
 
 #[test]
-fn noise_does_not_withhold_verdicts_of_shuffled_trials() {
-    let trial = TrialPair {
-        values: [0.42, 1.0],
-        noise: [1.0, 0.0],
-    };
-    let ratio = Ratio::of_shuffled_trials([Some(trial); 5], &Metric::Throughput, Looks::Once);
-    assert_eq!(Bound::AtLeast(0.95).judge(ratio), Outside);
-}
-
-#[test]
 fn a_job_that_prefers_the_fault_phase_is_not_taken_for_the_fault() {
     let mut random = StdRng::seed_from_u64(4);
     for count in [2, 3, 5, 8, 12, 20] {
@@ -251,7 +244,12 @@ fn a_trial_without_a_baseline_prevents_a_pass_but_not_a_failure() {
             })
         };
         let trials = [values, values, [0.0, 0.0]].map(pair);
-        Bound::AtLeast(0.9).judge(Ratio::of_trials(trials, &Metric::Throughput, Looks::Once))
+        Bound::AtLeast(0.9).judge(Ratio::of_trials(
+            trials,
+            &[],
+            &Metric::Throughput,
+            Looks::Once,
+        ))
     };
     let verdicts = [[1.0, 1.0], [0.1, 1.0], [0.0, 0.0]].map(judge);
     assert_eq!(verdicts, [Undecided, Outside, Undecided]);

@@ -5,7 +5,7 @@ use evidence::Ratio;
 use super::ClaimSpec;
 use super::verdict::ClaimVerdict;
 use crate::bound::{Bound, BoundVerdict};
-use crate::judge::{Judgement, Reason};
+use crate::judge::Judgement;
 
 /// Returns the verdict of a claim, and a remark that follows its ratio.
 pub(super) fn grade(
@@ -33,13 +33,6 @@ pub(super) fn grade(
         verdict => verdict,
     };
     let is_better = harm.is_none() && beats(promise) && beats(published);
-    // "As published" and "better than published" rest on stricter bounds than the wider margin does.
-    let stricter = [promise, harm, published.filter(|_| is_better)];
-    let is_clear_case = stricter
-        .into_iter()
-        .flatten()
-        .map(better_than)
-        .any(|bound| ratio.is_some_and(|ratio| bound.is_clear_case(ratio)));
     let remark = match verdict {
         BoundVerdict::Inside if promise.map(beyond) == Some(BoundVerdict::Outside) => {
             ", which is worse than published"
@@ -48,10 +41,6 @@ pub(super) fn grade(
         BoundVerdict::Outside if promise.is_none() => {
             ", so the system does better than the claim says"
         }
-        BoundVerdict::Inside | BoundVerdict::Outside if is_clear_case => &format!(
-            "; {}",
-            Reason::ClearCase(ratio.map_or(0, |ratio| ratio.count))
-        ),
         _ => &judgement.remark(),
     };
     let verdict = match verdict {
@@ -78,19 +67,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_verdict_that_the_interval_does_not_show_is_explained() {
+    fn the_interval_decides_how_well_a_claim_holds() {
         let ratio = Ratio {
             interval: Some((0.6, 1.3)),
             range: (0.7, 1.0),
             count: 5,
             ..Ratio::single(0.9)
         };
-        for (bound, published, verdict, is_explained) in [
-            ("1.02x", 1.0, ClaimVerdict::WithinMargin, false),
-            ("1.15x", 1.0, ClaimVerdict::Holds, true),
-            ("1.4x", 1.0, ClaimVerdict::Holds, false),
-            ("1.4x", 1.1, ClaimVerdict::Better, true),
-            ("1.4x", 1.35, ClaimVerdict::Better, false),
+        for (bound, published, verdict) in [
+            ("1.15x", 1.0, ClaimVerdict::WithinMargin),
+            ("1.4x", 1.1, ClaimVerdict::Holds),
+            ("1.4x", 1.35, ClaimVerdict::Better),
         ] {
             let claim = json!({"says": "x", "of": "p99", "at_most": bound, "accept": "1.5x"});
             let claim: ClaimSpec = serde_json::from_value(claim).unwrap();
@@ -99,12 +86,8 @@ mod tests {
                 ratio: Some(ratio),
                 ..Judgement::OPEN
             };
-            let (found, remark) = grade(&claim, &judgement, Some(published));
-            assert_eq!(
-                (found, remark.contains("far from the bound")),
-                (verdict, is_explained),
-                "{bound}, published as {published}"
-            );
+            let (found, _) = grade(&claim, &judgement, Some(published));
+            assert_eq!(found, verdict, "{bound}, published as {published}");
         }
     }
 }

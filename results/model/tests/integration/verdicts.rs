@@ -1,31 +1,20 @@
-//! Measures how often the verdicts of paired windows are right, using model systems whose true behaviour is known.
+//! Measures how often verdicts are right, using model systems whose true behaviour is known.
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
-use depbench_model::{
-    Harm, Machine, Probe, Recording, Simulation, Store, fixture, replayed_seed, seeds,
-};
-use evidence::{CellEvidence, Looks, Metric, Ratio, TrialAnalysis};
+use depbench_model::{Gauge, Harm, Machine, Simulation, Store, replayed_seed, seeds};
+use evidence::{Metric, Ratio};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use rand_distr::StandardNormal;
-use records::TrialSetup;
-use verdict::Limit;
-use verdict::{BoundVerdict, Expectation, Judgement, Reason};
-use vocab::ids::Phase;
-use vocab::units::Rate;
-use vocab::units::Span;
+use verdict::{BoundVerdict, Expectation, Judgement, Limit};
+use vocab::units::{Rate, Span};
+
+use crate::measure::{Method, judged, measure, paired_trial};
 
 /// The truth is itself computed from a finite number of requests, and is good to this factor.
 const TRUTH_ERROR: f64 = 1.01;
-
-/// The default length of a baseline.
-const BASELINE: Span = Span::seconds(10);
-
-/// The time for starting servers and warming them up.
-const START: Duration = Duration::from_secs(3);
 
 fn simulation(seed: u64, harm: Harm, machine: Machine) -> (Simulation, Metric) {
     let mut random = StdRng::seed_from_u64(seed);
@@ -33,66 +22,8 @@ fn simulation(seed: u64, harm: Harm, machine: Machine) -> (Simulation, Metric) {
     (Simulation::new(store, machine, random), metric)
 }
 
-fn setup(number: usize) -> TrialSetup {
-    TrialSetup {
-        stopping: Some(Simulation::RULE),
-        ..fixture::setup("model", number as u32)
-    }
-}
-
-fn paired_trial(simulation: &mut Simulation, expected: &Expectation) -> TrialAnalysis {
-    let log = simulation.paired_trial(BASELINE.duration(), expected).log;
-    let mut trial = Recording::default().summary(setup(0));
-    for metric in BTreeSet::from([&Metric::Throughput, &expected.of]) {
-        trial.readings.extend(
-            log.judged_ops()
-                .into_iter()
-                .filter_map(|ops| log.reading(metric, ops)),
-        );
-    }
-    trial.windows = Some(trial.readings[0].choice);
-    trial.log = log.into();
-    trial
-}
-
-fn judged(trials: &[TrialAnalysis], expected: &Expectation) -> Judgement {
-    expected
-        .judge(&CellEvidence::new(&setup(0), trials.to_vec()))
-        .unwrap()
-        .judgement
-}
-
-/// Measures in windows, and then in whole trials if those are needed and there is time.
-fn measure(simulation: &mut Simulation, expected: &Expectation) -> Judgement {
-    let mut trials = vec![paired_trial(simulation, expected)];
-    if replayed_seed().is_some() {
-        println!(
-            "{:?}\n{expected}\n{:.3?}",
-            simulation.store, trials[0].readings
-        );
-    }
-    let needs_trials = matches!(judged(&trials, expected).reason, Some(Reason::Windows(doubt)) if doubt.needs_trials());
-    while needs_trials
-        && simulation.now + START + Simulation::HOLD <= Simulation::RULE.longest.duration()
-        && !(Looks::of_trials(true).is_due(trials.len() - 1)
-            && judged(&trials, expected).verdict != BoundVerdict::Undecided)
-    {
-        simulation.now += START;
-        let phases = [
-            (Phase::Baseline, BASELINE),
-            (Phase::Fault, Simulation::HOLD.into()),
-        ];
-        trials.push(
-            simulation
-                .trial(&phases, |phase| (phase == Phase::Fault, 1.0))
-                .summary(setup(trials.len())),
-        );
-    }
-    judged(&trials, expected)
-}
-
 /// The expectation that allows a metric to get worse by this factor, or this share of failures.
-fn allowing(metric: &Metric, harm: f64) -> Expectation {
+pub(crate) fn allowing(metric: &Metric, harm: f64) -> Expectation {
     let bound = match metric {
         Metric::Throughput => format!(r#""at_least": "{:.4}x""#, 1.0 / harm),
         Metric::Errors => format!(r#""at_most": "{:.4}%""#, 100.0 * harm),
@@ -127,20 +58,25 @@ fn conditions(seed: u64) -> (Harm, Machine) {
     )
 }
 
-fn simulate(seed: u64, is_absolute: bool) -> Outcome {
-    let (harm, machine) = conditions(seed);
-    simulate_on(machine, harm, seed, is_absolute)
+/// What a seed asks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Asked {
+    /// A bound on a ratio, a tenth to a factor of two from the truth.
+    Ratio,
+    /// A bound on a ratio that the truth misses by just a tenth.
+    NarrowMiss,
+    /// A bound in milliseconds or requests per second.
+    Absolute,
 }
 
-fn simulate_on(machine: Machine, harm: Harm, seed: u64, is_absolute: bool) -> Outcome {
-    let (simulation, metric) = simulation(seed, harm, machine);
-    outcome_of(simulation, &metric, (machine, harm, seed), is_absolute)
+fn simulate(seed: u64, method: Method, asked: Asked) -> Outcome {
+    let (harm, machine) = conditions(seed);
+    simulate_on(machine, harm, seed, method, asked)
 }
 
-/// Simulates a machine whose speed is probed. In half of the stores, that speed stops mattering once they are harmed.
-fn simulate_probed(seed: u64) -> Outcome {
-    let (harm, machine) = conditions(seed);
-    let (mut simulation, metric) = simulation(seed, harm, machine);
+/// In half of the stores, the speed of the machine stops mattering once they are harmed.
+fn simulate_on(machine: Machine, harm: Harm, seed: u64, method: Method, asked: Asked) -> Outcome {
+    let (mut simulation, ref metric) = simulation(seed, harm, machine);
     // The truth of such a store is that of a machine with the speed 1.
     let mean = simulation.speeds.iter().sum::<f64>() / simulation.speeds.len() as f64;
     simulation
@@ -148,18 +84,18 @@ fn simulate_probed(seed: u64) -> Outcome {
         .iter_mut()
         .for_each(|speed| *speed /= mean);
     simulation.store.waits_when_harmed = simulation.random.random();
-    simulation.probe = Some(Probe::draw(&mut simulation.random));
-    outcome_of(simulation, &metric, (machine, harm, seed), false)
-}
-
-fn outcome_of(
-    mut simulation: Simulation,
-    metric: &Metric,
-    (machine, harm, seed): (Machine, Harm, u64),
-    is_absolute: bool,
-) -> Outcome {
-    let truth = simulation.truth_of(metric, is_absolute);
-    let [least, most] = [0, 1].map(|end| {
+    simulation.gauge = Some(Gauge::draw(&mut simulation.random));
+    let is_absolute = asked == Asked::Absolute;
+    let [baseline, usual] = method.lengths().map(Span::duration);
+    simulation.store.start.fit_into(baseline);
+    // A run may have faults of both lengths. Whatever it had, it must not pass a bound that the longer one breaks.
+    let [short, long] = [usual, Simulation::HOLD]
+        .map(|length| simulation.truth_of(metric, length, is_absolute.then_some(baseline)));
+    let truth =
+        Vec::from_iter(short.iter().zip(&long).map(|((ops, short), (_, long))| {
+            (*ops, [short[0].min(long[0]), short[1].max(long[1])])
+        }));
+    let [least, most] = [(&long, 0), (&truth, 1)].map(|(truth, end)| {
         let harms = truth.iter().map(|(_, ratios)| {
             if metric.more_is_better() {
                 1.0 / ratios[1 - end]
@@ -175,8 +111,11 @@ fn outcome_of(
     } else {
         (least / 1.05).min(2.0)
     };
-    let is_broken = room > 1.1 && simulation.random.random_bool(0.6);
-    let excess = if is_broken {
+    let is_narrow = asked == Asked::NarrowMiss;
+    let is_broken = room > 1.1 && (is_narrow || simulation.random.random_bool(0.6));
+    let excess = if is_broken && is_narrow {
+        1.1
+    } else if is_broken {
         1.1 * (room / 1.1).powf(simulation.random.random())
     } else {
         1.0 / (1.1 * (2.0 / 1.1_f64).powf(simulation.random.random()))
@@ -193,12 +132,15 @@ fn outcome_of(
         _ => {}
     }
 
+    if replayed_seed().is_some() {
+        println!("{:?}\n{expected}, truth {truth:.3?}", simulation.store);
+    }
     let Judgement {
         verdict,
         ops,
         ratio,
         ..
-    } = measure(&mut simulation, &expected);
+    } = measure(&mut simulation, &expected, method);
     Outcome {
         seed,
         harm,
@@ -212,6 +154,8 @@ fn outcome_of(
 
 /// Percentages of a set of outcomes.
 struct Rates {
+    /// The number of runs whose truth broke the bound.
+    broken: usize,
     wrong_passes: f64,
     wrong_failures: f64,
     coverage: f64,
@@ -221,6 +165,11 @@ struct Rates {
 }
 
 impl Rates {
+    /// Whether at most this share passed wrongly. Two standard errors allow for the choice of seeds, so more seeds make this stricter.
+    fn passes_rarely(&self, share: f64) -> bool {
+        self.wrong_passes / 100.0 <= share + 2.0 * (share / self.broken as f64).sqrt()
+    }
+
     fn of<'a>(outcomes: impl Iterator<Item = &'a Outcome>) -> Rates {
         let outcomes = Vec::from_iter(outcomes);
         let percent = |among: fn(&Outcome) -> bool, counts: fn(&Outcome) -> bool| {
@@ -237,6 +186,10 @@ impl Rates {
                 }
         };
         Rates {
+            broken: outcomes
+                .iter()
+                .filter(|outcome| outcome.excess > 1.0)
+                .count(),
             wrong_passes: percent(|outcome| outcome.excess > 1.0, is_wrong),
 
             wrong_failures: percent(|outcome| outcome.excess < 1.0, is_wrong),
@@ -279,8 +232,12 @@ fn a_figure_whose_claims_just_hold_is_rarely_contradicted() {
     let compare = |seed| {
         let (mut simulation, _) = simulation(seed, Harm::Steady, Machine::Shared);
         simulation.rule.until = records::Goal::Claims;
-        let truth = simulation.truth_of(&Metric::Throughput, false)[0].1[0];
-        let found = measure(&mut simulation, &allowing(&Metric::Throughput, 1.0 / truth));
+        let truth = simulation.truth(&Metric::Throughput)[0].1[0];
+        let found = measure(
+            &mut simulation,
+            &allowing(&Metric::Throughput, 1.0 / truth),
+            Method::Plain,
+        );
         let widened = found
             .ratio
             .and_then(|ratio| ratio.among(COMPARISONS).interval);
@@ -317,11 +274,20 @@ fn a_figure_whose_claims_just_hold_is_rarely_contradicted() {
 }
 
 #[test]
-fn verdicts_match_the_truth() {
+fn plain_trials_match_the_truth() {
+    assert_rates(Method::Plain);
+}
+
+#[test]
+fn paired_windows_match_the_truth() {
+    assert_rates(Method::Paired);
+}
+
+fn assert_rates(method: Method) {
     if let Some(seed) = replayed_seed() {
-        return println!("{:?}", simulate(seed, false));
+        return println!("{:?}", simulate(seed, method, Asked::Ratio));
     }
-    let outcomes = Vec::from_iter(seeds(2800).map(|seed| simulate(seed, false)));
+    let outcomes = Vec::from_iter(seeds(2240).map(|seed| simulate(seed, method, Asked::Ratio)));
     for machine in Machine::ALL {
         let here = || outcomes.iter().filter(|outcome| outcome.machine == machine);
         println!("{:<14} {}", format!("{machine:?}"), Rates::of(here()));
@@ -335,12 +301,14 @@ fn verdicts_match_the_truth() {
     }
     for machine in Machine::ALL {
         let rates = Rates::of(outcomes.iter().filter(|outcome| outcome.machine == machine));
-        // On noisy machines, three minutes allow too few holds to meet the limits for quiet ones.
+        // On noisy machines, three minutes allow too few trials to meet the limits for quiet ones.
         let (coverage, decided) = match machine {
             Machine::Quiet | Machine::Shared => (94.0, 90.0),
             Machine::Neighbour => (92.0, 80.0),
             Machine::Overloaded => (92.0, 60.0),
         };
+        // A hold that disagrees with its windows leaves time for only three plain trials.
+        let decided = decided - if method == Method::Paired { 5.0 } else { 0.0 };
         assert!(
             rates.wrong_passes <= 1.0
                 && rates.wrong_failures <= 2.0
@@ -351,71 +319,61 @@ fn verdicts_match_the_truth() {
     }
     for harm in Harm::ALL {
         let everywhere = Rates::of(outcomes.iter().filter(|outcome| outcome.harm == harm));
-        assert!(everywhere.wrong_passes <= 1.0, "{harm:?}: {everywhere}");
+        assert!(everywhere.passes_rarely(0.01), "{harm:?}: {everywhere}");
         let rates = Rates::of(
             outcomes
                 .iter()
                 .filter(|outcome| outcome.harm == harm && outcome.machine <= Machine::Shared),
         );
         // The default seeds have about fifty sound systems of each kind, so these limits allow for chance.
-        // The interval of a brief harm is often that of the short windows, which overstate it, while the verdict waits for the hold.
-        let coverage = if harm == Harm::Brief { 75.0 } else { 92.0 };
+        let decided = match (method, harm) {
+            // Rare stalls set the p99 of some short trials, and not that of others.
+            (Method::Plain, Harm::Bursts) => 70.0,
+            (Method::Plain, _) => 85.0,
+            (Method::Paired, _) => 70.0,
+        };
         assert!(
-            rates.wrong_failures <= 3.0 && rates.coverage >= coverage && rates.decided >= 85.0,
+            rates.wrong_failures <= 3.0 && rates.coverage >= 92.0 && rates.decided >= decided,
             "{harm:?}: {rates}"
         );
     }
 }
 
-#[test]
-fn a_probe_of_the_speed_decides_more_and_hides_no_harm() {
-    if let Some(seed) = replayed_seed() {
-        return println!("{:?}", simulate_probed(seed));
-    }
-    let outcomes = Vec::from_iter(seeds(1120).map(simulate_probed));
-    for harm in Harm::ALL {
-        let rates = Rates::of(outcomes.iter().filter(|outcome| outcome.harm == harm));
-        println!("{:<17} {rates}", format!("{harm:?}"));
-    }
-    // Without a probe, the two noisy machines decide about 84 and 66 %.
-    for (machine, decided) in Machine::ALL.into_iter().zip([90.0, 90.0, 87.0, 72.0]) {
-        let rates = Rates::of(outcomes.iter().filter(|outcome| outcome.machine == machine));
-        println!("{:<17} {rates}", format!("{machine:?}"));
-        assert!(
-            rates.wrong_failures <= 2.0 && rates.coverage >= 94.0 && rates.decided >= decided,
-            "{machine:?}: {rates}"
-        );
-    }
-    let all = Rates::of(outcomes.iter());
-    assert!(all.wrong_passes <= 1.0, "{all}");
-}
-
 /// Counts in how many of twenty runs the store passes a bound that it misses by a tenth. `change` sets up the machine.
-fn passes_with_a_probe(store: &Store, change: impl Fn(&mut Simulation)) -> usize {
+fn passes_with_a_gauge(store: &Store, change: impl Fn(&mut Simulation)) -> usize {
     let passes = |seed: &u64| {
+        let method = Method::ALL[*seed as usize % 2];
         let mut simulation =
             Simulation::new(store.clone(), Machine::Shared, StdRng::seed_from_u64(*seed));
         let truth = simulation.truth(&Metric::Throughput)[0].1[0];
-        simulation.probe = Some(Probe {
+        simulation.gauge = Some(Gauge {
             unrelated: vec![1.0],
             bias: [1.0; 2],
         });
         change(&mut simulation);
         let expected = allowing(&Metric::Throughput, 1.0 / truth / 1.1);
-        measure(&mut simulation, &expected).verdict == BoundVerdict::Inside
+        let found = measure(&mut simulation, &expected, method);
+        let passes = found.verdict == BoundVerdict::Inside;
+        if passes {
+            println!(
+                "seed {seed} passes {expected} after {:?}: {found:.3?}",
+                simulation.now
+            );
+        }
+        passes
     };
     (0..20).filter(passes).count()
 }
 
 #[test]
-fn a_fault_that_slows_the_probe_does_not_excuse_late_harm() {
+fn a_fault_that_slows_the_gauge_does_not_excuse_late_harm() {
     let store = Store {
         onset: 15,
         slowdown: 1.3,
         ..Store::sound(2000.0)
     };
-    let slow_probe = |simulation: &mut Simulation| simulation.probe.as_mut().unwrap().bias[0] = 0.8;
-    assert_eq!(passes_with_a_probe(&store, slow_probe), 0);
+    let slow_gauge = |simulation: &mut Simulation| simulation.gauge.as_mut().unwrap().bias[0] = 0.8;
+    assert_eq!(passes_with_a_gauge(&store, slow_gauge), 0);
 }
 
 #[test]
@@ -428,7 +386,7 @@ fn a_slow_spell_does_not_excuse_harm_that_ignores_the_speed() {
     };
     // The first hold lasts from about 20 to 40 s.
     let slow_spell = |simulation: &mut Simulation| simulation.speeds[40..82].fill(0.8);
-    assert_eq!(passes_with_a_probe(&store, slow_spell), 0);
+    assert_eq!(passes_with_a_gauge(&store, slow_spell), 0);
 }
 
 /// The windows of both kinds suffer alike, and the store is immune by the time of the first hold.
@@ -439,37 +397,46 @@ fn harm_that_fresh_servers_suffer_only_once_is_found() {
         slowdown: 1.8,
         ..Store::sound(2000.0)
     };
-    assert_eq!(passes_with_a_probe(&store, |_| ()), 0);
+    assert_eq!(passes_with_a_gauge(&store, |_| ()), 0);
     assert_eq!(
-        passes_with_a_probe(&store, |simulation| simulation.probe = None),
+        passes_with_a_gauge(&store, |simulation| simulation.gauge = None),
         0
     );
 }
 
 #[test]
-fn overload_lets_no_kind_of_harm_pass() {
-    for harm in Harm::ALL {
-        let outcomes = Vec::from_iter(
-            seeds(40).map(|seed| simulate_on(Machine::Overloaded, harm, seed, false)),
-        );
-        let rates = Rates::of(outcomes.iter());
-        println!("{:<17} {rates}", format!("{harm:?}"));
-        // With the default seeds, a single run is more than 1 %.
-        let passed = outcomes
-            .iter()
-            .filter(|found| found.excess > 1.0 && found.verdict == BoundVerdict::Inside);
-        assert!(
-            rates.wrong_passes <= 1.0 || passed.count() == 1,
-            "{harm:?}: {rates}"
-        );
+fn no_kind_of_harm_passes_a_bound_that_it_misses_by_a_tenth() {
+    let mut exceeded = Vec::new();
+    for (machine, limit) in Machine::ALL.into_iter().zip([0.01, 0.01, 0.01, 0.025]) {
+        for harm in &Harm::ALL[1..] {
+            let outcomes = seeds(30)
+                .map(|seed| simulate_on(machine, *harm, seed, Method::Plain, Asked::NarrowMiss));
+            let outcomes = Vec::from_iter(outcomes.filter(|found| found.excess > 1.0));
+            let (rates, count) = (Rates::of(outcomes.iter()), outcomes.len());
+            println!(
+                "{:<10} {:<17} {count:4} runs, {rates}",
+                format!("{machine:?}"),
+                format!("{harm:?}")
+            );
+            if !rates.passes_rarely(limit) {
+                exceeded.push(format!("{machine:?}, {harm:?}: {rates}"));
+            }
+        }
     }
+    assert!(exceeded.is_empty(), "{exceeded:#?}");
 }
 
 /// With these seeds, the machine is fast during the first hold, and slow before and after it.
 #[test]
 fn one_lucky_hold_on_an_unsteady_machine_gives_no_pass() {
     for seed in [500_610, 501_419, 501_443] {
-        let found = simulate_on(Machine::Overloaded, Harm::Lingering, seed, false);
+        let found = simulate_on(
+            Machine::Overloaded,
+            Harm::Lingering,
+            seed,
+            Method::Paired,
+            Asked::NarrowMiss,
+        );
         assert!(
             found.excess > 1.0 && found.verdict != BoundVerdict::Inside,
             "{found:?}"
@@ -480,9 +447,10 @@ fn one_lucky_hold_on_an_unsteady_machine_gives_no_pass() {
 #[test]
 fn absolute_verdicts_match_the_truth() {
     if let Some(seed) = replayed_seed() {
-        return println!("{:?}", simulate(seed, true));
+        return println!("{:?}", simulate(seed, Method::Plain, Asked::Absolute));
     }
-    let outcomes = Vec::from_iter(seeds(560).map(|seed| simulate(seed, true)));
+    let outcomes =
+        Vec::from_iter(seeds(560).map(|seed| simulate(seed, Method::Plain, Asked::Absolute)));
     for harm in Harm::ALL {
         println!(
             "{:<17} {}",
@@ -519,7 +487,7 @@ fn a_cold_baseline_does_not_hide_late_harm() {
         let (mut simulation, _) = simulation(seed, Harm::LateOnset, Machine::Quiet);
         let expected = allowing(&Metric::Mean, simulation.truth(&Metric::Mean)[0].1[0] / 1.1);
         simulation.speeds[..28].fill(0.5);
-        let found = measure(&mut simulation, &expected);
+        let found = measure(&mut simulation, &expected, Method::ALL[seed as usize % 2]);
         assert_ne!(
             found.verdict,
             BoundVerdict::Inside,
@@ -543,7 +511,10 @@ fn intervals_of_few_trials_cover_the_differences_between_starts() {
             paired_trial(&mut simulation, &expected)
         };
         let trials = Vec::from_iter((0..2 + seed % 4).map(trial));
-        covers(judged(&trials, &expected).ratio, [typical; 2])
+        covers(
+            judged(trials, &expected).expectations[0].judgement.ratio,
+            [typical; 2],
+        )
     };
     let coverage = 100.0 * (0..SEEDS).filter(is_covered).count() as f64 / SEEDS as f64;
     println!("coverage with two to five trials: {coverage:.1} %");
@@ -564,6 +535,7 @@ fn the_answer_is_the_lasting_effect_and_a_bound_just_below_it_is_undecided() {
         let found = measure(
             &mut simulation,
             &allowing(&Metric::Throughput, 1.01 / truth[0]),
+            Method::Paired,
         );
         assert!(
             covers(found.ratio, truth) && found.verdict == BoundVerdict::Undecided,

@@ -1,14 +1,12 @@
-//! The longest time in which no request of some kind succeeded.
+//! The longest outage of each phase, timed by the moments of single answers instead of by whole slots.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use records::IntervalRow;
 use vocab::ids::Phase;
 
-use crate::operation::OperationSeries;
+use super::{Series, TimeSlot, Timeline};
 use crate::scale::MIN_DUE_REQUESTS;
-use crate::trial_data::TrialData;
 
 /// An outage that has lasted for this many seconds when its phase ends may go on for ever.
 const MIN_OPEN_SECONDS: f64 = 1.0;
@@ -23,27 +21,25 @@ pub(crate) struct LongestOutage {
 }
 
 impl LongestOutage {
-    pub(crate) fn by_phase(trial: &TrialData) -> BTreeMap<Phase, LongestOutage> {
+    pub(crate) fn by_phase(timeline: &Timeline) -> BTreeMap<Phase, LongestOutage> {
         let mut found = BTreeMap::<_, LongestOutage>::new();
-        for series in OperationSeries::all(trial) {
-            for rows in series.rows.chunk_by(|row, next| row.phase == next.phase) {
-                found
-                    .entry(rows[0].phase)
-                    .or_default()
-                    .add(trial, &series, rows);
+        for series in &timeline.kinds {
+            for rows in series.slots.chunk_by(|row, next| row.phase == next.phase) {
+                let longest = found.entry(rows[0].phase).or_default();
+                longest.add(timeline, series, rows);
             }
         }
         found
     }
 
-    /// Adds the rows of one kind of operation in the phase.
-    fn add(&mut self, trial: &TrialData, series: &OperationSeries<'_>, rows: &[&IntervalRow]) {
-        let span = |row: &IntervalRow| (row.start.seconds(), row.start.plus(row.length).seconds());
-        let (begin, end) = (span(rows[0]).0, span(rows[rows.len() - 1]).1);
+    /// Adds the slots of one kind of operation in the phase.
+    fn add(&mut self, timeline: &Timeline, series: &Series, rows: &[TimeSlot]) {
+        let span = |row: &TimeSlot| (row.start.seconds(), row.end().seconds());
+        let (begin, end) = (span(&rows[0]).0, span(&rows[rows.len() - 1]).1);
         // A gap of this length occurs by chance, because no request happens to be due.
-        let idle = MIN_DUE_REQUESTS / series.baseline_rps;
+        let idle = MIN_DUE_REQUESTS / series.normal.rps;
         let mut note = |gap: Range<f64>, possible: f64| {
-            let with_clients = trial
+            let with_clients = timeline
                 .lost
                 .remainder(gap)
                 .into_iter()
@@ -62,7 +58,7 @@ impl LongestOutage {
                 .map(|(first, last)| (first.seconds(), last.seconds()));
             let (first, last) = exact.unwrap_or(span(row));
             // A gap within an interval either fails a request or holds one up.
-            let slowest = row.figures.max.filter(|_| row.known_errors() == Some(0));
+            let slowest = row.max_ms.filter(|_| row.errors == Some(0));
             let within = slowest
                 .map_or(f64::INFINITY, |ms| ms / 1e3 + idle)
                 .min(last - first);

@@ -1,0 +1,114 @@
+//! What the clients of one trial saw, second by second. Only this module defines three words:
+//!
+//! - **Normal** is the median second of the baseline.
+//! - An **outage** is a stretch of seconds in which no request of some kind succeeded, although enough were due or failed.
+//! - A system has **recovered** with the first normal second after which it stays normal.
+//!
+//! Each kind of operation is judged by itself, because in a sum the reads hide an outage of the writes.
+
+mod longest_outage;
+mod recovery;
+mod series;
+mod slot;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use records::Ops;
+use vocab::ids::Phase;
+use vocab::time::TrialTime;
+use vocab::units::Span;
+
+use crate::lost_time::LostTime;
+
+pub(crate) use longest_outage::LongestOutage;
+pub use recovery::Recovery;
+pub use series::Series;
+pub(crate) use series::unanswered;
+pub use slot::TimeSlot;
+pub(crate) use slot::{seconds, served, typical};
+
+/// The seconds of a trial, for all operations together and for each kind.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Timeline {
+    /// All kinds of operation together.
+    pub total: Series,
+    /// The kinds of operation that worked in the baseline.
+    pub(crate) kinds: Vec<Series>,
+    /// The time without clients, which has no slots.
+    pub(crate) lost: LostTime,
+    /// When the last fault was cleared.
+    pub(crate) cleared: Option<TrialTime>,
+}
+
+/// A time in which no operation of some kind succeeded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Outage {
+    /// The start time, relative to the start of the load.
+    pub start: TrialTime,
+    /// The duration of the outage.
+    pub length: Span,
+}
+
+impl Timeline {
+    /// Creates a timeline from the slots of all operations together and those of each kind, all in the order of time.
+    pub fn new(total: Vec<TimeSlot>, kinds: BTreeMap<Ops, Vec<TimeSlot>>) -> Timeline {
+        let total = Series::of_total(total);
+        let kinds = kinds
+            .into_iter()
+            .map(|(ops, slots)| Series::of_kind(ops, slots, &total));
+        Timeline {
+            kinds: kinds.filter(|kind| kind.normal.rps > 0.0).collect(),
+            total,
+            lost: LostTime::default(),
+            cleared: None,
+        }
+    }
+
+    pub(crate) fn of(&self, ops: Ops) -> Option<&Series> {
+        let mut all = [&self.total].into_iter().chain(&self.kinds);
+        all.find(|series| series.ops == ops)
+    }
+
+    /// Returns the outages after the warm-up. Those of several kinds of operation count once where they overlap.
+    pub fn outages(&self) -> Vec<Outage> {
+        let all = [&self.total].into_iter().chain(&self.kinds);
+        let down = all.flat_map(Series::down_after_warmup);
+        let down = BTreeSet::from_iter(down.map(|slot| slot.start));
+        let stretches = self.total.slots.chunk_by(|previous, next| {
+            down.contains(&previous.start) == down.contains(&next.start)
+                && self.lost.within(&(previous.end()..next.start)).is_zero()
+        });
+        let outage = |stretch: &[TimeSlot]| Outage {
+            start: stretch[0].start,
+            length: between(stretch[0].start, stretch[stretch.len() - 1].end()),
+        };
+        stretches
+            .filter(|stretch| down.contains(&stretch[0].start))
+            .map(outage)
+            .collect()
+    }
+
+    /// Returns for how long a kind of operation was down in a phase, if other kinds were served for some of that time.
+    pub fn partial_outages(&self) -> BTreeMap<(Phase, Ops), Duration> {
+        let mut found = BTreeMap::new();
+        for kind in &self.kinds {
+            let down = Vec::from_iter(kind.down_after_warmup());
+            for slots in down.chunk_by(|slot, next| slot.phase == next.phase) {
+                if slots.iter().any(|slot| slot.others > 0) {
+                    found.insert((slots[0].phase, kind.ops), length(slots));
+                }
+            }
+        }
+        found
+    }
+}
+
+pub(crate) fn length(slots: &[&TimeSlot]) -> Duration {
+    slots.iter().map(|slot| slot.length.duration()).sum()
+}
+
+pub(crate) fn between(from: TrialTime, to: TrialTime) -> Span {
+    let nanos = u64::try_from(to.nanos().saturating_sub(from.nanos())).unwrap_or(0);
+    Span::from(Duration::from_nanos(nanos))
+}

@@ -1,0 +1,137 @@
+//! One second of a timeline.
+
+use records::{ErrorKind, Interval};
+use vocab::ids::Phase;
+use vocab::numbers::MedianRange;
+use vocab::time::TrialTime;
+use vocab::units::Span;
+
+use crate::metric::Metric;
+
+/// A stretch of load, usually a second, for one kind of operation or for all together.
+#[derive(Debug, Clone, PartialEq)]
+pub struct TimeSlot {
+    /// The phase that contains the slot.
+    pub phase: Phase,
+    /// The start time, relative to the start of the load.
+    pub start: TrialTime,
+    /// The duration of the slot.
+    pub length: Span,
+    /// Operations that succeeded.
+    pub ok: u64,
+    /// Operations that failed, or `None` if they are not reported.
+    pub errors: Option<u64>,
+    /// Operations of an open loop that were never sent, or `None` if they are not reported.
+    pub dropped: Option<u64>,
+    /// The median latency in milliseconds, or `None` if nothing succeeded or it is not reported.
+    pub p50_ms: Option<f64>,
+    /// The p99 latency in milliseconds, or `None` if nothing succeeded or it is not reported.
+    pub p99_ms: Option<f64>,
+    /// The mean latency in milliseconds, if a load program reported it.
+    pub mean_ms: Option<f64>,
+    /// The speed of the CPUs according to the gauge, if it ran.
+    pub speed: Option<f64>,
+    /// Whether the slot belongs to an outage.
+    pub is_down: bool,
+    /// Whether the faults were in their planned state, so that the slot counts for its phase.
+    pub is_counted: bool,
+    /// The failed operations that the system did not merely shed or redirect.
+    pub(crate) unserved: u64,
+    /// The successes of other kinds of operation.
+    pub(super) others: u64,
+    /// When the first and the last success came.
+    pub(super) answered: Option<(TrialTime, TrialTime)>,
+    pub(super) max_ms: Option<f64>,
+}
+
+impl TimeSlot {
+    /// Creates a slot from one kind of operation. Percentiles that come from a distribution are set later.
+    pub fn of<L>(interval: &Interval<L>) -> TimeSlot {
+        let errors = interval.errors.iter();
+        let unserved =
+            errors.filter(|(kind, _)| !matches!(kind, ErrorKind::Overload | ErrorKind::Redirect));
+        TimeSlot {
+            phase: interval.phase,
+            start: interval.start,
+            length: interval.length,
+            ok: interval.ok,
+            errors: interval.known_errors(),
+            dropped: interval.known_dropped(),
+            p50_ms: interval.figures.p50,
+            p99_ms: interval.figures.p99,
+            mean_ms: interval.figures.mean,
+            speed: None,
+            is_down: false,
+            is_counted: true,
+            unserved: unserved.map(|(_, count)| count).sum(),
+            others: 0,
+            answered: interval.answered,
+            max_ms: interval.figures.max,
+        }
+    }
+
+    /// Adds another kind of operation.
+    pub fn add<L>(&mut self, interval: &Interval<L>) {
+        let total = |mean: Option<f64>, ok: u64| {
+            if ok == 0 {
+                Some(0.0)
+            } else {
+                Some(mean? * ok as f64)
+            }
+        };
+        let total: Option<f64> = [
+            total(self.mean_ms, self.ok),
+            total(interval.figures.mean, interval.ok),
+        ]
+        .into_iter()
+        .sum();
+        self.ok += interval.ok;
+        self.mean_ms = total
+            .filter(|_| self.ok > 0)
+            .map(|total| total / self.ok as f64);
+        self.errors = [self.errors, interval.known_errors()].into_iter().sum();
+        self.dropped = [self.dropped, interval.known_dropped()].into_iter().sum();
+        // The percentiles of different kinds cannot be merged.
+        (self.p50_ms, self.p99_ms) = (None, None);
+    }
+
+    /// Successful operations per second.
+    pub fn rps(&self) -> f64 {
+        self.ok as f64 / self.length.as_secs_f64().max(1e-9)
+    }
+
+    /// The operations that failed or were never sent, as far as that is known.
+    pub(crate) fn failed(&self) -> u64 {
+        let [errors, dropped] = [self.errors, self.dropped].map(Option::unwrap_or_default);
+        errors.saturating_add(dropped)
+    }
+
+    /// Returns what stands for a metric in a single slot. That is the median for the mean, and the p99 for any tail.
+    pub(crate) fn value(&self, metric: &Metric) -> Option<f64> {
+        match metric {
+            Metric::Throughput => Some(self.rps()),
+            Metric::P99Median | Metric::P99P95 | Metric::P99TimeWeighted => self.p99_ms,
+            _ if metric.is_tail() => self.p99_ms,
+            _ => self.p50_ms.or(self.mean_ms),
+        }
+    }
+
+    /// Returns the end time.
+    pub fn end(&self) -> TrialTime {
+        self.start.plus(self.length)
+    }
+}
+
+/// Returns a metric of the median slot.
+pub(crate) fn typical(slots: &[&TimeSlot], metric: &Metric) -> Option<f64> {
+    let values = slots.iter().filter_map(|slot| slot.value(metric));
+    Some(MedianRange::of(values)?.median)
+}
+
+pub(crate) fn served(slots: &[&TimeSlot]) -> f64 {
+    slots.iter().map(|slot| slot.ok).sum::<u64>() as f64
+}
+
+pub(crate) fn seconds(slots: &[&TimeSlot]) -> f64 {
+    slots.iter().map(|slot| slot.length.as_secs_f64()).sum()
+}

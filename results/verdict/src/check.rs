@@ -1,0 +1,82 @@
+//! The checks that a verdict must pass besides its interval. Each is a pure function of a bound and a ratio.
+//!
+//! A test switches each check off in turn, and requires that a simulated harm then passes wrongly.
+
+use std::fmt;
+
+use evidence::Ratio;
+
+use crate::bound::{Bound, BoundVerdict};
+
+/// A check that can leave a bound undecided although its interval lies on one side. It is displayed as the reason for that.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Check {
+    /// A pass rests on all trials, because those without a ratio may be the worst.
+    AllCompared,
+    /// Other work on the machines cannot have brought the verdict about.
+    Undisturbed,
+    /// Without control trials, a pass does not rest on a baseline that dipped or was still rising.
+    SteadyBaseline,
+    /// A pass does not rest on faults that ended before their harm had fully shown.
+    SettledHarm,
+}
+
+impl Check {
+    /// All checks, in the order in which their reasons are given.
+    pub const ALL: [Check; 4] = [
+        Check::AllCompared,
+        Check::Undisturbed,
+        Check::SteadyBaseline,
+        Check::SettledHarm,
+    ];
+
+    /// Whether this check objects to the verdict that the estimate of a ratio suggests.
+    pub fn objects(self, bound: Bound, ratio: &Ratio) -> bool {
+        let possible = match self {
+            Check::AllCompared => return ratio.not_compared > 0 && bound.keeps(ratio.estimate),
+            Check::Undisturbed => ratio.doubts.disturbed,
+            Check::SteadyBaseline => ratio.doubts.unsteady_baseline,
+            Check::SettledHarm => ratio.doubts.growing_harm,
+        };
+        possible.is_some_and(|range| {
+            bound.of_range(range) != bound.of_range((ratio.estimate, ratio.estimate))
+        })
+    }
+
+    /// Returns the verdict of the interval, or "undecided" with the first of these `checks` that objects to it.
+    pub fn judge(checks: &[Check], bound: Bound, ratio: &Ratio) -> (BoundVerdict, Option<Check>) {
+        let verdict = ratio.interval.map(|interval| bound.of_range(interval));
+        let Some(verdict) = verdict.filter(|verdict| *verdict != BoundVerdict::Undecided) else {
+            return (BoundVerdict::Undecided, None);
+        };
+        match checks.iter().find(|check| check.objects(bound, ratio)) {
+            Some(check) => (BoundVerdict::Undecided, Some(*check)),
+            None => (verdict, None),
+        }
+    }
+}
+
+impl Bound {
+    /// Judges a ratio by its interval and by all checks.
+    pub(crate) fn judge(self, ratio: Option<Ratio>) -> BoundVerdict {
+        ratio.map_or(BoundVerdict::Undecided, |ratio| {
+            Check::judge(&Check::ALL, self, &ratio).0
+        })
+    }
+}
+
+impl fmt::Display for Check {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Check::AllCompared => "the measurements that could not be compared may have been the worst",
+            Check::Undisturbed => {
+                "the machines were not quiet, and disturbed one phase so much more than the other that this could be the cause"
+            }
+            Check::SteadyBaseline => {
+                "the service dipped or was still getting faster in the baseline, which makes the fault look milder, so \
+                 lengthen `phases.warmup`, or add `measure`, which runs control trials"
+            }
+            Check::SettledHarm => "the harm grew the longer the fault lasted, so deciding it takes a longer fault",
+        })
+    }
+}

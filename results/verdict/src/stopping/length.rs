@@ -1,0 +1,66 @@
+//! How long the fault of a cell's next trial lasts.
+//!
+//! Short faults give a precise ratio soon, but some harm begins only when a buffer is full. So one trial on the way to a pass has
+//! a longer fault. If that trial breaks a bound, or the harm was growing as the faults ended, all further trials have it too.
+
+use evidence::TrialAnalysis;
+use records::Goal;
+use vocab::units::Span;
+
+use super::Blocks;
+use crate::bound::BoundVerdict;
+use crate::cell::CellAnalysis;
+use crate::check::Check;
+
+/// The factor by which a fault is lengthened.
+const LONGER: u32 = 4;
+
+/// The longest fault that never passes without one longer trial.
+const SHORT_FAULT: Span = Span::seconds(5);
+
+/// Trials whose results differ by this factor met rare events, such as stalls, of which a longer fault holds a fair share.
+const ERRATIC_FACTOR: f64 = 5.0;
+
+impl CellAnalysis {
+    /// Returns the length of the next fault, if it is to exceed the `usual` one. The experiment plans `least` trials, and `fits`
+    /// says whether there is time for a number of trials with a fault of some length.
+    pub fn longer_fault(
+        &self,
+        usual: Span,
+        least: u32,
+        fits: impl Fn(u32, Span) -> bool,
+    ) -> Option<Span> {
+        self.trials
+            .first()?
+            .record
+            .setup
+            .design
+            .as_ref()
+            .filter(|design| design.may_lengthen)?;
+        let valid = self.trials.iter().filter(|trial| trial.is_valid());
+        let lengths = Vec::from_iter(valid.filter_map(TrialAnalysis::plain_length));
+        let done = lengths.iter().filter(|length| **length > usual).count() as u32;
+        let bounded = self.bounded(&self.expected());
+        let kept = bounded.iter().filter_map(|(bound, ratio)| {
+            Some((*bound, ratio.filter(|ratio| bound.keeps(ratio.estimate))?))
+        });
+        let long = Span::from(usual.duration() * LONGER);
+        let tries_one = done == 0
+            && usual <= SHORT_FAULT
+            && self.goal() == Some(Goal::Decided)
+            && lengths.len() as u32 + 1 >= Blocks::LOOKS[0]
+            && kept.clone().count() == bounded.len().max(1)
+            && fits(1, long);
+        let is_erratic = bounded.iter().any(|(bound, ratio)| {
+            let differ = ratio.is_some_and(|ratio| ratio.range.1 > ERRATIC_FACTOR * ratio.range.0);
+            differ && bound.judge(*ratio) == BoundVerdict::Undecided
+        });
+        let is_growing = kept
+            .clone()
+            .any(|(bound, ratio)| Check::SettledHarm.objects(bound, &ratio));
+        let moves_on = Blocks::of(&[self]).is_look(least)
+            && (is_growing || is_erratic)
+            && fits(Blocks::LOOKS[0].saturating_sub(done), long);
+        (tries_one || moves_on || done > 1).then_some(long)
+    }
+}
