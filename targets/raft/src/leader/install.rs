@@ -70,15 +70,22 @@ impl Raft {
         let mut rate_limiter = RateLimiter::new(&self.env, RATE);
         let (mut place, mut unanswered) = (reader.first(), 0);
         while unanswered < ATTEMPTS {
-            if self.state.borrow_mut().leader_state(term).is_none() {
-                return Ok(false);
-            }
             let chunk = reader.chunk_at(place).await?;
             let (part, bytes) = match chunk {
                 Some(chunk) => (Part::Chunk, chunk.bytes),
                 None => (Part::End, Bytes::new()),
             };
             rate_limiter.acquire(bytes.len()).await;
+            // The peer's ID may have passed to a learner meanwhile, for which this snapshot is too old. Nothing waits between this
+            // check and the call, so no part of a snapshot below a learner's floor is ever sent to it.
+            let floor = self
+                .state
+                .borrow_mut()
+                .progress(term, peer)
+                .map(|progress| progress.floor);
+            if floor.is_none_or(|floor| reader.meta().index < floor) {
+                return Ok(false);
+            }
             let request = SnapshotRequest {
                 term,
                 meta: reader.meta().clone(),
