@@ -100,12 +100,16 @@ enum Next {
 
 impl Cycle {
     fn pause(&mut self, period: Duration, length: Duration) -> Result<(), HelperError> {
-        let mut start = Instant::now();
+        let began = Instant::now();
+        let mut start = began;
         loop {
             self.slowed.state.periods += 1;
             self.slowed.stop()?;
+            // A busy machine ends every pause late, so the next one is shorter by as much. It keeps at least half of its length.
+            let due = length.mul_f64((start - began).div_duration_f64(period));
+            let excess = self.slowed.state.stopped.saturating_sub(due);
             // Count from now rather than from the scheduled time, so that a late stop is not shortened.
-            if self.wait(Instant::now() + length)? == Next::End {
+            if self.wait(Instant::now() + (length - excess.min(length / 2)))? == Next::End {
                 return Ok(());
             }
             self.slowed.resume();
