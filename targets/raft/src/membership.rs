@@ -15,6 +15,10 @@
 //!
 //! The log decides *who* is a member, but its addresses may be out of date. Those with which the replica was started take
 //! precedence until that member is removed. Majorities are counted by number, so they do not depend on this.
+//!
+//! A command line may be out of date too, for example after a member was replaced under its ID at another address. So a replica
+//! passes such an address on, in a change or a snapshot, only once it has reached the member there. Otherwise one leader's old
+//! command would take from all others the addresses at which they know each other, and they could not elect its successor.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -35,16 +39,28 @@ const MEMBERS: u8 = 0;
 #[derive(Debug)]
 pub(crate) struct Membership {
     /// The groups, each with the index of the entry that set it. The last one is in force, and the list is never empty.
-    groups: Vec<(LogIndex, GroupMembers)>,
+    groups: Vec<(LogIndex, Group)>,
     /// The addresses that replace those in the log and in snapshots.
     configured: BTreeMap<ReplicaId, MemberEndpoints>,
+}
+
+#[derive(Debug)]
+struct Group {
+    /// The members at the addresses that this replica uses.
+    members: GroupMembers,
+    /// The same members as the log or the snapshot has them.
+    logged: BTreeMap<ReplicaId, MemberEndpoints>,
 }
 
 impl Membership {
     /// Creates the membership of a log in which `group` is in force at `index`.
     pub(crate) fn new(index: LogIndex, group: BTreeMap<ReplicaId, MemberEndpoints>) -> Self {
+        let group = Group {
+            members: Rc::new(group.clone()),
+            logged: group,
+        };
         Self {
-            groups: vec![(index, Rc::new(group))],
+            groups: vec![(index, group)],
             configured: BTreeMap::new(),
         }
     }
@@ -55,7 +71,7 @@ impl Membership {
         let groups = self
             .groups
             .iter()
-            .map(|(at, group)| (*at, self.resolve(group)));
+            .map(|(at, group)| (*at, self.resolve(&group.logged)));
         self.groups = groups.collect();
         self.forget_removed();
     }
@@ -66,11 +82,14 @@ impl Membership {
         self.configured.retain(|id, _| group.contains_key(id));
     }
 
-    fn resolve(&self, group: &BTreeMap<ReplicaId, MemberEndpoints>) -> GroupMembers {
+    fn resolve(&self, group: &BTreeMap<ReplicaId, MemberEndpoints>) -> Group {
         let resolve = |(id, logged): (&ReplicaId, &MemberEndpoints)| {
             (*id, self.configured.get(id).unwrap_or(logged).clone())
         };
-        Rc::new(group.iter().map(resolve).collect())
+        Group {
+            members: Rc::new(group.iter().map(resolve).collect()),
+            logged: group.clone(),
+        }
     }
 
     /// Forgets the groups that were replaced before `index`.
@@ -95,7 +114,7 @@ impl Membership {
 
     /// The group in force.
     pub(crate) fn group(&self) -> &GroupMembers {
-        &self.groups.last().expect("never empty").1
+        &self.groups.last().expect("never empty").1.members
     }
 
     /// An index at which the group in force already holds. It is that of the latest change, unless a snapshot covers that.
@@ -111,7 +130,7 @@ impl Membership {
     /// Whether the latest change removes this replica, and lies beyond `commit`.
     pub(crate) fn is_leaving(&self, id: ReplicaId, commit: LogIndex) -> bool {
         matches!(&self.groups[..], [.., (_, before), (at, after)]
-            if *at > commit && before.contains_key(&id) && !after.contains_key(&id))
+            if *at > commit && before.members.contains_key(&id) && !after.members.contains_key(&id))
     }
 
     /// Applies the membership changes in a batch; returns whether there were any.
@@ -138,13 +157,35 @@ impl Membership {
 
     /// The group in force at `index`.
     pub(crate) fn group_at(&self, index: LogIndex) -> &GroupMembers {
+        &self.in_force_at(index).members
+    }
+
+    fn in_force_at(&self, index: LogIndex) -> &Group {
         let at = self.groups.iter().rev().find(|(at, _)| *at <= index);
         &at.unwrap_or(&self.groups[0]).1
     }
 
+    /// The group in force at `index` as other replicas may learn it. A member keeps its logged addresses unless the one that this
+    /// replica uses `is_confirmed`.
+    pub(crate) fn to_pass_on(
+        &self,
+        index: LogIndex,
+        is_confirmed: impl Fn(ReplicaId, &str) -> bool,
+    ) -> BTreeMap<ReplicaId, MemberEndpoints> {
+        let Group { members, logged } = self.in_force_at(index);
+        let confirmed = members
+            .iter()
+            .filter(|(id, used)| is_confirmed(**id, &used.peer));
+        let all = logged.iter().chain(confirmed);
+        all.map(|(id, member)| (*id, member.clone())).collect()
+    }
+
     /// Every member of any group that may still be in force.
     pub(crate) fn all_members(&self) -> BTreeMap<ReplicaId, MemberEndpoints> {
-        let groups = self.groups.iter().flat_map(|(_, group)| group.iter());
+        let groups = self
+            .groups
+            .iter()
+            .flat_map(|(_, group)| group.members.iter());
         groups.map(|(id, member)| (*id, member.clone())).collect()
     }
 }
@@ -252,6 +293,9 @@ mod tests {
         assert_eq!(**membership.group(), moved);
         membership.install(LogIndex(5), &group(&[1, 2]), LogIndex(5));
         assert_eq!(**membership.group(), moved);
+        let passed_on =
+            [false, true].map(|is_reached| membership.to_pass_on(LogIndex(5), |_, _| is_reached));
+        assert_eq!(passed_on, [group(&[1, 2]), moved]);
         let mut builder = BatchBuilder::default();
         builder.push(|entry| encode(&group(&[1]), entry));
         builder.push(|entry| encode(&group(&[1, 2]), entry));

@@ -37,4 +37,6 @@ pub enum Mutation {
     OwnLease,
     /// Forgets in a restart for how long it has promised not to vote.
     ForgetPromise,
+    /// Puts the addresses of its command line into changes and snapshots, whether or not it has reached the members there.
+    PassOnAnyAddress,
 }

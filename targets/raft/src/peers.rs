@@ -1,10 +1,12 @@
 //! Dispatches the requests of peers to their handlers.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use bytes::Bytes;
 use depfast::{Responder, Service};
 
+use crate::config::MemberEndpoints;
 use crate::leader::LeaderState;
 use crate::membership::GroupMembers;
 use crate::message::{APPEND, MEASURE, PING, REHEARSE, SNAPSHOT, TIMEOUT_NOW, VOTE};
@@ -12,7 +14,7 @@ use crate::mutation::Mutation;
 use crate::replica::Raft;
 use crate::state::{RaftState, RoleState};
 use crate::storage::Lsn;
-use crate::types::ReplicaId;
+use crate::types::{LogIndex, ReplicaId};
 
 /// Passes the calls of peers on to the replica.
 pub(crate) struct PeerService(pub(crate) Rc<Raft>);
@@ -43,6 +45,19 @@ impl Raft {
             self.wal.end()
         };
         self.promises.send(end, respond, reply);
+    }
+
+    /// Returns the members at `index`, for a change or a snapshot.
+    pub(crate) fn members_to_pass_on(
+        &self,
+        state: &RaftState,
+        index: LogIndex,
+    ) -> BTreeMap<ReplicaId, MemberEndpoints> {
+        state.membership.to_pass_on(index, |id, address| {
+            id == self.me
+                || self.rpc.has_reached(id, address)
+                || self.mutates(Mutation::PassOnAnyAddress)
+        })
     }
 
     /// Connects to new members and to new addresses, and disconnects from removed ones.

@@ -91,7 +91,7 @@ impl Raft {
                     .log
                     .term_at(index)
                     .expect("what is applied is in the log"),
-                configuration: membership::to_bytes(state.membership.group_at(index)),
+                configuration: membership::to_bytes(&self.members_to_pass_on(&state, index)),
             };
             (meta, state.store.snapshot())
         };

@@ -15,6 +15,7 @@ mod service;
 mod typed;
 
 use std::cell::RefCell;
+use std::collections::btree_map::Entry;
 use std::io;
 use std::rc::Rc;
 
@@ -59,6 +60,8 @@ struct Inner {
     handshake: Handshake,
     transport: RefCell<Option<Rc<dyn Transport>>>,
     peers: RefCell<Addresses>,
+    /// The peers that have answered this node's dialling at their present addresses.
+    reached: RefCell<Addresses>,
     pending: RefCell<PendingCalls>,
     service: RefCell<Option<Rc<dyn Service>>>,
 }
@@ -85,6 +88,7 @@ impl Rpc {
             handshake: Handshake::new(env, endpoint.me, identity),
             transport: RefCell::new(None),
             peers: RefCell::new(endpoint.peers.clone()),
+            reached: RefCell::default(),
             pending: RefCell::new(PendingCalls::with_random_start(env.random_u64())),
             service: RefCell::new(None),
         });
@@ -120,6 +124,7 @@ impl Rpc {
         if known.is_some_and(|known| known == address) {
             return;
         }
+        self.0.reached.borrow_mut().remove(&id);
         self.0.name_members();
         if let Some(transport) = &*self.0.transport.borrow() {
             transport.add_peer(id, address.to_owned());
@@ -131,11 +136,19 @@ impl Rpc {
     /// their observers.
     pub fn remove_peer(&self, id: NodeId) {
         self.0.peers.borrow_mut().remove(&id);
+        self.0.reached.borrow_mut().remove(&id);
         self.0.name_members();
         if let Some(transport) = &*self.0.transport.borrow() {
             transport.remove_peer(id);
         }
         self.0.disconnected(id);
+    }
+
+    /// Whether this node has found a peer by dialling `address`. Answered calls do not show that, because they also use
+    /// connections that the peer has opened.
+    pub fn has_reached(&self, id: NodeId, address: &str) -> bool {
+        let reached = self.0.reached.borrow();
+        reached.get(&id).is_some_and(|reached| reached == address)
     }
 
     /// Calls `method` of `to`, which must be a peer, with `body`.
@@ -273,7 +286,15 @@ impl Inbox for Inner {
 
     fn deliver(&self, channel: &Channel, mut frame: Bytes) {
         let (from, before) = (channel.peer, channel.standing());
-        if !channel.receive(&frame) {
+        let is_message = channel.receive(&frame);
+        if channel.is_dialled
+            && channel.standing() == Standing::Admitted
+            && let Entry::Vacant(reached) = self.reached.borrow_mut().entry(from)
+            && let Some(address) = self.peers.borrow().get(&from)
+        {
+            reached.insert(address.clone());
+        }
+        if !is_message {
             if channel.is_dialled
                 && before != Standing::Refused
                 && channel.standing() == Standing::Refused

@@ -115,12 +115,19 @@ impl Raft {
             .spawn(this.carry_out(ChangeId { term, round }, group));
     }
 
-    async fn carry_out(self: Rc<Self>, id: ChangeId, group: BTreeMap<ReplicaId, MemberEndpoints>) {
+    async fn carry_out(
+        self: Rc<Self>,
+        id: ChangeId,
+        mut group: BTreeMap<ReplicaId, MemberEndpoints>,
+    ) {
         let mut result = self.teach_learner(id).await;
         if result.is_ok() && !self.majority_answers(id, &group).await {
             result = Err(NO_MAJORITY);
         }
         let mut state = self.state.borrow_mut();
+        let mut staying = self.members_to_pass_on(&state, state.log.last());
+        staying.retain(|id, _| group.contains_key(id));
+        group.extend(staying);
         let Some(leading) = state.preparing(id) else {
             return;
         };

@@ -145,6 +145,11 @@ mod planted {
     }
 
     #[test]
+    fn passing_on_the_addresses_of_an_old_command() {
+        expect_found(Flaw::Protocol(Mutation::PassOnAnyAddress), 151_488);
+    }
+
+    #[test]
     fn founders_with_different_lists() {
         expect_found(Flaw::Handshake(Check::Founders), 1163);
     }
