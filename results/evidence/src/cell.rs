@@ -7,6 +7,7 @@ use records::InvalidCause;
 use records::{HistoryVerdict, Ops, Parameters, TrialSetup};
 use vocab::ids::{CellId, Phase};
 use vocab::numbers::MedianRange;
+use vocab::units::Span;
 
 use crate::crashes::Crashes;
 use crate::locality::HealthyNodes;
@@ -83,6 +84,23 @@ impl CellEvidence {
     /// The trials whose numbers count.
     pub fn valid_trials(&self) -> impl Iterator<Item = &TrialAnalysis> {
         counted(&self.trials)
+    }
+
+    /// The phases without a fault: the baselines of the trials that count, and all measured phases of the controls.
+    pub(crate) fn without_faults(&self) -> impl Iterator<Item = (&TrialAnalysis, Phase)> {
+        let of_controls = self.controls.iter().flat_map(|trial| {
+            let phases = [Phase::Baseline, Phase::Fault, Phase::Recovery].into_iter();
+            let phases = phases.filter(|phase| trial.phase(*phase, Ops::All).is_some());
+            phases.map(move |phase| (trial, phase))
+        });
+        let baselines = self.valid_trials().map(|trial| (trial, Phase::Baseline));
+        baselines.chain(of_controls)
+    }
+
+    /// The length of the shortest fault that counts.
+    pub(crate) fn shortest_fault(&self) -> Option<Span> {
+        let trials = self.valid_trials();
+        trials.filter_map(TrialAnalysis::plain_length).min()
     }
 
     /// Returns sentences with caveats about the cell's windows.

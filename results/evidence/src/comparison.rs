@@ -13,6 +13,7 @@
 mod absolute;
 mod contrast;
 mod flattery;
+mod quiet;
 mod selection;
 
 pub(crate) use contrast::Contrast;

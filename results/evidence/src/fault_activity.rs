@@ -108,7 +108,7 @@ impl FaultActivity {
 /// The intervals from which the statistics of each phase are computed.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct CountedIntervals {
-    left_out: BTreeSet<TrialTime>,
+    pub(crate) left_out: BTreeSet<TrialTime>,
     faulty: BTreeSet<Phase>,
     incomparable: BTreeSet<Phase>,
     missed: Option<Phase>,

@@ -34,13 +34,18 @@ pub struct Interference {
     /// The largest share of the baseline in which any server had used up its CPU budget, unless it is too small to
     /// report. The budget is part of the experiment, so this does not count as interference.
     pub throttled: Option<f64>,
+    /// The times that any source disturbed.
+    pub(crate) moments: Vec<TimeRange>,
 }
 
 impl Interference {
     /// Computes the interference from the nodes' samples. The samples of old runs lack the necessary counters.
     pub(crate) fn of(trial: &TrialData, environment: &Environment) -> Interference {
         let moments = moments(trial, environment);
-        let mut interference = Interference::default();
+        let mut interference = Interference {
+            moments: moments.values().flatten().copied().collect(),
+            ..Interference::default()
+        };
         for phase in Phase::ALL {
             let of_phase = || trial.slots().iter().filter(|slot| slot.phase == phase);
             let ends = of_phase().map(|slot| slot.start).min();

@@ -43,6 +43,7 @@ mod lost_time;
 mod metric;
 mod paired;
 mod phase;
+mod quiet;
 mod ratio;
 mod resource_loss;
 mod scale;
@@ -87,6 +88,7 @@ pub use metric::Metric;
 pub use paired::{
     Outlasting, PairedRatios, Reading, WindowLog, WindowPair, p99_ms, summarise_window,
 };
+pub use quiet::QuietSeconds;
 pub use ratio::{Doubts, Looks, Ratio, student};
 pub use resource_loss::{LimitedResource, ResourceLoss};
 pub use scale::{NOTICEABLE_SPEED, SEVERE_THROUGHPUT};

@@ -27,3 +27,6 @@ pub(crate) const MIN_FAILED_REQUESTS: u64 = 3;
 /// A system is failing if its share of failed requests exceeds the baseline's by this much. That finds one shard among about
 /// twenty, and a lower value would count the stray timeouts of a system that is only slow.
 pub(crate) const MIN_FAILING_SHARE: f64 = 0.05;
+
+/// How far the rounding of two latencies can move their ratio.
+pub(crate) const ROUNDING: f64 = 0.01;

@@ -109,9 +109,13 @@ impl MetricSamples {
             windows,
         };
         for trial in cell.valid_trials() {
-            let own = trial.interference.noise(phase);
+            let noise = |phase| match &contrast {
+                Some(contrast) => contrast.noise(trial, phase),
+                None => trial.interference.noise(phase),
+            };
+            let own = noise(phase);
             let baseline = if relative {
-                trial.interference.noise(Phase::Baseline)
+                noise(Phase::Baseline)
             } else {
                 0.0
             };

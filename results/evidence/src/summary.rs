@@ -14,6 +14,7 @@ use vocab::numbers::MedianRange;
 use vocab::units::Span;
 
 use crate::metric::Metric;
+use crate::scale::MIN_DUE_REQUESTS;
 
 /// Latency quantiles in milliseconds. `T` is a number for one trial, and a [`MedianRange`] for several.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -156,16 +157,13 @@ impl PhaseSummary {
     }
 }
 
-/// A kind of operation with fewer successes in the baseline is too rare to have a throughput and percentiles of its own.
-const MIN_JUDGED_REQUESTS: u64 = 10;
-
 /// Returns the operations to judge: the total, followed by each kind in a mixed load that is frequent enough.
 /// `kinds` has the number of successes of each kind in the baseline.
 pub(crate) fn judged_operations(kinds: impl Iterator<Item = (Ops, u64)>) -> Vec<Ops> {
     let kinds = Vec::from_iter(kinds.filter(|(kind, _)| *kind != Ops::All));
     let each = kinds
         .iter()
-        .filter(|(_, served)| kinds.len() > 1 && *served >= MIN_JUDGED_REQUESTS);
+        .filter(|(_, served)| kinds.len() > 1 && *served as f64 >= MIN_DUE_REQUESTS);
     [Ops::All]
         .into_iter()
         .chain(each.map(|(kind, _)| *kind))

@@ -70,11 +70,16 @@ impl Timeline {
         all.find(|series| series.ops == ops)
     }
 
-    /// Returns the outages after the warm-up. Those of several kinds of operation count once where they overlap.
-    pub fn outages(&self) -> Vec<Outage> {
+    /// Returns the starts of the slots after the warm-up in which any kind of operation had an outage.
+    pub(crate) fn down(&self) -> BTreeSet<TrialTime> {
         let all = [&self.total].into_iter().chain(&self.kinds);
         let down = all.flat_map(Series::down_after_warmup);
-        let down = BTreeSet::from_iter(down.map(|slot| slot.start));
+        down.map(|slot| slot.start).collect()
+    }
+
+    /// Returns the outages after the warm-up. Those of several kinds of operation count once where they overlap.
+    pub fn outages(&self) -> Vec<Outage> {
+        let down = self.down();
         let stretches = self.total.slots.chunk_by(|previous, next| {
             down.contains(&previous.start) == down.contains(&next.start)
                 && self.lost.within(&(previous.end()..next.start)).is_zero()

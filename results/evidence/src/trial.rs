@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use records::{Environment, Ops, TrialRecord, Validity, WaitGraph};
+use records::{Environment, Ops, ResultsError, TrialDir, TrialRecord, Validity, WaitGraph};
 use vocab::ids::Phase;
 
 use crate::cpu_usage::BaselineCpu;
@@ -14,10 +14,11 @@ use crate::locality::Locality;
 use crate::paired::WindowLog;
 use crate::paired::{Reading, WindowPair};
 use crate::phase::{compared, summarise};
+use crate::quiet::QuietSeconds;
 use crate::resource_loss::ResourceLoss;
 use crate::starvation::Starvation;
 use crate::summary::PhaseSummary;
-use crate::timeline::{LongestOutage, Timeline};
+use crate::timeline::{LongestOutage, TimeSlot, Timeline};
 use crate::trial_data::{TrialData, Turn};
 
 /// The statistics of one trial.
@@ -51,6 +52,8 @@ pub struct TrialAnalysis {
     pub losses: Vec<ResourceLoss>,
     /// Interference from other work on the machines.
     pub interference: Interference,
+    /// The results without the seconds that this work disturbed, if there are any and the trial has no windows.
+    pub quiet: Option<QuietSeconds>,
     /// The machine that lost most CPU time to its hypervisor, if any was starved.
     pub starvation: Option<Starvation>,
     /// The longest measured window with the faults, if the fault phase is paired.
@@ -68,7 +71,21 @@ pub struct TrialAnalysis {
 }
 
 impl TrialAnalysis {
-    /// Analyses one trial of a run that was made in this environment.
+    /// Reads and analyses one trial of a run that was made in this environment.
+    ///
+    /// # Errors
+    /// Fails if a file cannot be read.
+    pub fn load(dir: &TrialDir, environment: &Environment) -> Result<TrialAnalysis, ResultsError> {
+        let mut trial = TrialAnalysis::of(&TrialData::load(dir)?, environment);
+        let disturbed = QuietSeconds::to_leave_out(&trial.timeline, &trial.interference.moments);
+        if !disturbed.is_empty() && !trial.has_windows() {
+            let phases = summarise(&TrialData::read(dir, trial.turns.clone(), &disturbed)?);
+            trial.quiet = Some(QuietSeconds { disturbed, phases });
+        }
+        Ok(trial)
+    }
+
+    /// Like [`TrialAnalysis::load`], but without the quiet seconds, which only the ratios of a cell need.
     pub fn of(trial: &TrialData, environment: &Environment) -> TrialAnalysis {
         let phases = summarise(trial);
         let compared = compared(trial, &phases);
@@ -86,6 +103,7 @@ impl TrialAnalysis {
             losses: ResourceLoss::all(&trial.probes),
             diagnosis: Diagnosis::of(trial, &[&compared[..], &phases].concat(), &interference),
             interference,
+            quiet: None,
             starvation: Starvation::of(trial, environment),
             longest_window: trial.log.longest_fault(),
             timeline: Arc::new(trial.timeline.clone()),
@@ -137,6 +155,26 @@ impl TrialAnalysis {
             .phase(phase, ops)
             .filter(|summary| summary.comparable)?;
         (ops == Ops::All || summary.n > 0 || FailureCount::of(summary).is_some()).then_some(summary)
+    }
+
+    pub(crate) fn is_quiet_in(&self, slot: &TimeSlot) -> bool {
+        let quiet = self.quiet.as_ref();
+        quiet.is_none_or(|quiet| !quiet.disturbed.contains(&slot.start))
+    }
+
+    /// Returns the numbers of a phase's quiet seconds, if there are any and they can be compared.
+    pub(crate) fn in_quiet_seconds(&self, phase: Phase, ops: Ops) -> Option<&PhaseSummary> {
+        let whole = self.comparable(phase, ops)?;
+        let Some(quiet) = &self.quiet else {
+            return Some(whole);
+        };
+        let mut all = quiet.phases.iter();
+        all.find(|summary| (summary.phase, summary.ops) == (phase, ops))
+    }
+
+    pub(crate) fn is_disturbed_throughout(&self, phase: Phase) -> bool {
+        self.comparable(phase, Ops::All).is_some()
+            && self.in_quiet_seconds(phase, Ops::All).is_none()
     }
 
     /// Returns the clients' results in a whole phase.

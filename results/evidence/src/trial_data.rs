@@ -5,7 +5,7 @@ mod turns;
 
 pub use turns::Turn;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use records::{
@@ -69,14 +69,19 @@ impl TrialData {
     /// # Errors
     /// Fails if a file cannot be read.
     pub fn load(dir: &TrialDir) -> Result<TrialData, ResultsError> {
-        let whole = TrialData::read(dir, Vec::new())?;
+        let whole = TrialData::read(dir, Vec::new(), &BTreeSet::new())?;
         match Turn::all(&whole) {
             turns if turns.is_empty() => Ok(whole),
-            turns => TrialData::read(dir, turns),
+            turns => TrialData::read(dir, turns, &BTreeSet::new()),
         }
     }
 
-    fn read(dir: &TrialDir, turns: Vec<Turn>) -> Result<TrialData, ResultsError> {
+    /// Reads the files, without counting the intervals whose starts are in `left_out`.
+    pub(crate) fn read(
+        dir: &TrialDir,
+        turns: Vec<Turn>,
+        left_out: &BTreeSet<TrialTime>,
+    ) -> Result<TrialData, ResultsError> {
         let mut intervals = dir.intervals()?;
         let events = dir.events()?;
         let lost = LostTime::extract(&mut intervals, &events);
@@ -85,7 +90,8 @@ impl TrialData {
         let of_fault = slots.values().filter(|slot| slot.phase == Phase::Fault);
         let fault_end = of_fault.map(TimeSlot::end).max();
         let fault_activity = FaultActivity::of(&events, turns.first().map(|turn| &turn.node));
-        let counted = CountedIntervals::of(dir.record(), &intervals, &fault_activity);
+        let mut counted = CountedIntervals::of(dir.record(), &intervals, &fault_activity);
+        counted.left_out.extend(left_out);
         let mut log = LogBuilder::of(dir, &events, fault_end, fault_activity)?;
         let mut next = 0;
         let mut fastest = BTreeMap::new();

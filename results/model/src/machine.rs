@@ -1,39 +1,66 @@
 //! The speed of a simulated machine over time.
+//!
+//! Plain trials replay recordings of real stores with their gauges. Those have one value a second, which is too coarse for paired
+//! windows, so these get invented noise of about the same size.
 
+use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand_distr::StandardNormal;
 
-/// The number of half seconds that are generated. The sequence then repeats.
+/// The number of half seconds that are invented. The sequence then repeats.
 const STEPS: usize = 500;
 
-/// The recorded throughputs of real stores, each relative to its mean.
-static TRACES: LazyLock<Vec<Vec<f64>>> = LazyLock::new(|| {
-    let text = include_str!("traces.txt");
-    let trace = |block: &str| {
-        let words = block.lines().skip(1).flat_map(str::split_whitespace);
-        let values: Vec<f64> = words.map(|word| word.parse().unwrap()).collect();
-        let mean = values.iter().sum::<f64>() / values.len() as f64;
-        values
-            .iter()
-            .map(|value| (value / mean).max(0.02))
-            .collect()
+/// What a machine does in half a second.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Step {
+    /// The throughput of a healthy store, relative to its mean while it is not disturbed.
+    pub(crate) speed: f64,
+    /// What the gauge reads, in any unit.
+    pub(crate) gauge: f64,
+    /// Whether the machine's counters show other work.
+    pub(crate) is_disturbed: bool,
+}
+
+/// The recordings by their names. `traces.txt` describes its own format.
+static TRACES: LazyLock<BTreeMap<&str, Vec<Step>>> = LazyLock::new(|| {
+    let steps = |word: &str| {
+        let (speed, gauge) = word.trim_end_matches('!').split_once('/').unzip();
+        let step = Step {
+            speed: speed.unwrap_or(word).parse().unwrap(),
+            gauge: gauge.map_or(1.0, |nanos| nanos.parse::<f64>().unwrap().recip()),
+            is_disturbed: word.ends_with('!'),
+        };
+        std::iter::repeat_n(step, 1 + usize::from(gauge.is_some()))
     };
-    text.split("\n\n").skip(1).map(trace).collect()
+    let trace = |block: &'static str| {
+        let (name, words) = block.strip_prefix("# ").unwrap().split_once('\n').unwrap();
+        let mut steps = Vec::from_iter(words.split_whitespace().flat_map(steps));
+        let quiet = || steps.iter().filter(|step| !step.is_disturbed);
+        let mean = quiet().map(|step| step.speed).sum::<f64>() / quiet().count() as f64;
+        for step in &mut steps {
+            step.speed = (step.speed / mean).max(0.02);
+        }
+        (name, steps)
+    };
+    let blocks = include_str!("traces.txt").split("\n\n");
+    blocks.skip(1).map(trace).collect()
 });
 
 /// How the speed of a machine varies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Machine {
-    /// A machine whose speed varies by 2 %.
+    /// A machine whose speed varies by 2 %. It has no recording.
     Quiet,
-    /// A machine whose speed varies by 8 %.
+    /// An idle virtual machine, whose speed varies by 8 to 10 %.
     Shared,
-    /// A background job takes 40 % of the machine for 2 to 6 s, after pauses of 5 to 15 s.
+    /// A background job runs for 2 to 6 s, after pauses of 5 to 15 s. It takes 40 % of the invented machine, and
+    /// `scripts/noisy-neighbour.sh` took about three quarters of the recorded one.
     Neighbour,
-    /// A recording of a machine that was also running compilers. Its speed varies by over 40 %.
+    /// A machine that was also running compilers, with nodes of the default weight. Its speed varies by over 40 %. A real gauge
+    /// does not see that kind of change, and no second is quiet enough to stand out.
     Overloaded,
 }
 
@@ -48,7 +75,7 @@ impl Machine {
 
     /// Returns the machine's speed in each half second.
     pub fn speeds(self, random: &mut StdRng) -> Vec<f64> {
-        let mut speeds = match self {
+        let speeds = match self {
             Machine::Quiet => drifting(0.02, random),
             Machine::Shared => drifting(0.08, random),
             Machine::Neighbour => {
@@ -57,38 +84,60 @@ impl Machine {
                     shares.extend(vec![1.0; random.random_range(10..=30)]);
                     shares.extend(vec![0.6; random.random_range(4..=12)]);
                 }
-                drifting(0.04, random)
-                    .iter()
-                    .zip(shares)
-                    .map(|(speed, share)| speed * share)
-                    .collect()
+                let speeds = drifting(0.04, random).into_iter().zip(shares);
+                speeds.map(|(speed, share)| speed * share).collect()
             }
-            Machine::Overloaded => TRACES[random.random_range(0..TRACES.len())].clone(),
+            Machine::Overloaded => overloaded(random).iter().map(|step| step.speed).collect(),
         };
-        let from = random.random_range(0..speeds.len());
-        speeds.rotate_left(from);
-        speeds
+        rotated(speeds, random)
     }
+
+    /// Returns the steps of the machine's recording, starting at a random one.
+    pub(crate) fn recording(self, random: &mut StdRng) -> Vec<Step> {
+        let exact = |speed| Step {
+            speed,
+            gauge: speed,
+            is_disturbed: false,
+        };
+        let steps = match self {
+            Machine::Quiet => drifting(0.02, random).into_iter().map(exact).collect(),
+            Machine::Shared => TRACES["idle depfast-raft"].clone(),
+            Machine::Neighbour => TRACES["depfast-raft beside the neighbour"].clone(),
+            Machine::Overloaded => overloaded(random).to_vec(),
+        };
+        rotated(steps, random)
+    }
+}
+
+fn overloaded(random: &mut StdRng) -> &'static [Step] {
+    let names = ["overloaded depfast-raft", "overloaded etcd"];
+    &TRACES[names[random.random_range(0..names.len())]]
+}
+
+fn rotated<T>(mut steps: Vec<T>, random: &mut StdRng) -> Vec<T> {
+    let from = random.random_range(0..steps.len());
+    steps.rotate_left(from);
+    steps
 }
 
 /// An imperfect measurement of a machine's speed.
 #[derive(Debug, Clone)]
 pub struct Gauge {
-    /// Changes that the gauge sees in each half second, but that do not affect the store.
-    pub unrelated: Vec<f64>,
+    /// The factor by which the reading differs from the store's speed in each half second. The sequence repeats.
+    pub errors: Vec<f64>,
+    /// The standard deviation of the reading for one tick, beyond those errors.
+    pub noise: f64,
     /// The factors by which the fault itself changes a reading, and by which the harmed store does.
     pub bias: [f64; 2],
 }
 
 impl Gauge {
-    /// The standard deviation of the reading for one tick, as measured on a shared virtual machine.
-    const NOISE: f64 = 0.06;
-
-    /// Draws a gauge. A fault moves it by up to a tenth, as a busy hyperthread would, and a harm by up to half as much.
-    pub fn draw(random: &mut StdRng) -> Gauge {
+    /// Invents a gauge that follows the speed, drifts by itself, and is as noisy as on a shared virtual machine.
+    pub fn invent(random: &mut StdRng) -> Gauge {
         Gauge {
-            unrelated: drifting(random.random_range(0.0..0.05), random),
-            bias: [0.1, 0.05].map(|most: f64| random.random_range(-most..most).exp()),
+            errors: drifting(random.random_range(0.0..0.05), random),
+            noise: 0.06,
+            bias: [1.0; 2],
         }
     }
 
@@ -104,8 +153,8 @@ impl Gauge {
         let bias: f64 = biases
             .filter_map(|(bias, applies)| applies.then_some(bias))
             .product();
-        let noise = (Gauge::NOISE * random.sample::<f64, _>(StandardNormal)).exp();
-        speed * self.unrelated[step % self.unrelated.len()] * bias * noise
+        let noise = (self.noise * random.sample::<f64, _>(StandardNormal)).exp();
+        speed * self.errors[step % self.errors.len()] * bias * noise
     }
 }
 

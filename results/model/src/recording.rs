@@ -1,16 +1,20 @@
 //! The requests of a simulated trial, as files or as a quick summary.
 
+use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use evidence::{Metric, PhaseSummary, Quantiles, TimeSlot, Timeline, TrialAnalysis, WindowLog};
+use evidence::{
+    Metric, PhaseSummary, Quantiles, QuietSeconds, TimeSlot, Timeline, TrialAnalysis, WindowLog,
+};
 use records::{
     ErrorKind, EventKind, Interval, Ops, PhaseSpan, RequestSlice, RunDir, SparseLatency,
     TrialSetup, TrialWriter, Validity,
 };
 use verdict::Analysis;
 use vocab::ids::Phase;
+use vocab::time::TrialTime;
 use vocab::units::Span;
 
 use crate::fixture;
@@ -36,6 +40,8 @@ pub struct Recording {
     pub phases: BTreeMap<Phase, Vec<RequestSlice>>,
     /// The times at which the fault began and ended, in turn.
     pub switches: Vec<Duration>,
+    /// The times at which the machine's counters showed other work.
+    pub disturbances: Vec<(TrialTime, TrialTime)>,
     /// The windows, if the fault phase was paired.
     pub log: WindowLog,
 }
@@ -89,34 +95,7 @@ impl Recording {
     /// Summarises the phases without files and histograms, for simulations of very many trials.
     pub fn summary(&self, setup: TrialSetup) -> TrialAnalysis {
         let mut trial = BLANK.clone();
-        let blank = trial.phases.remove(0);
-        for (&phase, slices) in &self.phases {
-            let kinds = BTreeSet::from_iter(slices.iter().map(|slice| slice.op));
-            for &ops in [&Ops::All]
-                .into_iter()
-                .chain(kinds.iter().filter(|_| kinds.len() > 1))
-            {
-                let [rps, mean, p50, p99] =
-                    [Metric::Throughput, Metric::Mean, Metric::P50, Metric::P99]
-                        .map(|metric| plain_value(slices, &metric, ops));
-                let (n, not_served) = counts(slices, ops);
-                trial.phases.push(PhaseSummary {
-                    phase,
-                    ops,
-                    n,
-                    not_served,
-                    rps,
-                    errors: Some(not_served),
-                    covered: length(slices),
-                    mean: Some(mean),
-                    of_all: blank.of_all.map(|others| Quantiles { p50, p99, ..others }),
-                    latency: None,
-                    tail: None,
-                    ..blank.clone()
-                });
-            }
-        }
-
+        trial.phases = self.summaries(&BTreeSet::new());
         let slots = |ops| {
             Vec::from_iter(
                 self.seconds()
@@ -137,8 +116,49 @@ impl Recording {
         };
         let kinds = kinds.iter().copied().map(of_kind).collect();
         trial.timeline = Timeline::new(total, kinds).into();
+        let disturbed = QuietSeconds::to_leave_out(&trial.timeline, &self.disturbances);
+        trial.quiet = (!disturbed.is_empty()).then(|| QuietSeconds {
+            phases: self.summaries(&disturbed),
+            disturbed,
+        });
         trial.record.setup = setup;
         trial
+    }
+
+    /// Summarises each phase, without the seconds whose starts are `left_out`.
+    fn summaries(&self, left_out: &BTreeSet<TrialTime>) -> Vec<PhaseSummary> {
+        let (blank, mut summaries) = (&BLANK.phases[0], Vec::new());
+        let mut phases = BTreeMap::<Phase, Vec<&RequestSlice>>::new();
+        for (phase, second) in self.seconds() {
+            if !left_out.contains(&second[0].start) {
+                phases.entry(phase).or_default().extend(second);
+            }
+        }
+        for (&phase, slices) in &phases {
+            let kinds = BTreeSet::from_iter(slices.iter().map(|slice| slice.op));
+            let each = kinds.iter().filter(|_| kinds.len() > 1);
+            for &ops in [&Ops::All].into_iter().chain(each) {
+                let [rps, mean, p50, p99] =
+                    [Metric::Throughput, Metric::Mean, Metric::P50, Metric::P99]
+                        .map(|metric| plain_value(slices, &metric, ops));
+                let (n, not_served) = counts(slices, ops);
+                summaries.push(PhaseSummary {
+                    phase,
+                    ops,
+                    n,
+                    not_served,
+                    rps,
+                    errors: Some(not_served),
+                    covered: length(slices),
+                    mean: Some(mean),
+                    of_all: blank.of_all.map(|others| Quantiles { p50, p99, ..others }),
+                    latency: None,
+                    tail: None,
+                    ..blank.clone()
+                });
+            }
+        }
+        summaries
     }
 
     /// Returns the requests of each second with its phase.
@@ -162,32 +182,30 @@ fn slot(phase: Phase, second: &[RequestSlice], ops: Ops) -> TimeSlot {
     slot
 }
 
-fn length(slices: &[RequestSlice]) -> Span {
-    Duration::from_nanos(
-        slices
-            .last()
-            .unwrap()
-            .end()
-            .nanos()
-            .abs_diff(slices[0].start.nanos()),
-    )
-    .into()
+/// Each tick has one slice for each kind of operation.
+fn length(slices: &[impl Borrow<RequestSlice>]) -> Span {
+    let ticks = of_kind(slices, slices[0].borrow().op);
+    ticks
+        .map(|slice| slice.length.duration())
+        .sum::<Duration>()
+        .into()
 }
 
-fn of_kind(slices: &[RequestSlice], ops: Ops) -> impl Iterator<Item = &RequestSlice> {
+fn of_kind(slices: &[impl Borrow<RequestSlice>], ops: Ops) -> impl Iterator<Item = &RequestSlice> {
     slices
         .iter()
+        .map(Borrow::borrow)
         .filter(move |slice| ops == Ops::All || slice.op == ops)
 }
 
-fn counts(slices: &[RequestSlice], ops: Ops) -> (u64, u64) {
+fn counts(slices: &[impl Borrow<RequestSlice>], ops: Ops) -> (u64, u64) {
     of_kind(slices, ops).fold((0, 0), |(ok, failed), slice| {
         (ok + slice.ok, failed + slice.errors.unwrap())
     })
 }
 
-/// A metric of consecutive requests, computed without the code under test.
-pub fn plain_value(slices: &[RequestSlice], metric: &Metric, ops: Ops) -> f64 {
+/// A metric of the requests of some ticks, computed without the code under test.
+pub fn plain_value(slices: &[impl Borrow<RequestSlice>], metric: &Metric, ops: Ops) -> f64 {
     let (ok, failed) = counts(slices, ops);
     let latencies = of_kind(slices, ops).map(|slice| &slice.latencies);
     match metric {

@@ -11,6 +11,7 @@ use vocab::ids::Phase;
 use vocab::numbers::MedianRange;
 use vocab::units::Span;
 
+use crate::fixture::seconds;
 use crate::machine::{Gauge, Machine};
 use crate::recording::{Recording, plain_value};
 use crate::store::{Running, Start, Store};
@@ -21,6 +22,8 @@ pub struct Simulation {
     pub store: Store,
     /// The speed of the machine in each half second. The sequence repeats.
     pub speeds: Vec<f64>,
+    /// Whether the machine's counters show other work in each of those half seconds. If this is empty, they never do.
+    pub disturbed: Vec<bool>,
     /// What measures that speed, if anything does.
     pub gauge: Option<Gauge>,
     /// When its windows stop.
@@ -47,11 +50,24 @@ impl Simulation {
         Simulation {
             store,
             speeds: machine.speeds(&mut random),
+            disturbed: Vec::new(),
             gauge: None,
             rule: Simulation::RULE,
             random,
             now: Duration::ZERO,
         }
+    }
+
+    /// Replays the recording of a machine: its speed, its gauge, and the disturbances that its counters showed.
+    pub fn replay(&mut self, machine: Machine) {
+        let steps = machine.recording(&mut self.random);
+        self.speeds = steps.iter().map(|step| step.speed).collect();
+        self.disturbed = steps.iter().map(|step| step.is_disturbed).collect();
+        self.gauge = Some(Gauge {
+            errors: steps.iter().map(|step| step.gauge / step.speed).collect(),
+            noise: 0.0,
+            bias: [1.0; 2],
+        });
     }
 
     fn tick(&mut self, running: &mut Running, faulty: bool, factor: f64) -> Vec<RequestSlice> {
@@ -86,6 +102,12 @@ impl Simulation {
                 recording.switches.extend([running.age, end]);
             }
             while running.age < end {
+                let step = self.now.as_millis() as usize / 500;
+                if self.disturbed.get(step % self.speeds.len()) == Some(&true) {
+                    let ends = [running.age, running.age + self.store.tick];
+                    let ends = ends.map(|at| seconds(at.as_secs_f64()));
+                    recording.disturbances.push(ends.into());
+                }
                 recording.phases.entry(phase).or_default().extend(self.tick(
                     &mut running,
                     faulty,

@@ -74,9 +74,14 @@ fn correction(cell: &CellAnalysis) -> Option<String> {
             counted(count, "trial")
         ),
     };
+    let quiet = if cell.leaves_out_disturbances(Phase::Fault) {
+        "leave out the seconds that other work disturbed. They also "
+    } else {
+        ""
+    };
     ((measured / ratio.estimate - 1.0).abs() > Metric::Throughput.default_tolerance()).then(|| {
         format!(
-            "as measured, the throughput was {} times normal, but the ratios allow for the speed of the CPUs{drift}",
+            "as measured, the throughput was {} times normal, but the ratios {quiet}allow for the speed of the CPUs{drift}",
             number(measured)
         )
     })

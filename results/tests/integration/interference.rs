@@ -3,9 +3,9 @@
 use depbench_results as results;
 use results::Analysis;
 use results::answer::Answer;
-use results::stats::BoundVerdict;
+use results::stats::{BoundVerdict, Metric};
 use results::*;
-use vocab::ids::Phase;
+use vocab::ids::{CellId, Phase};
 
 use crate::support::*;
 
@@ -21,24 +21,48 @@ fn analysed_with_copying_in(
     disturbed: u32,
     left: [usize; 2],
 ) -> Analysis {
+    recorded(trials, [4, 2], false, |cell, number, phase, _| {
+        let count = if phase == Phase::Baseline {
+            1000
+        } else {
+            left[cell]
+        };
+        (count, 1000, phase == busy && number <= disturbed)
+    })
+}
+
+/// Records two cells with these seconds of baseline and fault, and perhaps a third as their controls.
+/// For each cell, trial, phase and second, `service` gives the number
+/// of requests, their latency in microseconds, and whether somebody is copying files.
+fn recorded(
+    trials: u32,
+    [baseline, fault]: [u64; 2],
+    has_controls: bool,
+    service: impl Fn(usize, u32, Phase, u64) -> (usize, u64, bool),
+) -> Analysis {
     let mut environment = environment();
     let machine = r#"{"host": "m", "kernel": "", "system": "", "processor": "", "cpus": 2, "memory_bytes": 1, "cgroups": "v2"}"#;
     let node = r#"{"node": "s1", "purpose": "server", "host": "m", "address": "", "pinned_to": [], "disk": ""}"#;
     environment.machines = vec![serde_json::from_str(machine).unwrap()];
     environment.nodes = vec![serde_json::from_str(node).unwrap()];
     let run = run_in(&environment);
-    for (index, left) in (0..).zip(left) {
+    for index in 0..2 + u32::from(has_controls) {
         for number in 1..=trials {
             let mut setup = setup(&format!("etcd-{index}"), number);
             setup.cell_index = index;
+            setup.design = has_controls.then(|| Design {
+                control: Some(CellId::new("etcd-2")),
+                may_lengthen: false,
+            });
             let mut writer = run.trial(setup, wall()).unwrap();
             let mut moved = 0;
-            for at in 0..=6_u64 {
-                let (phase, count) = if at < 4 {
-                    (Phase::Baseline, 1000)
+            for at in 0..=baseline + fault {
+                let phase = if at < baseline {
+                    Phase::Baseline
                 } else {
-                    (Phase::Fault, left)
+                    Phase::Fault
                 };
+                let (count, micros, copied) = service(index as usize, number, phase, at);
                 let name = "s1".parse().unwrap();
                 let mut sample = NodeSample::new(seconds(at as f64), name, SampleScope::Node);
                 sample.disk_read_bytes = Some(0);
@@ -48,10 +72,9 @@ fn analysed_with_copying_in(
                 sample.periods = Some(at * 100);
                 sample.throttled_periods = Some(at * 30);
                 writer.sample(&sample).unwrap();
-                let copied = phase == busy && number <= disturbed;
                 moved += if copied { 400_000_000 } else { 3_000_000 };
-                if at < 6 {
-                    let micros = vec![1000; count + count.min(number as usize)];
+                if at < baseline + fault {
+                    let micros = vec![micros; count + count.min(number as usize)];
                     writer.interval(&second(phase, at as f64, &micros)).unwrap();
                 }
             }
@@ -122,4 +145,65 @@ fn the_answer_does_not_blame_the_fault_for_what_noise_could_explain() {
         "{quiet}"
     );
     assert!(noisy.contains(doubt), "{noisy}");
+}
+
+/// Five trials of 8 and 8 s. In the first cell the fault is harmless, and in the second it takes a fifth of the throughput.
+/// Somebody copies files for two seconds from the second that `start` gives, and only `left` requests are then served.
+fn beside_bursts(start: impl Fn(usize, u32) -> u64, left: usize) -> Analysis {
+    recorded(5, [8, 8], true, |cell, number, phase, at| {
+        let is_faulty = cell < 2 && phase == Phase::Fault;
+        let usual = if is_faulty && cell == 1 { 800 } else { 1000 };
+        match at.checked_sub(start(cell, number)) {
+            Some(0 | 1) => (if is_faulty { left } else { 250 }, 9000, true),
+            // The end of a burst is too weak to be noticed.
+            Some(2) => (usual * 3 / 4, 4000, false),
+            _ => (usual, 1000, false),
+        }
+    })
+}
+
+fn verdicts(analysis: &Analysis) -> [BoundVerdict; 2] {
+    [0, 1].map(|cell| analysis.cells[cell].expectations[0].verdict)
+}
+
+fn in_either_phase(_cell: usize, number: u32) -> u64 {
+    [2, 10, 4, 12, 9][number as usize - 1]
+}
+
+#[test]
+fn ratios_leave_out_the_seconds_that_other_work_disturbed() {
+    let analysis = beside_bursts(in_either_phase, 250);
+    assert_eq!(
+        verdicts(&analysis),
+        [BoundVerdict::Inside, BoundVerdict::Outside]
+    );
+    let ratios = [Metric::Throughput, Metric::P99].map(|metric| {
+        let ratio = analysis.cells[1].ratio(&metric, Phase::Fault).unwrap();
+        format!("{:.2} {:.1}", ratio.estimate, ratio.measured.unwrap())
+    });
+    assert_eq!(ratios, ["0.80 0.6", "1.00 9.0"]);
+    let text = Answer::of(&analysis).markdown();
+    assert!(
+        text.contains("leave out the seconds that other work disturbed"),
+        "{text}"
+    );
+}
+
+#[test]
+fn disturbances_that_come_with_the_fault_are_not_left_out() {
+    let analysis = beside_bursts(
+        |cell, number| match (cell, number) {
+            (_, 1) => 2,
+            (2, _) => u64::MAX,
+            _ => 10,
+        },
+        250,
+    );
+    assert_ne!(verdicts(&analysis)[0], BoundVerdict::Inside);
+}
+
+#[test]
+fn an_outage_is_not_put_down_to_other_work() {
+    let analysis = beside_bursts(in_either_phase, 0);
+    assert_ne!(verdicts(&analysis)[0], BoundVerdict::Inside);
 }

@@ -5,7 +5,7 @@ mod assertions;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use evidence::{LateService, Symptom, TrialAnalysis, TrialData};
+use evidence::{LateService, Symptom, TrialAnalysis};
 use records::{ResultsError, RunDir, Topic, TrialRecord};
 use vocab::ids::{CellId, Phase};
 use vocab::units::Span;
@@ -81,7 +81,7 @@ impl Analysis {
         for dir in run.trials()? {
             trials.push(match known.remove(&key(dir.record())) {
                 Some(trial) => trial,
-                None => TrialAnalysis::of(&TrialData::load(&dir)?, run.environment()),
+                None => TrialAnalysis::load(&dir, run.environment())?,
             });
         }
         Ok(Analysis {

@@ -34,7 +34,8 @@ fn measure_stops_at_a_verdict_at_its_time_limit_or_after_three_invalid_trials() 
     for (loss, invalid, expected) in [
         (0.6, 0.0, ((3, 1), BoundVerdict::Outside)),
         (0.0, 0.0, ((5, 3), BoundVerdict::Inside)),
-        (0.2, 0.0, ((11, 6), BoundVerdict::Undecided)),
+        // One of these trials has a longer fault, in case the last look should find a pass.
+        (0.2, 0.0, ((9, 5), BoundVerdict::Undecided)),
         (0.6, 1.0, ((3, 0), BoundVerdict::Undecided)),
     ] {
         let model = Model {

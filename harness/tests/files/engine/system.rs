@@ -166,6 +166,7 @@ impl Model {
         let mut simulation = Simulation {
             rule: Simulation::RULE,
             gauge: None,
+            disturbed: Vec::new(),
             store,
             speeds,
             random: StdRng::from_rng(random),

@@ -28,6 +28,8 @@ pub(crate) struct Contrast<'a> {
     phase: Phase,
     metric: &'a Metric,
     ops: Ops,
+    /// Whether the seconds that other work disturbed are left out.
+    is_quiet: bool,
     /// The power of the CPUs' speed by which the metric of the healthy system improves.
     exponent: f64,
     /// The converted ratio of each control trial.
@@ -36,39 +38,67 @@ pub(crate) struct Contrast<'a> {
 
 impl<'a> Contrast<'a> {
     pub(crate) fn of(cell: &'a CellEvidence, phase: Phase, metric: &'a Metric, ops: Ops) -> Self {
-        let baselines = cell.valid_trials().map(|trial| (trial, Phase::Baseline));
-        let of_controls = cell.controls.iter().flat_map(|trial| {
-            [Phase::Baseline, Phase::Fault, Phase::Recovery].map(|phase| (trial, phase))
-        });
-        let healthy = baselines.chain(of_controls);
-        let healthy = healthy.map(|(trial, phase)| slots(trial, phase, ops));
         let mut contrast = Contrast {
+            is_quiet: !metric.is_always_absolute() && cell.leaves_out_disturbances(phase),
+            ..Contrast::as_measured(cell, phase, metric, ops)
+        };
+        let healthy = cell.without_faults();
+        let healthy = healthy.map(|(trial, phase)| contrast.slots(trial, phase));
+        contrast.exponent = gauge::exponent(healthy, metric);
+        contrast.with_controls()
+    }
+
+    fn as_measured(cell: &'a CellEvidence, phase: Phase, metric: &'a Metric, ops: Ops) -> Self {
+        Contrast {
             cell,
             phase,
             metric,
             ops,
-            exponent: gauge::exponent(healthy, metric),
+            is_quiet: false,
+            exponent: 0.0,
             controls: Vec::new(),
-        };
-        contrast.controls = contrast.of_controls(Contrast::converted);
-        contrast
+        }
+    }
+
+    /// A control in which the healthy system had an outage says nothing about drift.
+    fn with_controls(self) -> Self {
+        let pairs = self
+            .cell
+            .controls
+            .iter()
+            .filter_map(|trial| self.pair(trial));
+        let ratios = pairs.map(|pair| pair.ratio());
+        Contrast {
+            controls: ratios.filter(|ratio| ratio.is_normal()).collect(),
+            ..self
+        }
+    }
+
+    /// Returns the ratio with Student's interval.
+    fn of_trials(&self, controls: &[f64], looks: Looks) -> Option<Ratio> {
+        let trials = self.cell.valid_trials();
+        let trials = trials.filter(|trial| !self.lacks(trial, self.phase));
+        let pairs = trials.map(|trial| self.pair(trial));
+        Ratio::of_trials(pairs, controls, self.metric, looks)
     }
 
     pub(super) fn ratio(&self, looks: Looks) -> Option<Ratio> {
-        let of_trials = |pair: fn(&Self, &TrialAnalysis) -> Option<TrialPair>, controls: &[f64]| {
-            let pairs = self.cell.valid_trials().map(|trial| pair(self, trial));
-            Ratio::of_trials(pairs, controls, self.metric, looks)
-        };
-        let mut ratio = of_trials(Contrast::converted, &self.controls)?;
-        if self.exponent > 0.0 || !self.controls.is_empty() {
-            ratio.measured = Some(of_trials(Contrast::measured, &[])?.estimate);
+        let mut ratio = self.of_trials(&self.controls, looks)?;
+        if self.is_quiet || self.exponent > 0.0 || !self.controls.is_empty() {
+            let measured = Contrast::as_measured(self.cell, self.phase, self.metric, self.ops);
+            ratio.measured = measured.of_trials(&[], looks).map(|ratio| ratio.estimate);
             // The gauge may be wrong about a machine that stalls.
-            let controls = self.of_controls(Contrast::measured);
-            ratio.include(of_trials(Contrast::measured, &controls)?.estimate);
+            let is_quiet = self.is_quiet;
+            let ungauged = Contrast {
+                is_quiet,
+                ..measured
+            }
+            .with_controls();
+            ratio.include(ungauged.of_trials(&ungauged.controls, looks)?.estimate);
         }
         // Nothing shows how wrong a single control is.
         if self.controls.len() == 1
-            && let Some((low, high)) = of_trials(Contrast::converted, &[])?.interval
+            && let Some((low, high)) = self.of_trials(&[], looks)?.interval
         {
             ratio.include(low);
             ratio.include(high);
@@ -83,10 +113,16 @@ impl<'a> Contrast<'a> {
             .controls
             .first()
             .and_then(TrialAnalysis::plain_length);
-        if self.controls.is_empty() || of_controls < self.length() {
+        if self.controls.is_empty() || of_controls < self.cell.shortest_fault() {
             let flattery = flattery::of(self.cell, self.phase, self.metric, ratio.estimate);
+            let further = self.cell.valid_trials().next();
+            let further = further.map(|trial| self.metric.harm(self.further_drift(trial).recip()));
+            let harms = flattery
+                .into_iter()
+                .chain(further.filter(|harm| *harm > 1.0));
+            let harm = harms.reduce(f64::max);
             ratio.doubts.unsteady_baseline =
-                flattery.and_then(|harm| ratio.worsened(harm, self.metric));
+                harm.and_then(|harm| ratio.worsened(harm, self.metric));
         }
         ratio.doubts.growing_harm = self.if_harm_grows(&ratio, |trial| {
             Some(self.corrected(trial)? / self.further_drift(trial))
@@ -96,12 +132,7 @@ impl<'a> Contrast<'a> {
 
     /// Returns the ratio of one trial, allowing for the gauge and the controls.
     pub(crate) fn corrected(&self, trial: &TrialAnalysis) -> Option<f64> {
-        Some(
-            self.converted(trial)
-                .filter(TrialPair::has_reference)?
-                .ratio()
-                / self.drift(),
-        )
+        Some(self.pair(trial).filter(TrialPair::has_reference)?.ratio() / self.drift())
     }
 
     fn drift(&self) -> f64 {
@@ -112,8 +143,7 @@ impl<'a> Contrast<'a> {
     /// factor that then takes the conversion back.
     fn excess_conversion(&self) -> Option<f64> {
         let logs = self.cell.valid_trials().map(|trial| {
-            let [from, to] =
-                [Phase::Baseline, self.phase].map(|phase| slots(trial, phase, self.ops));
+            let [from, to] = [Phase::Baseline, self.phase].map(|phase| self.slots(trial, phase));
             self.conversion(&from, &to).ln()
         });
         let logs = Vec::from_iter(logs);
@@ -122,31 +152,55 @@ impl<'a> Contrast<'a> {
             .then(|| mean.exp())
     }
 
-    /// A control in which the healthy system had an outage says nothing about drift.
-    fn of_controls(&self, pair: fn(&Self, &TrialAnalysis) -> Option<TrialPair>) -> Vec<f64> {
-        let pairs = self
-            .cell
-            .controls
-            .iter()
-            .filter_map(|trial| pair(self, trial));
-        let ratios = pairs.map(|pair| pair.ratio());
-        ratios.filter(|ratio| ratio.is_normal()).collect()
-    }
-
-    fn measured(&self, trial: &TrialAnalysis) -> Option<TrialPair> {
-        let phases = [self.phase, Phase::Baseline];
-        let [own, baseline] = phases.map(|phase| value(trial, phase, self.metric, self.ops));
+    /// Returns the value of a trial, and its converted baseline. If nothing is left of that, the others stand in for it.
+    fn pair(&self, trial: &TrialAnalysis) -> Option<TrialPair> {
+        let to = self.slots(trial, self.phase);
+        let converted = |of: &TrialAnalysis| {
+            let from = self.slots(of, Phase::Baseline);
+            Some(self.value(of, Phase::Baseline)? * self.conversion(&from, &to))
+        };
+        let baseline = if self.lacks(trial, Phase::Baseline) {
+            let all = self.cell.valid_trials().chain(&*self.cell.controls);
+            MedianRange::of(all.filter_map(converted))?.median
+        } else {
+            converted(trial)?
+        };
         Some(TrialPair {
-            values: [own?, baseline?],
-            noise: phases.map(|phase| trial.interference.noise(phase)),
+            values: [self.value(trial, self.phase)?, baseline],
+            noise: [self.phase, Phase::Baseline].map(|phase| self.noise(trial, phase)),
         })
     }
 
-    fn converted(&self, trial: &TrialAnalysis) -> Option<TrialPair> {
-        let mut pair = self.measured(trial)?;
-        let [from, to] = [Phase::Baseline, self.phase].map(|phase| slots(trial, phase, self.ops));
-        pair.values[1] *= self.conversion(&from, &to);
-        Some(pair)
+    /// Whether all seconds of a phase are left out.
+    fn lacks(&self, trial: &TrialAnalysis, phase: Phase) -> bool {
+        self.is_quiet && trial.is_disturbed_throughout(phase)
+    }
+
+    fn value(&self, trial: &TrialAnalysis, phase: Phase) -> Option<f64> {
+        if self.is_quiet && trial.quiet.is_some() {
+            return trial.in_quiet_seconds(phase, self.ops)?.value(self.metric);
+        }
+        value(trial, phase, self.metric, self.ops)
+    }
+
+    /// Returns the share of the compared seconds that other work disturbed.
+    pub(crate) fn noise(&self, trial: &TrialAnalysis, phase: Phase) -> f64 {
+        if self.is_quiet {
+            0.0
+        } else {
+            trial.interference.noise(phase)
+        }
+    }
+
+    fn slots<'t>(&self, trial: &'t TrialAnalysis, phase: Phase) -> Vec<&'t TimeSlot> {
+        let series = trial.timeline.of(self.ops);
+        let mut slots = series.map_or_else(Vec::new, |series| series.during(phase));
+        slots.retain(|slot| self.counts(trial, slot));
+        slots
+    }
+
+    fn counts(&self, trial: &TrialAnalysis, slot: &TimeSlot) -> bool {
+        !self.is_quiet || trial.is_quiet_in(slot)
     }
 
     /// The factor by which the metric of the healthy system changes from the speed of some slots to that of others.
@@ -156,9 +210,4 @@ impl<'a> Contrast<'a> {
             self.metric.harm(from / to).powf(self.exponent)
         })
     }
-}
-
-fn slots(trial: &TrialAnalysis, phase: Phase, ops: Ops) -> Vec<&TimeSlot> {
-    let series = trial.timeline.of(ops);
-    series.map_or_else(Vec::new, |series| series.during(phase))
 }

@@ -6,11 +6,12 @@ use vocab::numbers::MedianRange;
 
 use super::WindowLog;
 use super::parts::{Part, Sides};
-use super::pool::{Margin, Pool, ROUNDING};
+use super::pool::{Margin, Pool};
 use super::ratios::failed_share;
 use crate::metric::Metric;
+use crate::ratio::student::moments;
 use crate::ratio::{Looks, Ratio};
-use crate::scale::NEGLIGIBLE_FACTOR;
+use crate::scale::{NEGLIGIBLE_FACTOR, ROUNDING};
 
 /// The speed of a machine drifts, so a stretch that is `n` times as long varies less only by `n` to this power, and not by its
 /// square root. The recorded traces follow this from half a second to twenty seconds.
@@ -122,12 +123,24 @@ impl WindowLog {
         let (low, high) = held.over(worse).interval?;
         // A slow spell of the machine may account for the difference between the references, so the better end allows for both.
         let at_best = if metric.more_is_better() { high } else { low };
+        // One hold is too little to fit how a metric follows the gauge, so faster CPUs are assumed to have flattered it in full.
+        let mut ratio = held.over(better);
+        if let Some((during, before)) = self.speed(held.part).zip(self.speed(better.part)) {
+            ratio.interval = ratio.worsened(during / before, metric);
+        }
         Some(Lasting {
-            ratio: held.over(better),
+            ratio,
             at_best: Some(at_best),
             briefly: briefly.map(|level| level.over(better)),
             sides: [held.part, better.part],
         })
+    }
+
+    /// Returns the mean speed of the CPUs in a part, if the gauge ran.
+    fn speed(&self, part: Part) -> Option<f64> {
+        let slices = self.stretches(part).into_iter().flatten();
+        let speeds = Vec::from_iter(slices.filter_map(|slice| slice.cpu_speed));
+        Some(moments(&speeds)?.0)
     }
 
     /// Returns the value of a metric during the hold.

@@ -10,6 +10,7 @@ use records::SparseLatency;
 use super::sample::Sample;
 use crate::metric::Metric;
 use crate::ratio::student::critical_value;
+use crate::scale::ROUNDING;
 
 /// How far a value may be off, as logarithms of the factors downwards and upwards.
 pub(super) type Margin = (f64, f64);
@@ -183,6 +184,3 @@ impl<'a> Pool<'a> {
         )
     }
 }
-
-/// How far the rounding of two latencies can move their ratio.
-pub(super) const ROUNDING: f64 = 0.01;

@@ -1,5 +1,6 @@
 //! How far other work on the machines may have moved a ratio.
 
+use super::pairs::OUTAGE_FACTOR;
 use crate::metric::Metric;
 
 /// Interference counts if it lasted for this share of a phase. A lower share would withhold verdicts for brief background
@@ -14,9 +15,6 @@ const CLEAR_DIFFERENCE_DIVISOR: f64 = 3.0;
 /// verdicts on real harm, and a smaller one would blame more noise on the fault.
 const MAX_THROUGHPUT_HARM: f64 = 10.0;
 
-/// The factor by which noise of any length is assumed to raise a latency at most, with the same trade-off.
-const MAX_LATENCY_HARM: f64 = 100.0;
-
 /// How much larger one disturbed share is than another, or 0 if they are not clearly different.
 pub(crate) fn heavier_by(a: f64, b: f64) -> f64 {
     let least = MIN_REPORTED_SHARE.max(a.abs().max(b.abs()) / CLEAR_DIFFERENCE_DIVISOR);
@@ -24,11 +22,11 @@ pub(crate) fn heavier_by(a: f64, b: f64) -> f64 {
 }
 
 /// Returns the largest factor by which noise during `share` of the time is assumed to worsen a metric, if the trials
-/// give no estimate. A short disturbance costs little throughput, but can determine a latency by itself.
+/// give no estimate. A short disturbance costs little throughput, but can be as bad for a latency as an outage.
 pub(crate) fn max_noise_harm(metric: &Metric, share: f64) -> f64 {
     if metric.more_is_better() {
         MAX_THROUGHPUT_HARM.powf(share)
     } else {
-        MAX_LATENCY_HARM
+        OUTAGE_FACTOR
     }
 }

@@ -13,9 +13,6 @@ const MIN_VALUES: usize = 5;
 /// The minimum factor between a bound and the predicted value, which matters if the values hardly vary.
 const MIN_MARGIN: f64 = 1.02;
 
-/// With this many degrees of freedom, Student's t is close enough to the normal distribution for a prediction.
-const NORMAL_DEGREES_OF_FREEDOM: f64 = 200.0;
-
 /// Returns the harm that a later run exceeds only with probability `error`, if it has as many trials or windows as the
 /// last of `runs`.
 ///
@@ -62,7 +59,7 @@ fn one_sided(error: f64, freedom: f64) -> f64 {
 /// Returns the factor by which to widen a distance that is based on an estimated standard deviation. It keeps the
 /// predictions conservative, and within a few per cent of the quantile of the noncentral t distribution.
 fn inflation(error: f64, freedom: f64) -> f64 {
-    (one_sided(error, freedom) / one_sided(error, NORMAL_DEGREES_OF_FREEDOM))
+    (one_sided(error, freedom) / one_sided(error, f64::INFINITY))
         .max(1.0)
         .powi(2)
 }

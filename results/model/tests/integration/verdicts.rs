@@ -77,14 +77,21 @@ fn simulate(seed: u64, method: Method, asked: Asked) -> Outcome {
 /// In half of the stores, the speed of the machine stops mattering once they are harmed.
 fn simulate_on(machine: Machine, harm: Harm, seed: u64, method: Method, asked: Asked) -> Outcome {
     let (mut simulation, ref metric) = simulation(seed, harm, machine);
-    // The truth of such a store is that of a machine with the speed 1.
-    let mean = simulation.speeds.iter().sum::<f64>() / simulation.speeds.len() as f64;
-    simulation
-        .speeds
-        .iter_mut()
-        .for_each(|speed| *speed /= mean);
     simulation.store.waits_when_harmed = simulation.random.random();
-    simulation.gauge = Some(Gauge::draw(&mut simulation.random));
+    if method == Method::Plain {
+        simulation.replay(machine);
+    } else {
+        // The truth of a store that waits is that of a machine with the speed 1.
+        let mean = simulation.speeds.iter().sum::<f64>() / simulation.speeds.len() as f64;
+        simulation
+            .speeds
+            .iter_mut()
+            .for_each(|speed| *speed /= mean);
+        simulation.gauge = Some(Gauge::invent(&mut simulation.random));
+    }
+    // A fault moves the gauge by up to a tenth, as a busy hyperthread would, and a harm by up to half as much.
+    simulation.gauge.as_mut().unwrap().bias =
+        [0.1, 0.05].map(|most: f64| simulation.random.random_range(-most..most).exp());
     let is_absolute = asked == Asked::Absolute;
     let [baseline, usual] = method.lengths().map(Span::duration);
     simulation.store.start.fit_into(baseline);
@@ -305,6 +312,8 @@ fn assert_rates(method: Method) {
         let (coverage, decided) = match machine {
             Machine::Quiet | Machine::Shared => (94.0, 90.0),
             Machine::Neighbour => (92.0, 80.0),
+            // Unlike the invented gauge of the windows, a real one is of no help here.
+            Machine::Overloaded if method == Method::Plain => (92.0, 35.0),
             Machine::Overloaded => (92.0, 60.0),
         };
         // A hold that disagrees with its windows leaves time for only three plain trials.
@@ -327,8 +336,8 @@ fn assert_rates(method: Method) {
         );
         // The default seeds have about fifty sound systems of each kind, so these limits allow for chance.
         let decided = match (method, harm) {
-            // Rare stalls set the p99 of some short trials, and not that of others.
-            (Method::Plain, Harm::Bursts) => 70.0,
+            // Short trials meet these by chance or not at all, and leave time for only three or four longer ones.
+            (Method::Plain, Harm::Bursts | Harm::RareStalls | Harm::LateOnset) => 70.0,
             (Method::Plain, _) => 85.0,
             (Method::Paired, _) => 70.0,
         };
@@ -347,7 +356,8 @@ fn passes_with_a_gauge(store: &Store, change: impl Fn(&mut Simulation)) -> usize
             Simulation::new(store.clone(), Machine::Shared, StdRng::seed_from_u64(*seed));
         let truth = simulation.truth(&Metric::Throughput)[0].1[0];
         simulation.gauge = Some(Gauge {
-            unrelated: vec![1.0],
+            errors: vec![1.0],
+            noise: 0.06,
             bias: [1.0; 2],
         });
         change(&mut simulation);

@@ -3,7 +3,7 @@
 //! Short faults give a precise ratio soon, but some harm begins only when a buffer is full. So one trial on the way to a pass has
 //! a longer fault. If that trial breaks a bound, or the harm was growing as the faults ended, all further trials have it too.
 
-use evidence::TrialAnalysis;
+use evidence::{NOTICEABLE_SPEED, TrialAnalysis};
 use records::Goal;
 use vocab::units::Span;
 
@@ -41,23 +41,29 @@ impl CellAnalysis {
         let lengths = Vec::from_iter(valid.filter_map(TrialAnalysis::plain_length));
         let done = lengths.iter().filter(|length| **length > usual).count() as u32;
         let bounded = self.bounded(&self.expected());
-        let kept = bounded.iter().filter_map(|(bound, ratio)| {
-            Some((*bound, ratio.filter(|ratio| bound.keeps(ratio.estimate))?))
-        });
+        let are_kept = bounded
+            .iter()
+            .all(|(bound, ratio)| ratio.is_some_and(|ratio| bound.keeps(ratio.estimate)));
         let long = Span::from(usual.duration() * LONGER);
         let tries_one = done == 0
             && usual <= SHORT_FAULT
             && self.goal() == Some(Goal::Decided)
             && lengths.len() as u32 + 1 >= Blocks::LOOKS[0]
-            && kept.clone().count() == bounded.len().max(1)
+            && !bounded.is_empty()
+            // A plain failure needs no longer trial, so the first look may come before it.
+            && (are_kept || lengths.len() as u32 >= Blocks::LOOKS[0])
             && fits(1, long);
         let is_erratic = bounded.iter().any(|(bound, ratio)| {
             let differ = ratio.is_some_and(|ratio| ratio.range.1 > ERRATIC_FACTOR * ratio.range.0);
             differ && bound.judge(*ratio) == BoundVerdict::Undecided
         });
-        let is_growing = kept
-            .clone()
-            .any(|(bound, ratio)| Check::SettledHarm.objects(bound, &ratio));
+        let is_growing = bounded.iter().any(|(bound, ratio)| {
+            ratio.is_some_and(|ratio| match ratio.doubts.growing_harm {
+                _ if bound.keeps(ratio.estimate) => Check::SettledHarm.objects(*bound, &ratio),
+                // A ratio that is just beyond its bound may break it clearly in longer faults.
+                growth => growth.is_some_and(|(low, high)| low < NOTICEABLE_SPEED * high),
+            })
+        });
         let moves_on = Blocks::of(&[self]).is_look(least)
             && (is_growing || is_erratic)
             && fits(Blocks::LOOKS[0].saturating_sub(done), long);

@@ -1,25 +1,23 @@
 //! What a ratio might become if the faults lasted longer.
 
-use records::Ops;
+use std::ops::Range;
+
 use vocab::ids::Phase;
 use vocab::units::Span;
 
-use super::{Contrast, slots};
+use super::Contrast;
 use crate::metric::Metric;
 use crate::ratio::{Looks, Ratio};
-use crate::scale::NEGLIGIBLE_FACTOR;
+use crate::scale::{NEGLIGIBLE_FACTOR, NOTICEABLE_SPEED};
 use crate::timeline::{TimeSlot, seconds, served, typical};
 use crate::trial::TrialAnalysis;
-
-/// One trial is a poor measure of harm that the others have not shown, so that harm counts by this share more.
-const LATE_HARM_EXCESS: f64 = 0.25;
 
 impl Contrast<'_> {
     /// A system that is still improving as the controls end may go on improving in a trial that is longer than they are.
     pub(super) fn further_drift(&self, trial: &TrialAnalysis) -> f64 {
         let length = |trial: &TrialAnalysis| {
             [Phase::Baseline, Phase::Fault]
-                .map(|phase| seconds(&slots(trial, phase, Ops::All)))
+                .map(|phase| seconds(&trial.timeline.total.during(phase)))
                 .iter()
                 .sum::<f64>()
         };
@@ -49,46 +47,67 @@ impl Contrast<'_> {
         });
         let further =
             growth.and_then(|growth| ratio.worsened(growth.estimate.powi(2), self.metric));
-        let longer = self
-            .cell
-            .valid_trials()
-            .filter(|trial| trial.plain_length() > self.length());
-        let longer = longer.filter_map(value).map(|own| {
-            let beyond = own * (own / ratio.estimate).powf(LATE_HARM_EXCESS);
-            (own.min(beyond), own.max(beyond))
-        });
-        let ranges = further.into_iter().chain(longer);
-        let (low, high) = ranges.reduce(|all, one| (all.0.min(one.0), all.1.max(one.1)))?;
+        let shortest = self.cell.shortest_fault()?;
+        let longer = self.cell.valid_trials();
+        let longer = longer.filter(|trial| trial.plain_length() > Some(shortest));
         // A longer fault that hurts less cannot excuse the shorter ones.
-        let worst = self
-            .metric
-            .worse(self.metric.worse(low, high), ratio.estimate);
+        let longer = longer.map(|trial| {
+            let own = value(trial).unwrap_or(ratio.estimate);
+            self.metric.worse(own, ratio.estimate)
+                * self.metric.harm(self.late_harm(trial, shortest))
+        });
+        let worst = further
+            .map(|(low, high)| self.metric.worse(low, high))
+            .into_iter()
+            .chain(longer)
+            .reduce(|first, second| self.metric.worse(first, second))?;
         Some((worst.min(ratio.estimate), worst.max(ratio.estimate)))
     }
 
-    /// The length of the shortest fault that counts.
-    pub(super) fn length(&self) -> Option<Span> {
-        self.cell
-            .valid_trials()
-            .filter_map(TrialAnalysis::plain_length)
-            .min()
+    /// Returns the factor by which a trial got worse while its fault lasted, if that is noticeable. One trial is a poor measure
+    /// of harm that the `shorter` faults have not shown, so this counts on top of its ratio. It is infinite after an outage that
+    /// they were too short to meet, and if other work has hidden the end of the fault.
+    fn late_harm(&self, trial: &TrialAnalysis, shorter: Span) -> f64 {
+        let slots = trial.timeline.total.during(Phase::Fault);
+        let later = slots.first().zip(slots.last());
+        let later =
+            later.map(|(first, last)| first.start.plus(shorter).min(last.end())..last.end());
+        let was_down =
+            later.is_some_and(|later| trial.timeline.down().range(later).next().is_some());
+        if was_down || (self.is_quiet && self.thirds(trial, 2..3).is_empty()) {
+            return f64::INFINITY;
+        }
+        let change = self.worsening(trial, 0..1);
+        change
+            .filter(|change| change * NOTICEABLE_SPEED > 1.0)
+            .unwrap_or(1.0)
     }
 
     /// Returns the factor by which the last third of the faults was worse than their whole time.
     fn growth<'t>(&self, trials: impl Iterator<Item = &'t TrialAnalysis>) -> Option<Ratio> {
-        if self.metric.is_always_absolute() {
-            return None;
-        }
+        let growth = trials.filter_map(|trial| self.worsening(trial, 0..3));
+        Ratio::of_ratios(&Vec::from_iter(growth), &[], Looks::Once)
+    }
+
+    /// Returns the factor by which the last third of a fault was worse than some of its `thirds`.
+    fn worsening(&self, trial: &TrialAnalysis, thirds: Range<usize>) -> Option<f64> {
         let level = |slots: &[&TimeSlot]| match self.metric {
+            _ if self.metric.is_always_absolute() => None,
             Metric::Throughput => Some(served(slots) / seconds(slots)),
             latency => typical(slots, latency),
         };
-        let growth = trials.filter_map(|trial| {
-            let all = slots(trial, Phase::Fault, self.ops);
-            let end = &all[all.len() * 2 / 3..];
-            let growth = level(end)? / (level(&all)? * self.conversion(&all, end));
-            Some(self.metric.harm(growth)).filter(|growth| !growth.is_nan())
-        });
-        Ratio::of_ratios(&Vec::from_iter(growth), &[], Looks::Once)
+        let [from, to] = [thirds, 2..3].map(|thirds| self.thirds(trial, thirds));
+        let change = level(&to)? / (level(&from)? * self.conversion(&from, &to));
+        Some(self.metric.harm(change)).filter(|change| !change.is_nan())
+    }
+
+    /// Returns the slots that count in some thirds of a fault.
+    fn thirds<'t>(&self, trial: &'t TrialAnalysis, thirds: Range<usize>) -> Vec<&'t TimeSlot> {
+        let series = trial.timeline.of(self.ops);
+        let all = series.map_or_else(Vec::new, |series| series.during(Phase::Fault));
+        let part = all[all.len() * thirds.start / 3..all.len() * thirds.end / 3].iter();
+        part.copied()
+            .filter(|slot| self.counts(trial, slot))
+            .collect()
     }
 }
