@@ -14,7 +14,7 @@ from pathlib import Path
 
 from manual import origin
 from manual.measurement import Measurement
-from performance import accuracy, generators, tables
+from performance import accuracy, generators, method, tables
 from performance.runner import NotMeasured, Runner
 
 SECTIONS = {
@@ -24,6 +24,8 @@ SECTIONS = {
     "faults": accuracy.measure,
     "servers": tables.servers,
     "generators": generators.measure,
+    "questions": method.questions,
+    "gauge": method.gauge,
 }
 COMPARISONS = {"servers", "generators"}
 
@@ -48,7 +50,7 @@ def parse_options() -> argparse.Namespace:
     add("--old-commit", help="the commit of that earlier build")
     add("--reference-copilot", type=absolute, metavar="DIR", help="the folder with its `master` and `server`")
     add("--only", nargs="+", choices=SECTIONS, default=list(SECTIONS), help="the tables to measure (default: all)")
-    add("--effort", type=float, default=1.0, help="multiplies the numbers of trials and windows (default: 1)")
+    add("--effort", type=float, default=1.0, help="multiplies the numbers of runs, trials and windows (default: 1)")
     add("--resume", action="store_true", help="continue this build's runs, and repeat their invalid trials")
     add("--out", type=absolute, default="runs", metavar="DIR", help="where to keep the runs (default: runs)")
     options = parser.parse_args()

@@ -1,1 +1,1 @@
-"""The measurements behind docs/evidence/performance.md. Run them with scripts/measure-performance.py."""
+"""The measurements behind docs/evidence/performance.md and accuracy.md. Run them with scripts/measure-performance.py."""

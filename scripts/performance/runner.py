@@ -3,8 +3,10 @@
 import csv
 import hashlib
 import json
+import os
 import re
 import shutil
+import signal
 import subprocess
 from dataclasses import dataclass
 from functools import cached_property
@@ -89,16 +91,22 @@ class Runner:
         else:
             shutil.rmtree(directory, ignore_errors=True)
             arguments = [str(file), f"--out={directory}", *options]
+        self.execute(arguments, directory)
+        return Run(directory)
+
+    def execute(self, arguments: list[str], directory: Path, beside: Path | None = None) -> None:
+        """Calls `depbench run`, through the script `beside` if one is given, and keeps its output next to the directory."""
+        command = [str(part) for part in (beside, self.program, "run", *arguments) if part]
         with open(f"{directory}.log", "w") as log:
-            process = subprocess.Popen([self.program, "run", *arguments], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
         try:
             if process.wait() not in VERDICTS:
                 raise NotMeasured(f"depbench failed; see {log.name}")
         finally:
-            # On SIGTERM, depbench undoes its changes before it exits.
-            process.terminate()
+            # On SIGTERM, depbench undoes its changes before it exits. The script would not pass the signal on.
+            if process.poll() is None:
+                os.killpg(process.pid, signal.SIGTERM)
             process.wait()
-        return Run(directory)
 
 
 def digest(data: bytes) -> str:

@@ -41,7 +41,10 @@ fn every_known_bug_is_valid_and_on_its_page() {
 
 #[test]
 fn every_performance_experiment_is_valid_and_on_its_page() {
-    let page = std::fs::read_to_string(repository("docs/evidence/performance.md")).unwrap();
+    let pages = ["docs/evidence/performance.md", "docs/evidence/accuracy.md"];
+    let page = pages
+        .map(|page| std::fs::read_to_string(repository(page)).unwrap())
+        .concat();
     let files = files("experiments/performance", "yaml");
     assert!(files.len() >= 5, "{files:?}");
     for path in files {
