@@ -9,6 +9,8 @@ set -euo pipefail
 file=$(mktemp "${NOISE_DIR:-/var/tmp}/noisy-neighbour-XXXXXX")
 noise() {
     local end
+    # Otherwise a burst would go on after the command has ended, and disturb whatever runs next.
+    trap 'jobs -p | xargs -r kill 2>/dev/null; exit' TERM
     # It also ends if this script is killed outright.
     while sleep $((5 + RANDOM % 11)) && kill -0 $$ 2>/dev/null; do
         end=$((SECONDS + 2 + RANDOM % 5))

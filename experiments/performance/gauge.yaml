@@ -16,7 +16,7 @@ cases:
   - {labels: {fault: cpu.quota}}
   - {labels: {fault: cpu.contention}, set: {faults.slow.type: {cpu.contention: {weight: 15x}}}}
   - {labels: {fault: memory.limit}, set: {faults.slow.type: {memory.limit: {share: 70%}}}}
-  - {labels: {fault: memory.contention}, set: {faults.slow.type: {memory.contention: {bytes: 1GiB}}}}
+  - {labels: {fault: memory.contention}, set: {faults.slow.type: {memory.contention: {bytes: 64MiB}}}}
   - {labels: {fault: disk.throughput}, set: {faults.slow.type: {disk.throughput: {rate: 1MB/s}}}}
   - {labels: {fault: disk.iops}, set: {faults.slow.type: {disk.iops: {rate: 200/s}}}}
   - {labels: {fault: disk.contention}, set: {faults.slow.type: {disk.contention: {writers: 4}}}}

@@ -65,7 +65,7 @@ def questions(runner: Runner) -> Table:
     for (name, is_noisy), found in answers.items():
         title, _, truth = QUESTIONS[name]
         table.row(title, "beside the neighbour" if is_noisy else "idle")
-        table.add(*(str(sum(one.verdict == verdict for one in found)) for verdict in ("pass", "fail", "undecided")))
+        table.add(*(str(sum(one.verdict == verdict for one in found)) for verdict in ("pass", "fail", "inconclusive")))
         seconds, ratios = [one.seconds for one in found], [one.ratio for one in found]
         table.add(f"{min(seconds):.0f} to {max(seconds):.0f}, median {statistics.median(seconds):.0f}")
         table.add(f"{min(ratios):.2f} to {max(ratios):.2f}")

@@ -36,7 +36,7 @@ pub(super) fn with_default(
     let is_long = has_symptoms
         || expected().any(|entry| entry.phase() == Phase::Recovery)
         || faults()
-            .any(|fault| stops_member(&fault.kind) || !fault.is_plain() || fault.takes_turns());
+            .any(|fault| stops_for_long(&fault.kind) || !fault.is_plain() || fault.takes_turns());
     let [warmup, baseline, fault] =
         if is_long { [3, 10, 20] } else { [1, 3, 5] }.map(Span::seconds);
     let mut lengths = vec![
@@ -85,6 +85,16 @@ fn stops_member(fault: &FaultType) -> bool {
             | FaultType::NetPartition(_)
             | FaultType::DiskStall(_)
     )
+}
+
+/// Pauses that come at least once a second slow a member down, and a short fault holds enough of them.
+fn stops_for_long(fault: &FaultType) -> bool {
+    match fault {
+        FaultType::ProcessPause(pause) => {
+            pause.period.is_none_or(|period| period > Span::seconds(1))
+        }
+        other => stops_member(other),
+    }
 }
 
 fn has_bounds(root: &YamlNode) -> bool {

@@ -25,7 +25,8 @@ pub struct Phases {
     /// The phase without faults, with which the later phases are compared.
     #[serde(default = "baseline")]
     pub baseline: Span,
-    /// The phase in which the faults are active. Without this phase there is no fault.
+    /// The phase in which the faults are active. If a file has faults but neither this phase nor `paired`, depbench chooses all
+    /// lengths that are not given, as for a question.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fault: Option<Span>,
     /// Instead of `fault`: the faults come and go in pairs of windows.

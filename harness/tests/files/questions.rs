@@ -81,6 +81,8 @@ fn trials_are_short_unless_the_answer_takes_time_to_show() {
         ("faults: [net.delay=40ms]", true),
         ("faults: [net.delay=40ms]\nexpect: [p95 <= 50ms]", true),
         ("faults: [process.pause]", false),
+        ("faults: ['process.pause=1s,period=5s']", false),
+        ("faults: ['process.pause=20ms,period=100ms']", true),
         ("faults: [{type: [net.delay=40ms, process.kill]}]", false),
         ("faults: [{type: net.delay=40ms, at: 2s}]", false),
         ("faults: [net.delay=40ms]\nexpect: [outage <= 2s]", true),

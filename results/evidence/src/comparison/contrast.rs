@@ -19,7 +19,7 @@ use crate::ratio::{Looks, Ratio, TrialPair};
 use crate::timeline::TimeSlot;
 use crate::trial::TrialAnalysis;
 
-/// A mean conversion of this many standard errors is suspect. Faults have made real gauges 4 % slower and 10 % faster.
+/// A mean conversion of this many standard errors is suspect. `docs/evidence/accuracy.md` shows how far faults move a gauge.
 const SUSPECT_STANDARD_ERRORS: f64 = 1.5;
 
 /// One metric in a phase of a cell, against the baseline.
