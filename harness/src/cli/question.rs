@@ -31,7 +31,8 @@ pub(super) struct QuestionArgs {
     /// 'follower->leader'. Separate several with commas to measure each in turn. For joined faults, `leader+follower` places each.
     #[arg(long, value_name = "ROLE")]
     on: Vec<String>,
-    /// How long the fault is held. The default is 5 s, with one trial of 20 s before a pass, or 20 s if a member is stopped.
+    /// How long the fault is held. The default is 5 s, and one trial holds it for 20 s before a pass. Questions about a
+    /// stopped member, a symptom or a recovery use 20 s throughout.
     #[arg(long = "for", value_name = "TIME")]
     length: Option<Span>,
     /// Send requests at a fixed rate, such as `200/s`, or at several in turn. By default, the clients write as fast as they can.

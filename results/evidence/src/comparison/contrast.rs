@@ -84,7 +84,7 @@ impl<'a> Contrast<'a> {
 
     pub(super) fn ratio(&self, looks: Looks) -> Option<Ratio> {
         let mut ratio = self.of_trials(&self.controls, looks)?;
-        if self.is_quiet || self.exponent > 0.0 || !self.controls.is_empty() {
+        if self.exponent > 0.0 || !self.controls.is_empty() {
             let measured = Contrast::as_measured(self.cell, self.phase, self.metric, self.ops);
             ratio.measured = measured.of_trials(&[], looks).map(|ratio| ratio.estimate);
             // The gauge may be wrong about a machine that stalls.

@@ -399,6 +399,22 @@ fn a_slow_spell_does_not_excuse_harm_that_ignores_the_speed() {
     assert_eq!(passes_with_a_gauge(&store, slow_spell), 0);
 }
 
+/// The gauge is exact here. A hold is forgiven a negligible harm, so a noisy gauge can still let this store pass now and then.
+#[test]
+fn a_fast_spell_during_the_hold_does_not_hide_late_harm() {
+    let store = Store {
+        onset: 15,
+        slowdown: 1.3,
+        ..Store::sound(2000.0)
+    };
+    let fast_spell = |simulation: &mut Simulation| {
+        simulation.speeds.fill(1.0);
+        simulation.speeds[43..82].fill(1.3);
+        simulation.gauge.as_mut().unwrap().noise = 0.0;
+    };
+    assert_eq!(passes_with_a_gauge(&store, fast_spell), 0);
+}
+
 /// The windows of both kinds suffer alike, and the store is immune by the time of the first hold.
 #[test]
 fn harm_that_fresh_servers_suffer_only_once_is_found() {

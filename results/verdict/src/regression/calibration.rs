@@ -2,9 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use evidence::{Looks, Metric, MetricSamples, tolerated_harm};
+use evidence::{Metric, MetricSamples, tolerated_harm};
 
 use super::RunMetrics;
+
+/// The accepted probability that a run of an unchanged system misses any of the bounds.
+const ERROR_PROBABILITY: f64 = 0.05;
 
 /// Bounds for `expect` that past runs suggest.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,7 +56,7 @@ impl Calibration {
         // A crash breaks every bound of its target.
         samples.retain(|(target, ..), _| !crashed.contains_key(target));
         // Each bound is judged in each cell of its target, so the error probability is divided among all these checks.
-        let error = Looks::Once.error() / samples.values().map(BTreeMap::len).sum::<usize>() as f64;
+        let error = ERROR_PROBABILITY / samples.values().map(BTreeMap::len).sum::<usize>() as f64;
         let (mut lines, mut proposed) = (Vec::<String>::new(), 0);
         lines.extend(
             crashed

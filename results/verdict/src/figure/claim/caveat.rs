@@ -7,11 +7,13 @@ use super::ClaimSpec;
 use crate::bound::{Bound, BoundVerdict};
 use crate::judge::judge;
 
+/// From this share of failed requests on, the p99 is infinite, but other metrics may still look normal.
+const NOTABLE_FAILURES: f64 = 0.01;
+
 /// Describes harm that the metric of all operations together does not show.
 pub(super) fn hidden_harm(claim: &ClaimSpec, evidence: Comparison<'_>) -> Option<String> {
-    // From this share of failed requests on, the p99 is infinite, but other metrics may still look normal.
     if let Some(failed) = evidence.ratio(&Metric::Errors, Ops::All)
-        && Some(1.0 - failed.estimate) <= Metric::P99.quantile()
+        && failed.estimate >= NOTABLE_FAILURES
     {
         let share = Metric::Errors.show(failed.estimate);
         return Some(format!("{share} of the requests failed"));
