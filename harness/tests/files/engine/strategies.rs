@@ -63,6 +63,19 @@ fn a_pass_includes_one_longer_fault_and_a_failure_does_not_wait_for_it() {
     }
 }
 
+/// The limit leaves time for three short trials and their control, but not for a longer trial.
+#[test]
+fn no_time_limit_ends_a_pass_before_its_longer_fault() {
+    let measure = MEASURE.replace("decided", "decided, longest: 55s");
+    let experiment = experiment(&format!("{FAULT}{measure}"));
+    let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::None, 0.0));
+    let outcomes = executor.finish().unwrap();
+    let verdict = Assertion::overall(&outcomes.analysis().unwrap().assertions());
+    assert_eq!(verdict, BoundVerdict::Inside);
+    let last = executor.log.last().unwrap().cell.phases.fault;
+    assert_eq!(last.unwrap().to_string(), "16s");
+}
+
 #[test]
 fn a_run_that_is_resumed_at_any_trial_ends_like_an_uninterrupted_one() {
     for text in [

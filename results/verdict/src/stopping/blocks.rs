@@ -21,6 +21,8 @@ pub struct Blocks<'a> {
     complete: Vec<Vec<&'a TrialAnalysis>>,
     /// The highest number of a trial that was begun.
     highest: u32,
+    /// Whether a pass still needs its trial with a longer fault.
+    owes_longer_fault: bool,
 }
 
 impl<'a> Blocks<'a> {
@@ -44,6 +46,7 @@ impl<'a> Blocks<'a> {
         Blocks {
             complete: blocks.collect(),
             highest: all.map(number).max().unwrap_or(0),
+            owes_longer_fault: matches!(cells, [cell] if cell.owes_longer_fault()),
         }
     }
 
@@ -130,6 +133,7 @@ impl<'a> Blocks<'a> {
         let may_stop = is_reached && self.is_look(least);
         // Trials that replace others always get to their first look, because fewer would say less than those did.
         let is_late = self.took() + self.each() > rule.longest.duration()
+            && !self.owes_longer_fault
             && (self.replaced() == 0 || done - self.replaced() >= Blocks::LOOKS[0]);
         let latest = self.complete.iter().rev();
         let is_hopeless =

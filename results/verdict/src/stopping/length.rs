@@ -22,6 +22,30 @@ const SHORT_FAULT: Span = Span::seconds(5);
 const ERRATIC_FACTOR: f64 = 5.0;
 
 impl CellAnalysis {
+    /// Whether the cell passes so far, but still needs the longer trial. No time limit ends a measurement in that state.
+    pub(super) fn owes_longer_fault(&self) -> bool {
+        let lengths = self.trials.iter().filter_map(TrialAnalysis::plain_length);
+        let verdicts = self.expectations.iter().map(|result| result.verdict);
+        !self.expectations.is_empty()
+            && BoundVerdict::of_all(verdicts) == BoundVerdict::Inside
+            && lengths.min().is_some_and(|usual| self.lacks_longer(usual))
+    }
+
+    /// Whether faults of the `usual` length are too short for a pass, and no valid trial has had a longer one.
+    fn lacks_longer(&self, usual: Span) -> bool {
+        let mut valid = self.trials.iter().filter(|trial| trial.is_valid());
+        self.may_lengthen()
+            && usual <= SHORT_FAULT
+            && self.goal() == Some(Goal::Decided)
+            && valid.all(|trial| trial.plain_length() <= Some(usual))
+    }
+
+    fn may_lengthen(&self) -> bool {
+        let first = self.trials.first();
+        let design = first.and_then(|trial| trial.record.setup.design.as_ref());
+        design.is_some_and(|design| design.may_lengthen)
+    }
+
     /// Returns the length of the next fault, if it is to exceed the `usual` one. The experiment plans `least` trials, and `fits`
     /// says whether there is time for a number of trials with a fault of some length.
     pub fn longer_fault(
@@ -30,13 +54,9 @@ impl CellAnalysis {
         least: u32,
         fits: impl Fn(u32, Span) -> bool,
     ) -> Option<Span> {
-        self.trials
-            .first()?
-            .record
-            .setup
-            .design
-            .as_ref()
-            .filter(|design| design.may_lengthen)?;
+        if !self.may_lengthen() {
+            return None;
+        }
         let valid = self.trials.iter().filter(|trial| trial.is_valid());
         let lengths = Vec::from_iter(valid.filter_map(TrialAnalysis::plain_length));
         let done = lengths.iter().filter(|length| **length > usual).count() as u32;
@@ -45,14 +65,12 @@ impl CellAnalysis {
             .iter()
             .all(|(bound, ratio)| ratio.is_some_and(|ratio| bound.keeps(ratio.estimate)));
         let long = Span::from(usual.duration() * LONGER);
-        let tries_one = done == 0
-            && usual <= SHORT_FAULT
-            && self.goal() == Some(Goal::Decided)
+        let tries_one = self.lacks_longer(usual)
             && lengths.len() as u32 + 1 >= Blocks::LOOKS[0]
             && !bounded.is_empty()
             // A plain failure needs no longer trial, so the first look may come before it.
             && (are_kept || lengths.len() as u32 >= Blocks::LOOKS[0])
-            && fits(1, long);
+            && (fits(1, long) || self.owes_longer_fault());
         let is_erratic = bounded.iter().any(|(bound, ratio)| {
             let differ = ratio.is_some_and(|ratio| ratio.range.1 > ERRATIC_FACTOR * ratio.range.0);
             differ && bound.judge(*ratio) == BoundVerdict::Undecided
