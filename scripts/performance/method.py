@@ -15,12 +15,13 @@ NEIGHBOUR = Path(__file__).resolve().parents[1] / "noisy-neighbour.sh"
 RUNS = 10
 RAFT = ("--target=depfast-raft",)
 ETCD = ("--target=etcd", "--set=targets.etcd.endpoints=leader")
-DISTANT_FOLLOWER = ("--fault=net.delay=40ms", "--on=follower")
+# One follower loses a hundredth of its time, and the other is enough for a majority.
+HARMLESS = ("--fault=process.pause=for=1ms,period=100ms", "--on=follower")
 # A server that uses up its CPU budget cannot make up for a pause, so it keeps the share of the time in which it runs.
-PAUSED_LEADER = ("--fault=process.pause=for=20ms,period=100ms", "--on=leader")
+PAUSED_LEADER = ("--fault=process.pause=for=20ms,period=100ms", "--on=leader", "--within=100s")
 QUESTIONS = {
-    "raft": ("DepFast-Raft, a distant follower", RAFT + DISTANT_FOLLOWER, None),
-    "etcd": ("etcd, a distant follower", ETCD + DISTANT_FOLLOWER, None),
+    "raft": ("DepFast-Raft, a harmless fault", RAFT + HARMLESS, 1.0),
+    "etcd": ("etcd, a harmless fault", ETCD + HARMLESS, 1.0),
     "pause": ("DepFast-Raft, a paused leader", RAFT + PAUSED_LEADER, 0.8),
 }
 
@@ -69,7 +70,7 @@ def questions(runner: Runner) -> Table:
         seconds, ratios = [one.seconds for one in found], [one.ratio for one in found]
         table.add(f"{min(seconds):.0f} to {max(seconds):.0f}, median {statistics.median(seconds):.0f}")
         table.add(f"{min(ratios):.2f} to {max(ratios):.2f}")
-        table.add(f"{sum(one.low <= truth <= one.high for one in found)} of {len(found)}" if truth else "")
+        table.add(f"{sum(one.low <= truth <= one.high for one in found)} of {len(found)}")
     return table
 
 
