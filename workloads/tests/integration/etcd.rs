@@ -50,11 +50,7 @@ fn start(data: &Path, more: &[&str]) -> Option<Server> {
 }
 
 fn poll(server: SocketAddr) -> io::Result<MemberStatus> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .unwrap();
-    runtime.block_on(member_status(server.into()))
+    support::answer_to(member_status(server.into()))
 }
 
 fn small() -> Workload {

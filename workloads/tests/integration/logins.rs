@@ -170,13 +170,10 @@ fn zookeeper() {
         classes=$(printf '%s:' /usr/share/java/zookeeper.jar /usr/share/java/slf4j-simple.jar /usr/share/java/netty-*.Final.jar)
         exec java -Xmx200m -XX:TieredStopAtLevel=1 -cp $classes org.apache.zookeeper.server.ZooKeeperServerMain $PWD/zoo.cfg"#;
     let mut server = Guarded::start(DriverKind::Zookeeper, script);
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .unwrap();
     server.until(|server| {
         let member = Connector::from(server.right()).to(server.address);
-        let status = runtime.block_on(depbench_workloads::zookeeper::member_status(member));
+        let status =
+            crate::support::answer_to(depbench_workloads::zookeeper::member_status(member));
         status.is_ok_and(|status| status.is_leader())
     });
     server.serves(server.right());

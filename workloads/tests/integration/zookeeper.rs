@@ -63,11 +63,7 @@ fn start_ensemble(dir: &Path, members: usize) -> Option<Vec<Server>> {
 }
 
 fn mode(server: SocketAddr) -> Option<ServerMode> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .unwrap();
-    runtime.block_on(member_status(server.into())).ok()?.mode
+    support::answer_to(member_status(server.into())).ok()?.mode
 }
 
 fn small() -> Workload {

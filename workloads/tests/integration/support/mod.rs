@@ -151,6 +151,14 @@ pub(crate) fn run_while(job: LoadJob, happens: impl FnOnce()) -> Reported {
     reported
 }
 
+/// Waits for the answer to a query, but not for ever. A ZooKeeper that is asked while it starts may never close the connection.
+pub(crate) fn answer_to<T>(query: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
+    runtime.block_on(async { tokio::time::timeout(Duration::from_secs(5), query).await? })
+}
+
 pub(crate) fn sleep(millis: u64) {
     std::thread::sleep(Duration::from_millis(millis));
 }
