@@ -10,6 +10,7 @@ use vocab::time::TrialTime;
 
 use crate::counters::{Counter, CounterSeries};
 use crate::metric::Metric;
+use crate::regression::slope_within;
 use crate::timeline::TimeSlot;
 
 /// The largest power of the speed with which a metric is assumed to change. Stores that use up their CPU budgets had up to 1.4.
@@ -54,27 +55,7 @@ pub(crate) fn exponent<'a>(
     stretches: impl Iterator<Item = Vec<&'a TimeSlot>>,
     metric: &Metric,
 ) -> f64 {
-    let (mut squares, mut products, mut noise, mut freedom) = (0.0, 0.0, 0.0, 0.0);
-    for slots in stretches {
-        let points = slots
-            .iter()
-            .filter_map(|slot| Some([slot.speed?.ln(), -metric.harm(slot.value(metric)?).ln()]));
-        let points = Vec::from_iter(points.filter(|[_, gain]| gain.is_finite()));
-        let count = points.len() as f64;
-        let means = [0, 1].map(|axis| points.iter().map(|point| point[axis]).sum::<f64>() / count);
-        for point in &points {
-            let [speed, gain] = [0, 1].map(|axis| point[axis] - means[axis]);
-            squares += speed * speed;
-            products += speed * gain;
-            noise += gain * gain;
-        }
-        freedom += (count - 1.0).max(0.0);
-    }
-    // Ridge regression: a slope that rests on few seconds, or on hardly any change of speed, shrinks towards zero.
-    let slope: f64 = products / (squares + noise / freedom);
-    if slope > 0.0 {
-        slope.min(MAX_EXPONENT)
-    } else {
-        0.0
-    }
+    let point = |slot: &TimeSlot| Some([slot.speed?.ln(), -metric.harm(slot.value(metric)?).ln()]);
+    let groups = stretches.map(|slots| slots.into_iter().filter_map(point).collect());
+    slope_within(groups).clamp(0.0, MAX_EXPONENT)
 }

@@ -11,7 +11,8 @@
 //!   latency ratios use these.
 //! - **Median, min and max over trials** are computed from one value for each trial.
 //! - **The ratio to the baseline** divides each trial's phase by the baseline of the *same* trial, so that differences
-//!   between trials cancel. It allows for the speed of the CPUs and for control trials. The median of these ratios is
+//!   between trials cancel. It allows for the speed of the CPUs and for control trials, with which the baselines of the
+//!   other trials count too. The median of these ratios is
 //!   reported, with a 95 % interval if there are at least two trials ([`Ratio`]).
 //! - **Degradation** is one minus the measured throughput ratio of the fault phase.
 //! - **Normal**, **outage** and **recovered** are defined by the [`Timeline`].
@@ -45,6 +46,7 @@ mod paired;
 mod phase;
 mod quiet;
 mod ratio;
+mod regression;
 mod resource_loss;
 mod scale;
 mod starvation;

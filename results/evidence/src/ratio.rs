@@ -14,7 +14,7 @@ pub(crate) use noise::{MIN_REPORTED_SHARE, heavier_by, max_noise_harm};
 pub(crate) use pairs::{Average, Pair};
 pub(crate) use {
     few::{limited, reach},
-    trials::TrialPair,
+    trials::{SINGLE_TRIAL_ERROR_FACTOR, TrialPair},
 };
 
 /// A measured ratio, such as that of a phase to its baseline, and its uncertainty.
@@ -50,7 +50,7 @@ pub struct Doubts {
     pub disturbed: Option<(f64, f64)>,
     /// The baselines dipped or were still rising, and there is no control trial to show what that does.
     pub unsteady_baseline: Option<(f64, f64)>,
-    /// The harm was still growing when the fault ended, or one trial had a longer fault.
+    /// The harm was still growing when the fault ended, or a trial with a fault of another length was worse.
     pub growing_harm: Option<(f64, f64)>,
 }
 

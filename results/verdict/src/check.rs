@@ -76,7 +76,7 @@ impl fmt::Display for Check {
                 "the service dipped or was still getting faster in the baseline, which makes the fault look milder, so \
                  lengthen `phases.warmup`, or add `measure`, which runs control trials"
             }
-            Check::SettledHarm => "the harm grew the longer the fault lasted, so deciding it takes a longer fault",
+            Check::SettledHarm => "the harm grew the longer the fault lasted, or was far worse at the end of one trial, so deciding it takes longer faults",
         })
     }
 }

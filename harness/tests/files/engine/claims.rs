@@ -154,12 +154,14 @@ fn draw_as_published(trial: &mut TrialAnalysis, random: &mut StdRng, left: f64) 
     let mut rows = include_str!("../../../../results/verdict/published/atc22.csv").lines();
     let row = rows.find_map(|row| row.strip_prefix(&start)).unwrap();
     let values: Vec<f64> = row.split(',').map(|value| value.parse().unwrap()).collect();
+    // The controls keep the speed of the model, and these trials must have the same.
+    let scale = trial.phases[0].rps / values[4];
     for phase in &mut trial.phases {
         let (mean, deviation) = match phase.phase {
             Phase::Fault => (values[0] * left, values[3]),
             _ => (values[4], values[7]),
         };
-        phase.rps = mean + deviation * random.sample::<f64, _>(StandardNormal);
+        phase.rps = scale * (mean + deviation * random.sample::<f64, _>(StandardNormal));
     }
 }
 

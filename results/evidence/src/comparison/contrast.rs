@@ -5,11 +5,13 @@
 //! control trials are converted alike, and show what warming up and drift do to a ratio without any fault.
 
 mod growth;
+mod reference;
 
 use records::Ops;
 use vocab::ids::Phase;
 use vocab::numbers::MedianRange;
 
+use self::reference::CommonBaseline;
 use super::{flattery, value};
 use crate::cell::CellEvidence;
 use crate::gauge;
@@ -32,6 +34,8 @@ pub(crate) struct Contrast<'a> {
     is_quiet: bool,
     /// The power of the CPUs' speed by which the metric of the healthy system improves.
     exponent: f64,
+    /// The baseline that all trials and controls have in common.
+    common: Option<CommonBaseline>,
     /// The converted ratio of each control trial.
     pub(crate) controls: Vec<f64>,
 }
@@ -45,7 +49,7 @@ impl<'a> Contrast<'a> {
         let healthy = cell.without_faults();
         let healthy = healthy.map(|(trial, phase)| contrast.slots(trial, phase));
         contrast.exponent = gauge::exponent(healthy, metric);
-        contrast.with_controls()
+        contrast.with_controls(true)
     }
 
     fn as_measured(cell: &'a CellEvidence, phase: Phase, metric: &'a Metric, ops: Ops) -> Self {
@@ -56,12 +60,14 @@ impl<'a> Contrast<'a> {
             ops,
             is_quiet: false,
             exponent: 0.0,
+            common: None,
             controls: Vec::new(),
         }
     }
 
     /// A control in which the healthy system had an outage says nothing about drift.
-    fn with_controls(self) -> Self {
+    fn with_controls(mut self, may_pool: bool) -> Self {
+        self.common = self.common_baseline(may_pool);
         let pairs = self
             .cell
             .controls
@@ -87,13 +93,13 @@ impl<'a> Contrast<'a> {
         if self.exponent > 0.0 || !self.controls.is_empty() {
             let measured = Contrast::as_measured(self.cell, self.phase, self.metric, self.ops);
             ratio.measured = measured.of_trials(&[], looks).map(|ratio| ratio.estimate);
-            // The gauge may be wrong about a machine that stalls.
+            // The gauge may be wrong about a machine that stalls, and the other baselines about one that drifts.
             let is_quiet = self.is_quiet;
             let ungauged = Contrast {
                 is_quiet,
                 ..measured
             }
-            .with_controls();
+            .with_controls(false);
             ratio.include(ungauged.of_trials(&ungauged.controls, looks)?.estimate);
         }
         // Nothing shows how wrong a single control is.
@@ -152,21 +158,10 @@ impl<'a> Contrast<'a> {
             .then(|| mean.exp())
     }
 
-    /// Returns the value of a trial, and its converted baseline. If nothing is left of that, the others stand in for it.
+    /// Returns the value of a trial, and what the healthy system would have had in its place.
     fn pair(&self, trial: &TrialAnalysis) -> Option<TrialPair> {
-        let to = self.slots(trial, self.phase);
-        let converted = |of: &TrialAnalysis| {
-            let from = self.slots(of, Phase::Baseline);
-            Some(self.value(of, Phase::Baseline)? * self.conversion(&from, &to))
-        };
-        let baseline = if self.lacks(trial, Phase::Baseline) {
-            let all = self.cell.valid_trials().chain(&*self.cell.controls);
-            MedianRange::of(all.filter_map(converted))?.median
-        } else {
-            converted(trial)?
-        };
         Some(TrialPair {
-            values: [self.value(trial, self.phase)?, baseline],
+            values: [self.value(trial, self.phase)?, self.reference(trial)?],
             noise: [self.phase, Phase::Baseline].map(|phase| self.noise(trial, phase)),
         })
     }
@@ -205,8 +200,11 @@ impl<'a> Contrast<'a> {
 
     /// The factor by which the metric of the healthy system changes from the speed of some slots to that of others.
     fn conversion(&self, from: &[&TimeSlot], to: &[&TimeSlot]) -> f64 {
-        let speeds = gauge::speed(from).zip(gauge::speed(to));
-        speeds.map_or(1.0, |(from, to)| {
+        self.between_speeds(gauge::speed(from), gauge::speed(to))
+    }
+
+    fn between_speeds(&self, from: Option<f64>, to: Option<f64>) -> f64 {
+        from.zip(to).map_or(1.0, |(from, to)| {
             self.metric.harm(from / to).powf(self.exponent)
         })
     }

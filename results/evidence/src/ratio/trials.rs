@@ -12,7 +12,7 @@ use super::{Doubts, Looks, Ratio};
 use crate::metric::Metric;
 
 /// The factor by which a single undisturbed trial may be off. A shared machine can halve its speed for many seconds.
-const SINGLE_TRIAL_ERROR_FACTOR: f64 = 2.0;
+pub(crate) const SINGLE_TRIAL_ERROR_FACTOR: f64 = 2.0;
 
 /// A value of a trial and what it is compared with.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -130,7 +130,9 @@ fn students_interval(ratios: &[f64], controls: &[f64], error: f64) -> Option<(f6
         let logs = || controls.iter().map(|value| value.ln());
         let drift = logs().sum::<f64>() / count;
         squares += logs().map(|log| (log - drift).powi(2)).sum::<f64>();
-        (mean, freedom, weight) = (mean - drift, freedom + count - 1.0, weight + count.recip());
+        // With several controls, the trials choose their own reference, which uses up a degree of freedom.
+        freedom += (count - 2.0).max(0.0);
+        (mean, weight) = (mean - drift, weight + count.recip());
     }
     let half = critical_value(error, freedom) * (weight * squares / freedom).sqrt();
     // A number stands in for an outage, so an end that is even further out than that number means nothing.

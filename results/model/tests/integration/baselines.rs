@@ -1,13 +1,17 @@
-//! A baseline that flatters a store must not let its harm pass.
+//! A baseline that flatters a store must not let its harm pass, and a noisy one must not blur it.
 
 use depbench_model::{Machine, Simulation, Start, Store, fixture};
 use evidence::Metric;
 use rand::prelude::*;
+use rand_distr::StandardNormal;
 use records::Validity;
 use verdict::regression::{RunComparison, RunMetrics};
 use verdict::{Analysis, Bound, BoundVerdict, Check, Reason, judge};
 use vocab::ids::Phase;
 use vocab::units::Span;
+
+use crate::measure::{Method, judged, trial_at_speeds};
+use crate::verdicts::allowing;
 
 fn analysis(store: Store) -> Analysis {
     let run = fixture::run();
@@ -66,4 +70,67 @@ fn a_flawed_baseline_passes_neither_a_bound_nor_a_comparison_of_runs() {
             "undecided, weak baseline"
         );
     }
+}
+
+/// Returns how often five trials and three controls contain a true ratio of 0.8, and the deviation of their estimates. The speed
+/// varies by these standard deviations between starts, between baselines, and between the later phases.
+fn precision([starts, baselines, faults]: [f64; 3]) -> (f64, f64) {
+    const SEEDS: u32 = 200;
+    let (mut covered, mut squares) = (0.0, 0.0);
+    for seed in 0..SEEDS {
+        let store = Store {
+            slowdown: 1.25,
+            ..Store::sound(2000.0)
+        };
+        let mut simulation =
+            Simulation::new(store, Machine::Quiet, StdRng::seed_from_u64(seed.into()));
+        simulation.speeds.fill(1.0);
+        let trial = |(cell, number)| {
+            let [start, before, later] = [starts, baselines, faults].map(|deviation| {
+                (deviation * simulation.random.sample::<f64, _>(StandardNormal)).exp()
+            });
+            let speeds = [start * before, start * later];
+            trial_at_speeds(
+                &mut simulation,
+                cell,
+                number,
+                Method::Plain.lengths(),
+                speeds,
+            )
+        };
+        let trials = (1..=5).map(|number| ("model", number));
+        let trials = trials.chain((1..=3).map(|number| ("control", number)));
+        let cell = judged(
+            trials.map(trial).collect(),
+            &allowing(&Metric::Throughput, 2.0),
+        );
+        let ratio = cell.ratio(&Metric::Throughput, Phase::Fault).unwrap();
+        let (low, high) = ratio.interval.unwrap();
+        covered += f64::from((low..=high).contains(&0.8));
+        squares += (ratio.estimate / 0.8).ln().powi(2);
+    }
+    let found = (
+        covered / f64::from(SEEDS),
+        (squares / f64::from(SEEDS)).sqrt(),
+    );
+    println!("{starts} between starts, {baselines} between baselines: {found:.3?}");
+    found
+}
+
+#[test]
+fn the_noise_of_short_baselines_is_not_all_added_to_the_ratio() {
+    let (coverage, deviation) = precision([0.0, 0.06, 0.02]);
+    assert!(
+        coverage >= 0.97 && deviation < 0.04,
+        "{coverage}, {deviation}"
+    );
+}
+
+#[test]
+fn differences_between_starts_are_divided_out() {
+    let (coverage, deviation) = precision([0.2, 0.02, 0.02]);
+    assert!(
+        coverage >= 0.97 && deviation < 0.03,
+        "{coverage}, {deviation}"
+    );
 }

@@ -77,7 +77,18 @@ pub(crate) fn plain_trial(
     simulation: &mut Simulation,
     cell: &str,
     number: usize,
+    lengths: [Span; 2],
+) -> TrialAnalysis {
+    trial_at_speeds(simulation, cell, number, lengths, [1.0; 2])
+}
+
+/// Like [`plain_trial`], with a factor for the speed of the store in each phase.
+pub(crate) fn trial_at_speeds(
+    simulation: &mut Simulation,
+    cell: &str,
+    number: usize,
     [baseline, fault]: [Span; 2],
+    speeds: [f64; 2],
 ) -> TrialAnalysis {
     let (began, phases) = (
         simulation.now,
@@ -85,7 +96,8 @@ pub(crate) fn plain_trial(
     );
     simulation.now += START;
     let recording = simulation.trial(&phases, |phase| {
-        (phase == Phase::Fault && cell == "model", 1.0)
+        let is_later = phase == Phase::Fault;
+        (is_later && cell == "model", speeds[usize::from(is_later)])
     });
     let setup = TrialSetup {
         phases: PhaseSpan::in_turn(phases),

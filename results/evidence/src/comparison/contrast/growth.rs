@@ -7,7 +7,7 @@ use vocab::units::Span;
 
 use super::Contrast;
 use crate::metric::Metric;
-use crate::ratio::{Looks, Ratio};
+use crate::ratio::{Looks, Ratio, SINGLE_TRIAL_ERROR_FACTOR};
 use crate::scale::{NEGLIGIBLE_FACTOR, NOTICEABLE_SPEED};
 use crate::timeline::{TimeSlot, seconds, served, typical};
 use crate::trial::TrialAnalysis;
@@ -60,8 +60,31 @@ impl Contrast<'_> {
             .map(|(low, high)| self.metric.worse(low, high))
             .into_iter()
             .chain(longer)
+            .chain(self.unrepeated_harm(shortest))
             .reduce(|first, second| self.metric.worse(first, second))?;
         Some((worst.min(ratio.estimate), worst.max(ratio.estimate)))
+    }
+
+    /// Returns the ratio at the end of a shorter fault that no longer counts, if it was far worse than any second of those that do.
+    /// Such harm may have lasted, and may hit only some starts.
+    fn unrepeated_harm(&self, shortest: Span) -> Option<f64> {
+        let harm = |trial, slots: &[&TimeSlot]| {
+            Some(
+                self.metric
+                    .harm(self.change(&self.slots(trial, Phase::Baseline), slots)?),
+            )
+        };
+        let replaced = self.cell.trials.iter().filter(|trial| {
+            trial.is_valid() && trial.plain_length().is_some_and(|length| length < shortest)
+        });
+        let at_end = replaced.filter_map(|trial| harm(trial, &self.thirds(trial, 2..3)));
+        let worst = at_end.reduce(f64::max)?;
+        let is_repeated = self.cell.valid_trials().any(|trial| {
+            let slots = self.slots(trial, Phase::Fault);
+            let mut harms = slots.chunks(1).filter_map(|slot| harm(trial, slot));
+            harms.any(|harm| harm * SINGLE_TRIAL_ERROR_FACTOR >= worst)
+        });
+        (!is_repeated).then(|| self.metric.harm(worst))
     }
 
     /// Returns the factor by which a trial got worse while its fault lasted, if that is noticeable. One trial is a poor measure
@@ -91,14 +114,19 @@ impl Contrast<'_> {
 
     /// Returns the factor by which the last third of a fault was worse than some of its `thirds`.
     fn worsening(&self, trial: &TrialAnalysis, thirds: Range<usize>) -> Option<f64> {
+        let [from, to] = [thirds, 2..3].map(|thirds| self.thirds(trial, thirds));
+        Some(self.metric.harm(self.change(&from, &to)?))
+    }
+
+    /// Returns the ratio of the metric in some slots to that in earlier ones.
+    fn change(&self, from: &[&TimeSlot], to: &[&TimeSlot]) -> Option<f64> {
         let level = |slots: &[&TimeSlot]| match self.metric {
             _ if self.metric.is_always_absolute() => None,
             Metric::Throughput => Some(served(slots) / seconds(slots)),
             latency => typical(slots, latency),
         };
-        let [from, to] = [thirds, 2..3].map(|thirds| self.thirds(trial, thirds));
-        let change = level(&to)? / (level(&from)? * self.conversion(&from, &to));
-        Some(self.metric.harm(change)).filter(|change| !change.is_nan())
+        let change = level(to)? / (level(from)? * self.conversion(from, to));
+        Some(change).filter(|change| !change.is_nan())
     }
 
     /// Returns the slots that count in some thirds of a fault.

@@ -110,7 +110,7 @@ fn controls_are_divided_out_and_widen_the_interval() {
             .show(2)
     };
     assert_eq!(show(&[]), "1.00x [0.98, 1.02]");
-    assert_eq!(show(&[1.2, 1.25, 1.3]), "0.80x [0.76, 0.84]");
+    assert_eq!(show(&[1.2, 1.25, 1.3]), "0.80x [0.76, 0.85]");
 }
 
 #[test]
