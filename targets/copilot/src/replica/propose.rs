@@ -16,7 +16,12 @@
 //! the previous one.
 //!
 //! Those estimates are too short for a busy pilot, which may be out of CPU time. But such a pilot always has commands, so its
-//! proposal is on its way however long it takes. Busy pilots also wait longer for their batches to fill.
+//! proposal is on its way however long it takes. Busy pilots also wait longer for their batches to fill, whether
+//! the followers or the other pilot lag.
+//!
+//! A pilot that is itself slow may find that the other pilot had its commands executed before a majority had even voted on its
+//! proposal. Such proposals only cost the healthy replicas CPU time, so it then keeps just one of them waiting for votes. The first
+//! proposal with a command that still needed it ends that.
 //!
 //! These rules decide only when a proposal is made, which safety does not depend on. Every wait has a time limit.
 
@@ -38,13 +43,16 @@ const SILENT: u64 = 3;
 const MAX_TURN_WAIT: u32 = 20;
 /// The followers lag if they have not voted on this many proposals. Prompt ones are at most one or two behind.
 const MIN_FOLLOWER_LAG: u64 = 3;
-/// For how many batching times a busy pilot with lagging followers waits for its batch to fill.
+/// For how many batching times a busy pilot with lagging peers waits for its batch to fill.
 const MAX_FILL_WAIT: u32 = 3;
 
 impl Pilot {
     /// Until when the queued commands wait at least, unless a message or a command arrives before then.
     fn proposal_due(&self, now: Instant, batching: Duration, has_forwarded: bool) -> Instant {
         match self.ball {
+            _ if self.holds_back_duplicates() => self.may_propose_at + batching * MAX_TURN_WAIT,
+            _ if self.fills_batches_alone() && self.has_full_batch() => self.may_propose_at,
+            _ if self.fills_batches_alone() => self.may_propose_at + batching * (MAX_FILL_WAIT - 1),
             Some(since) if self.fills_batches() && !self.has_full_batch() => {
                 if self.batch_target.is_busy() && self.other_batches.is_busy() {
                     since.max(self.queued_since) + batching * MAX_FILL_WAIT
@@ -53,13 +61,7 @@ impl Pilot {
                 }
             }
             Some(since) => since,
-            None if self.is_alone()
-                && self.voted_at.is_some()
-                && self.has_full_batch()
-                && !self.batch_target.is_busy() =>
-            {
-                now
-            }
+            None if self.is_alone() && self.voted_at.is_some() && self.has_full_batch() => now,
             None if self.unanswered >= SILENT => self.may_propose_at,
             None => {
                 let earliest = self.may_propose_at.max(self.queued_since + batching);
@@ -95,6 +97,14 @@ impl Pilot {
         self.unanswered >= SILENT && self.seen_by_other.0 + SILENT <= self.followed.0
     }
 
+    const fn holds_back_duplicates(&self) -> bool {
+        self.is_overtaken && self.voted_at.is_none()
+    }
+
+    const fn fills_batches_alone(&self) -> bool {
+        self.is_alone() && self.batch_target.is_busy()
+    }
+
     const fn fills_batches(&self) -> bool {
         self.unanswered < SILENT && self.followed.0 + MIN_FOLLOWER_LAG <= self.last_proposed.0
     }
@@ -119,6 +129,7 @@ impl Copilot {
             followed_fast: view.start.previous(),
             seen_by_other: view.start.previous(),
             voted_at: None,
+            is_overtaken: false,
             round_trip: Duration::ZERO,
             may_propose_at: self.env.now() + head_start,
             queued_since: self.env.now(),
@@ -171,10 +182,25 @@ impl Copilot {
     }
 
     /// Notes that a majority has voted on a proposal. If the other pilot is prompt, it has the ball by now.
-    pub(super) fn note_majority(&self, role: PilotRole, index: Index, own_vote: Instant) {
-        if let Some(pilot) = &mut self.state.borrow_mut().pilots[role] {
+    pub(super) fn note_majority(
+        &self,
+        role: PilotRole,
+        index: Index,
+        batch: &Batch,
+        own_vote: Instant,
+    ) {
+        let CopilotState {
+            pilots, machine, ..
+        } = &mut *self.state.borrow_mut();
+        if let Some(pilot) = &mut pilots[role] {
             let now = self.env.now();
             pilot.round_trip = now.since(own_vote);
+            let was_overtaken = pilot.is_overtaken;
+            pilot.is_overtaken =
+                pilot.round_trip > self.timing.takeover && machine.is_batch_executed(batch);
+            if was_overtaken && !pilot.is_overtaken {
+                self.work[role].set(());
+            }
             if index == pilot.last_proposed {
                 pilot.voted_at = Some(now);
                 if !pilot.queue.is_empty() && (now >= pilot.may_propose_at || pilot.is_alone()) {
@@ -223,7 +249,8 @@ impl Copilot {
             return None;
         }
         let pilot = pilots[role].as_mut()?;
-        let was_held_back = pilot.fills_batches();
+        let was_held_back =
+            pilot.fills_batches() || pilot.fills_batches_alone() || pilot.is_overtaken;
         pilot
             .batch_target
             .record(pilot.queue.commands(), was_held_back);

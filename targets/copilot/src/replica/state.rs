@@ -68,6 +68,8 @@ pub(crate) struct Pilot {
     pub(crate) voted_at: Option<Instant>,
     /// How long after its own vote it last had a majority. All voters flush, so this estimates the network's round trip.
     pub(crate) round_trip: Duration,
+    /// Whether its last majority came late, and after all commands of that proposal were executed.
+    pub(crate) is_overtaken: bool,
     /// When it may propose without the ball, at the earliest.
     pub(crate) may_propose_at: Instant,
     /// When the first of the waiting commands came.

@@ -450,6 +450,37 @@ fn a_slow_follower_costs_forty_clients_no_throughput() {
     assert!(slow >= healthy, "{slow} of {healthy}");
 }
 
+/// Returns the entries that both pilots propose for each write of forty clients, before and while a replica is distant.
+fn entries_per_write(seed: u64, victim: ReplicaId) -> [f64; 2] {
+    let scene = scene_with_delays(seed, &three(), &BUSY);
+    let kinds = start_all(&scene, &vec![(40, TO_BOTH, PILOT)]);
+    let measure = || {
+        scene.sim.run_for(millis(200));
+        let before = counter(&scene, "proposed_entries");
+        kinds[0].take();
+        scene.sim.run_for(millis(500));
+        let writes = kinds[0].take()[0].len() as f64;
+        (counter(&scene, "proposed_entries") - before) / writes
+    };
+    let healthy = measure();
+    scene.slow(victim, millis(40));
+    let slow = measure();
+    scene.check();
+    [healthy, slow]
+}
+
+/// Each entry costs the healthy replicas CPU time, which they need for the late messages.
+#[test]
+fn busy_pilots_propose_less_often_while_a_replica_is_slow() {
+    for seed in 0..SEEDS {
+        for (victim, share) in [(FOLLOWER, 0.62), (PILOT, 0.42), (COPILOT, 0.42)] {
+            let [healthy, slow] = entries_per_write(seed, victim);
+            println!("{victim} is slow: {slow:.3} entries for a write, instead of {healthy:.3}");
+            assert!(slow <= share * healthy, "{victim}: {slow} of {healthy}");
+        }
+    }
+}
+
 /// A view change would take more than a second.
 #[test]
 fn a_follower_does_not_wait_for_entries_that_the_remaining_pilot_has_skipped() {
