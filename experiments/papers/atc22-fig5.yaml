@@ -8,15 +8,14 @@ cluster: {local: {servers: 5, budget: {at_most: 1cpu}, budget_period: 5ms}}
 targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
 workload: {clients: 340}
-# The tail latency of DepFast-Raft takes several seconds to settle, and a poor baseline would withhold a pass. # quick only
-phases: {warmup: 8s, baseline: 15s, paired: {on: 500ms, off: 500ms, hold: 8s}}
+phases: {warmup: 1s, baseline: 3s, fault: 5s}
 # paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 # paper: faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3, 5]}
-trials: 1
+trials: 2
 # paper: trials: 3
-measure: {until: claims, longest: 4m, total: 14m}
+measure: {until: claims, longest: 4m, total: 17m}
 # paper: measure: {until: claims, longest: 6h, total: 48h}
 cases:
   - labels: {slow: none}
@@ -27,7 +26,7 @@ cases:
       # There are never more connections than clients, so each client has its own.
       workload.connections: 340
       # paper: workload.connections: 1024
-      sweep.workload.clients: [1, 4, 16, 64, 160, 340]
+      sweep.workload.clients: [1, 4, 16, 64, 340]
       # paper: sweep.workload.clients: [1, 4, 16, 32, 64, 128, 256, 340, 512, 1024]
   - labels: {load: pipelined on 16 connections}
     set:
@@ -41,7 +40,6 @@ cases:
     set:
       faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
       # paper: faults.slow.type: {cpu.quota: {share: 5%, of: core, period: 1s}}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # quick only
   - labels: {slow: follower, fault: CPU contention}
     targets: [depfast-raft]
     set:
@@ -77,7 +75,7 @@ figures:
       data: atc22
       differences:
         - There each server had a virtual machine on Azure and one core, and the clients had 16 CPUs. Runs took 120 s, three times.
-        - There a fault is compared with other runs, here with the same servers while they do not have it.
+        - There a fault is compared with other runs. Here each trial also has a baseline of its own, and ratios allow for the speed of the CPUs.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
         - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # quick only
         - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # quick only

@@ -6,33 +6,36 @@ description: Three replicas of DepFast-Copilot under load, with a slow follower 
 
 cluster: {local: {servers: 3, budget: {at_most: 1cpu}, budget_period: 5ms}}
 # paper: cluster: {local: {servers: 3, budget: {at_most: 1cpu}, budget_period: 5ms, disk: {own: 4GiB}}}
-targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./copilot/bin, durability: memory, fast_takeover: with-whole-cores}}]
+targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./copilot/bin, durability: memory, build: original}}]
 skip_impossible: true
 workload: {clients: 40, connections: 40}
-phases: {warmup: 1s, baseline: 15s, paired: {on: 500ms, off: 500ms, hold: 8s}}
+phases: {warmup: 1s, baseline: 3s, fault: 5s}
 # paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 # paper: faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
-trials: 1
+trials: 2
 # paper: trials: 3
-measure: {until: claims, longest: 4m, total: 9m}
+measure: {until: claims, longest: 4m, total: 570s}
 # paper: measure: {until: claims, longest: 6h, total: 48h}
 cases:
   - labels: {slow: none}
     set:
+      # The claim about the peak is one about the authors' own build.
+      targets.reference-copilot.build: original
       targets.reference-copilot.fast_takeover: never # quick only
       faults: []
       phases: {warmup: 1s, baseline: 2s}
       # paper: phases: {warmup: 10s, baseline: 120s}
-      sweep.workload.clients: [1, 4, 16, 40, 100, 250, 600, 1500, 4000]
-      # paper: sweep.workload.clients: [1, 4, 8, 16, 24, 32, 40, 48, 64, 100, 250, 600, 1500, 4000]
+      # Each client has its own connection, and the reference supports no more than these.
+      workload.connections: 80
+      sweep.workload.clients: [1, 2, 4, 8, 16, 40, 80]
+      # paper: sweep.workload.clients: [1, 2, 4, 8, 16, 24, 32, 40, 48, 64, 80]
   - labels: {slow: follower, fault: slow CPU}
     targets: [depfast-copilot]
     set:
       faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
       # paper: faults.slow.type: {cpu.quota: {share: 5%, of: core, period: 1s}}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # quick only
   - labels: {slow: follower, fault: CPU contention}
     targets: [depfast-copilot]
     set:
@@ -52,7 +55,6 @@ cases:
       faults.slow.type: {cpu.quota: {share: 50%, of: usage, period: 1s}}
       # paper: faults.slow.type: {cpu.quota: {share: 50%, of: core, period: 1s}}
       faults.slow.on: {role: leader}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # quick only
   - labels: {slow: leader, fault: CPU contention}
     targets: [depfast-copilot]
     set:
@@ -69,14 +71,12 @@ cases:
       faults.slow.type: {memory.limit: {share: 50%}}
       # paper: faults.slow.type: {memory.limit: {bytes: 250MB}}
       faults.slow.on: {role: leader}
-      # A pilot that swaps may lose its role for good, which windows cannot measure. # quick only
-      phases: {warmup: 1s, baseline: 3s, fault: 4s} # quick only
 
 figures:
   - name: atc22-fig6
     title: "ATC'22, figure 6: DepFast-Copilot with three replicas, one of them slow"
     panels:
-      - {title: Latency and throughput, draw: curves, where: {slow: none, target: [depfast-copilot, reference-copilot], replicas: 3}, series: [target, replicas], y: p50, log: [x, y]}
+      - {title: Latency and throughput, draw: curves, where: {slow: none, target: [depfast-copilot, reference-copilot], replicas: 3}, series: [target], y: p50, log: [x, y]}
       - {title: Throughput with a slow replica, draw: bars, relative: true, where: {slow: [follower, leader], target: depfast-copilot, replicas: 3}, by: [slow], series: [fault]}
       - {title: Latency with a slow follower, draw: cdf, where: {slow: follower, target: depfast-copilot, replicas: 3}, series: [fault]}
       - {title: Latency with a slow leader, draw: cdf, where: {slow: leader, target: depfast-copilot, replicas: 3}, series: [fault]}
@@ -85,12 +85,12 @@ figures:
       data: atc22
       differences:
         - There each server had a virtual machine on Azure and one core, and the clients had 16 CPUs. Runs took 120 s, three times.
-        - There a fault is compared with other runs, here with the same servers while they do not have it.
+        - There a fault is compared with other runs. Here each trial also has a baseline of its own, and ratios allow for the speed of the CPUs.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
         - A pilot here with slow followers waits for its turn while the other pilot's proposal can be on its way, and does not wait for one whose proposals are stale.
-        - While its followers lag, a pilot here waits up to 3 ms for a batch to reach its usual size. # quick only
+        - While another replica lags, a busy pilot here waits up to 3 ms for a larger batch, and a slow pilot holds back proposals that come too late.
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
-        - At the quick scale the reference is measured before it switches its fast takeover on, unless a pilot is slow. # quick only
+        - At the quick scale the reference is measured before it switches its fast takeover on. # quick only
         - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # quick only
         - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # quick only
         - The paper says that a slow pilot adds up to 10 ms to p99, which is 4.7 times in its data.

@@ -9,12 +9,12 @@ targets: [{etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
 workload: {clients: 40}
 # paper: workload: {clients: 200}
-phases: {warmup: 1s, baseline: 15s, paired: {on: 500ms, off: 500ms, hold: 8s}}
+phases: {warmup: 1s, baseline: 3s, fault: 5s}
 # paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 # paper: faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3, 5]}
-trials: 1
+trials: 2
 # paper: trials: 3
 measure: {until: claims, longest: 4m, total: 28m}
 # paper: measure: {until: claims, longest: 6h, total: 48h}
@@ -24,13 +24,15 @@ cases:
       faults: []
       phases: {warmup: 1s, baseline: 2s}
       # paper: phases: {warmup: 10s, baseline: 120s}
-      sweep.workload.clients: [1, 4, 16, 32, 64, 200]
+      # Each client has its own connection.
+      workload.connections: 200
+      # paper: workload.connections: 1024
+      sweep.workload.clients: [1, 4, 16, 64, 200]
       # paper: sweep.workload.clients: [1, 4, 16, 32, 64, 128, 256, 340, 512, 1024]
   - labels: {slow: follower, fault: slow CPU}
     set:
       faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
       # paper: faults.slow.type: {cpu.quota: {share: 5%, of: core, period: 1s}}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # quick only
   - labels: {slow: follower, fault: CPU contention}
     set:
       faults.slow.type: {cpu.contention: {weight: 15x}}
@@ -52,7 +54,7 @@ figures:
   - name: atc22-fig8
     title: "ATC'22, figure 8: etcd with fail-slow followers"
     panels:
-      - {title: Latency and throughput, draw: curves, where: {slow: none, target: etcd}, series: [target, replicas], y: p50}
+      - {title: Latency and throughput, draw: curves, where: {slow: none, target: etcd}, series: [replicas], y: p50, log: [x, y]}
       - {title: Throughput with slow followers, draw: bars, relative: true, where: {slow: follower, target: etcd}, by: [replicas], series: [fault]}
       - {title: Latency with 3 replicas, draw: cdf, where: {slow: follower, target: etcd, replicas: 3}, series: [fault]}
       - {title: Latency with 5 replicas, draw: cdf, where: {slow: follower, target: etcd, replicas: 5}, series: [fault]}
@@ -61,13 +63,13 @@ figures:
       data: atc22
       differences:
         - There each server had a virtual machine on Azure and one core, and the clients had 16 CPUs. Runs took 120 s, three times.
-        - There a fault is compared with other runs, here with the same servers while they do not have it.
+        - There a fault is compared with other runs. Here each trial also has a baseline of its own, and ratios allow for the speed of the CPUs.
         - Here all clients connect to the leader, and members hold a pre-vote.
         - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # quick only
         - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # quick only
         - On one machine all nodes share a physical disk, so a disk with contention is limited to 10 MB/s and 120 operations/s, to spare the others.
         - The paper calls etcd's results comparable to those of DepFast-Raft, so etcd is held to the same bounds.
-        - At the quick scale the faults meet 40 clients instead of 200. They saturate a leader with a part of a core, and their requests fit into short windows. # quick only
+        - At the quick scale the faults meet 40 clients instead of 200. They already saturate a leader that has a part of a core. # quick only
     claims:
       - says: With one slow follower of three, throughput falls by at most 6 %.
         section: §6.2 and §B

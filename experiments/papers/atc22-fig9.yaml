@@ -1,20 +1,21 @@
 # yaml-language-server: $schema=../depbench.schema.json
 # The reference Copilot is your own build: --set targets.reference-copilot.path=FOLDER
+# Without a whole core for each replica, name a build whose idle loops sleep: --set 'targets.reference-copilot.build={sleeping: FOLDER}'
 
 name: atc22-fig9
 description: The reference Copilot under load, with a slow follower and with a slow pilot.
 
-cluster: {local: {servers: 3, budget: {at_most: 1cpu}}}
-# paper: cluster: {local: {servers: 3, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
-targets: [{reference-copilot: {path: ./copilot/bin, durability: memory, fast_takeover: with-whole-cores}}]
+cluster: {local: {servers: 3, budget: {at_most: 1cpu}, budget_period: 5ms}}
+# paper: cluster: {local: {servers: 3, budget: {at_most: 1cpu}, budget_period: 5ms, disk: {own: 4GiB}}}
+targets: [{reference-copilot: {path: ./copilot/bin, durability: memory, build: original}}]
 skip_impossible: true
 workload: {clients: 40, connections: 40}
-phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}}
+phases: {warmup: 1s, baseline: 3s, fault: 5s}
 # paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 # paper: faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
-trials: 1
+trials: 2
 # paper: trials: 3
 measure: {until: claims, longest: 4m, total: 13m}
 # paper: measure: {until: claims, longest: 6h, total: 48h}
@@ -25,8 +26,10 @@ cases:
       faults: []
       phases: {warmup: 1s, baseline: 2s}
       # paper: phases: {warmup: 10s, baseline: 120s}
-      sweep.workload.clients: [1, 4, 8, 16, 32, 64]
-      # paper: sweep.workload.clients: [1, 4, 8, 16, 24, 32, 40, 48, 64]
+      # Each client has its own connection.
+      workload.connections: 80
+      sweep.workload.clients: [1, 4, 16, 40, 80]
+      # paper: sweep.workload.clients: [1, 4, 8, 16, 24, 32, 40, 48, 64, 80]
   - labels: {slow: follower, fault: slow CPU}
     set:
       targets.reference-copilot.fast_takeover: never # quick only
@@ -51,7 +54,6 @@ cases:
       faults.slow.type: {cpu.quota: {share: 50%, of: usage, period: 1s}}
       # paper: faults.slow.type: {cpu.quota: {share: 50%, of: core, period: 1s}}
       faults.slow.on: {role: leader}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # quick only
   - labels: {slow: leader, fault: CPU contention}
     set:
       faults.slow.type: {cpu.contention: {weight: 1x}}
@@ -70,7 +72,7 @@ figures:
   - name: atc22-fig9
     title: "ATC'22, figure 9: the reference Copilot with three replicas, one of them slow"
     panels:
-      - {title: Latency and throughput, draw: curves, where: {slow: none, target: reference-copilot}, series: [target, replicas], y: p50}
+      - {title: Latency and throughput, draw: curves, where: {slow: none, target: reference-copilot}, series: [target], y: p50, log: [x, y]}
       - {title: Throughput with a slow replica, draw: bars, relative: true, where: {slow: [follower, leader], target: reference-copilot, replicas: 3}, by: [slow], series: [fault]}
       - {title: Latency with a slow follower, draw: cdf, where: {slow: follower, target: reference-copilot, replicas: 3}, series: [fault]}
       - {title: Latency with a slow leader, draw: cdf, where: {slow: leader, target: reference-copilot, replicas: 3}, series: [fault]}
@@ -79,7 +81,7 @@ figures:
       data: atc22
       differences:
         - There each server had a virtual machine on Azure and one core, and the clients had 16 CPUs. Runs took 120 s, three times.
-        - There a fault is compared with other runs, here with the same servers while they do not have it.
+        - There a fault is compared with other runs. Here each trial also has a baseline of its own, and ratios allow for the speed of the CPUs.
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
         - At the quick scale the reference is measured before it switches its fast takeover on, unless a pilot is slow. # quick only
         - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # quick only

@@ -1,20 +1,21 @@
 # yaml-language-server: $schema=../depbench.schema.json
 # The reference Copilot is your own build: --set targets.reference-copilot.path=FOLDER
+# Without a whole core for each replica, name a build whose idle loops sleep: --set 'targets.reference-copilot.build={sleeping: FOLDER}'
 
 name: both-copilots
 description: DepFast-Copilot beside the reference Copilot, with the same load and the same faults.
 
 cluster: {local: {servers: 3, budget: {at_most: 1cpu}, budget_period: 5ms}}
 # paper: cluster: {local: {servers: 3, budget: {at_most: 1cpu}, budget_period: 5ms, disk: {own: 4GiB}}}
-targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./copilot/bin, durability: memory, fast_takeover: with-whole-cores}}]
+targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./copilot/bin, durability: memory, build: original}}]
 skip_impossible: true
 workload: {clients: 40, connections: 40}
-phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}}
+phases: {warmup: 1s, baseline: 3s, fault: 5s}
 # paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 # paper: faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
-trials: 1
+trials: 2
 # paper: trials: 3
 measure: {until: claims, longest: 4m, total: 20m}
 # paper: measure: {until: claims, longest: 6h, total: 48h}
@@ -24,7 +25,6 @@ cases:
     set:
       faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
       # paper: faults.slow.type: {cpu.quota: {share: 5%, of: core, period: 1s}}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # quick only
   - labels: {slow: follower, fault: slow CPU}
     targets: [reference-copilot]
     set:
@@ -50,7 +50,6 @@ cases:
       faults.slow.type: {cpu.quota: {share: 50%, of: usage, period: 1s}}
       # paper: faults.slow.type: {cpu.quota: {share: 50%, of: core, period: 1s}}
       faults.slow.on: {role: leader}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # quick only
   - labels: {slow: leader, fault: CPU contention}
     set:
       faults.slow.type: {cpu.contention: {weight: 1x}}
@@ -65,8 +64,6 @@ cases:
       faults.slow.type: {memory.limit: {share: 50%}}
       # paper: faults.slow.type: {memory.limit: {bytes: 250MB}}
       faults.slow.on: {role: leader}
-      # A pilot that swaps may lose its role for good, which windows cannot measure. # quick only
-      phases: {warmup: 1s, baseline: 3s, fault: 4s} # quick only
   - labels: {slow: leader, fault: memory limit}
     targets: [reference-copilot]
     set:
@@ -89,7 +86,7 @@ figures:
         - There each server had a virtual machine on Azure and one core, and each system had a figure of its own.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
         - A pilot here with slow followers waits for its turn while the other pilot's proposal can be on its way, and does not wait for one whose proposals are stale.
-        - While its followers lag, a pilot here waits up to 3 ms for a batch to reach its usual size. # quick only
+        - While another replica lags, a busy pilot here waits up to 3 ms for a larger batch, and a slow pilot holds back proposals that come too late.
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
         - At the quick scale the reference is measured before it switches its fast takeover on, unless a pilot is slow. # quick only
         - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # quick only

@@ -9,28 +9,20 @@ targets: [{mongodb: {}}, {tidb: {}}, {rethinkdb: {endpoints: leader}}]
 skip_impossible: true
 workload: {clients: 32, connections: 32, keys: {uniform: {count: 10000}}, preload: 10000}
 # paper: workload: {clients: 256, connections: 256, keys: {uniform: {count: 500000}}, preload: 500000, find: {leader_cpu: 75%}}
-phases: {warmup: 2s, baseline: 15s, paired: {on: 500ms, off: 500ms, hold: 60s}}
+phases: {warmup: 5s, baseline: 5s, fault: 60s}
 # paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 # paper: faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 replicas: 3
-trials: 1
+trials: 2
 # paper: trials: 3
 measure: {until: claims, longest: 12m, total: 18m}
 # paper: measure: {until: claims, longest: 6h, total: 48h}
 cases:
   - labels: {fault: slow CPU}
-    targets: [rethinkdb]
     set:
       faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
       # paper: faults.slow.type: {cpu.quota: {share: 5%, of: core, period: 1s}}
-      phases: {warmup: 5s, baseline: 3s, fault: 60s} # quick only
-  - labels: {fault: slow CPU}
-    targets: [mongodb, tidb]
-    set:
-      faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
-      # paper: faults.slow.type: {cpu.quota: {share: 5%, of: core, period: 1s}}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 60s} # quick only
   - labels: {fault: CPU contention}
     set:
       faults.slow.type: {cpu.contention: {weight: 16x}}
@@ -43,7 +35,6 @@ cases:
   - labels: {fault: slow network}
     set:
       faults.slow.type: {net.delay: {delay: 400ms}}
-      phases.paired: {on: 1s, off: 1s, washout: 400ms, hold: 60s} # quick only
   - labels: {fault: memory limit}
     set:
       faults.slow.type: {memory.limit: {share: 50%}}

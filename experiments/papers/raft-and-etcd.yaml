@@ -9,13 +9,12 @@ targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
 workload: {clients: 64}
 # paper: workload: {clients: 200}
-# The tail latency of DepFast-Raft takes several seconds to settle, and a poor baseline would withhold a pass. # quick only
-phases: {warmup: 8s, baseline: 15s, paired: {on: 500ms, off: 500ms, hold: 8s}}
+phases: {warmup: 1s, baseline: 3s, fault: 5s}
 # paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 # paper: faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
-trials: 1
+trials: 2
 # paper: trials: 3
 measure: {until: claims, longest: 4m, total: 25m}
 # paper: measure: {until: claims, longest: 6h, total: 48h}
@@ -24,7 +23,6 @@ cases:
     set:
       faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
       # paper: faults.slow.type: {cpu.quota: {share: 5%, of: core, period: 1s}}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # quick only
   - labels: {slow: follower, fault: CPU contention}
     set:
       faults.slow.type: {cpu.contention: {weight: 15x}}

@@ -220,6 +220,11 @@ pub trait Target: Validate {
         None
     }
 
+    /// Says how the program differs from its authors' own, if the user has changed it.
+    fn change(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Describes the consequence if each member needs a whole core but has only the given number of CPUs.
     fn cpu_shortage(&self, _cpus: f64) -> Option<CpuShortage> {
         None

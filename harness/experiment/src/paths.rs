@@ -141,7 +141,7 @@ fn is_used_by_nodes(path: &[&str], text: &str) -> bool {
         // These fields of a `command` target hold plain text, whatever their keys are.
         ["targets", _, "files" | "env" | "lists" | "http", ..]
         | ["targets", _, "adapter", "env", ..] => false,
-        ["targets", _, "folder"] => true,
+        ["targets", _, "folder"] | ["targets", _, "build", "sleeping"] => true,
         // A word without a slash is looked for on `PATH`.
         ["targets", .., "path"] => text.contains('/'),
         // A path with a placeholder refers to the node.

@@ -178,6 +178,30 @@ fn missing_data_is_drawn_as_a_gap_instead_of_zero() {
 }
 
 #[test]
+fn each_panel_is_drawn_once_with_the_published_values_in_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let panels = "{title: Bars, draw: bars, relative: true, by: [replicas], series: [target]}, \
+                  {title: Latency, draw: cdf, where: {target: etcd, replicas: 3}}";
+    let data =
+        "target,replicas,throughput,p50,baseline_throughput,baseline_p50\netcd,3,6,700,8,600";
+    let (run, report) = run(&dir, 2, panels, data);
+    report.draw(&run).unwrap();
+    let svg = fs::read_to_string(run.path().join("figures/figure-f.svg")).unwrap();
+    for once in [
+        ">(a) Bars<",
+        ">(b) Latency<",
+        ">published value<",
+        ">no fault<",
+    ] {
+        assert_eq!(svg.matches(once).count(), 1, "{once}");
+    }
+    assert!(
+        !svg.contains(">600<"),
+        "published latencies must not stretch the axis"
+    );
+}
+
+#[test]
 fn a_mistake_in_an_edited_figure_is_shown_by_report() {
     let dir = tempfile::tempdir().unwrap();
     let (run, _) = run(&dir, 0, BARS, "replicas\n3");

@@ -1,10 +1,11 @@
 //! The experiments that ship for the papers' figures, and the fields that they are written with.
 
+use std::collections::BTreeSet;
 use std::fs;
 
 use clusters::spec::{BudgetSpec, ClusterSpec, LocalSpec};
 use depbench::papers::{PaperFigure, PaperScale};
-use experiment::load;
+use experiment::{LoadOptions, LoadPurpose, Override, from_bytes_as, load};
 use trials::plan::Plan;
 use vocab::units::Span;
 
@@ -20,15 +21,14 @@ fn each_figure_has_a_quick_and_a_full_scale_and_can_be_resumed() {
         let [quick, paper] = [PaperScale::Quick, PaperScale::Paper]
             .map(|scale| experiment(&figure.text(scale, None)));
         assert_eq!(quick.spec.name.as_str(), figure.name);
-        // This figure holds six long faults on each of three systems.
+        // In this figure, each of three systems has six faults of a minute.
         let limit = if figure.name == "hotos21-fig1" {
-            2400
+            3 * 1800
         } else {
             1800
         };
         assert!(
             Plan::longest(&quick)
-                .or(Plan::of(&quick).longest_with_windows())
                 .unwrap_or(Plan::of(&quick).estimate())
                 .as_secs()
                 < limit,
@@ -43,6 +43,7 @@ fn each_figure_has_a_quick_and_a_full_scale_and_can_be_resumed() {
                 .all(|cell| cell.phases.baseline == Span::seconds(120))
         );
         for scaled in [quick, paper] {
+            assert!(scaled.cells.iter().all(|cell| cell.phases.paired.is_none()));
             // Any other budget would need root.
             let has_usual_budget = |spec: &LocalSpec| {
                 matches!(
@@ -84,6 +85,38 @@ fn both_scales_have_the_same_targets_cases_and_claims() {
 }
 
 #[test]
+fn a_changed_reference_never_stands_in_for_the_original_in_a_claim_about_its_peak() {
+    let change = "targets.reference-copilot.build={sleeping: /opt/sleeping}".to_owned();
+    let options = LoadOptions {
+        changes: vec![Override::Set(change)],
+        purpose: LoadPurpose::Use,
+    };
+    for (name, is_used) in [
+        ("atc22-fig6", false),
+        ("atc22-fig10", false),
+        ("atc22-fig9", true),
+        ("both-copilots", true),
+    ] {
+        let text = PaperFigure::named(name).unwrap()[0].text(PaperScale::Quick, None);
+        let cells = right(from_bytes_as(name, text.into_bytes(), &options)).cells;
+        let targets = cells.iter().map(|cell| cell.target.target());
+        let found = targets
+            .filter(|target| target.name() == "reference-copilot")
+            .map(|target| {
+                (
+                    target.change().is_some(),
+                    target.cpu_shortage(0.33).is_none(),
+                )
+            });
+        assert_eq!(
+            BTreeSet::from_iter(found),
+            [(is_used, is_used)].into(),
+            "{name}"
+        );
+    }
+}
+
+#[test]
 fn writes_an_experiment_for_an_inventory_or_a_cluster() {
     let dir = tempfile::tempdir().unwrap();
     let write = |name, text: &str| fs::write(dir.path().join(name), text).unwrap();
@@ -96,7 +129,7 @@ fn writes_an_experiment_for_an_inventory_or_a_cluster() {
         let command = format!("reproduce atc22-fig5 --cluster {file} --write {file}.yaml");
         printed(dir.path(), &command, 0);
         let cells = right(load(&dir.path().join(format!("{file}.yaml")))).cells;
-        let sizes: std::collections::BTreeSet<_> = cells
+        let sizes: BTreeSet<_> = cells
             .iter()
             .map(|cell| (cell.servers(), cell.cluster.clients()))
             .collect();
@@ -107,7 +140,7 @@ fn writes_an_experiment_for_an_inventory_or_a_cluster() {
     }
     assert_has(
         &printed(dir.path(), "plan cluster.yaml --set replicas=3", 0),
-        &["20 trials of 20 cells"],
+        &["36 trials of 18 cells"],
     );
     write("small", "cluster: {local: {servers: 3}}");
     assert_has(

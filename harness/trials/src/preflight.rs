@@ -66,6 +66,8 @@ impl Preflight {
             }
         }
         for cell in cells {
+            // This comes first, because installing a program does not help if the machine is too small for it.
+            found.cpus(cell);
             // A load program runs on the first client node, and adapters run on all.
             let clients = cell.workload.command.as_ref().map_or(usize::MAX, |_| 1);
             for client in cluster.clients().take(clients) {
@@ -100,7 +102,6 @@ impl Preflight {
                     }
                 }
             }
-            found.cpus(cell);
         }
         found.versions = found.programs.by_name();
         Ok(found)

@@ -1,20 +1,22 @@
-//! Draws a figure that the experiment describes, with each row of measured panels above the corresponding published row.
+//! Draws a figure that the experiment describes, with the published values in its charts.
 
 mod chart;
+mod legend;
 mod markdown;
 mod table;
 mod values;
 
 use std::collections::BTreeMap;
 
-use results::figure::{FigureData, PanelContent, PanelKind, PanelSpec};
+use results::figure::{FigureData, PanelContent, PanelData, PanelKind, PanelSpec};
 
+use self::legend::SharedLegend;
 pub(crate) use self::markdown::write_claim_table;
 use super::{Figure, WIDTH, waits};
 use super::{PAGE_WIDTH, per_figure};
 use crate::font;
-use crate::panel::{MEDIUM, SMALL};
-use crate::scene::{Anchor, Point, Scene, Stroke, Style, ThemeColor};
+use crate::panel::{MEDIUM, SMALL, footnotes};
+use crate::scene::{Anchor, Point, Scene, Style, ThemeColor};
 
 const COLUMNS: usize = 3;
 
@@ -44,40 +46,24 @@ pub(crate) fn described(figure: &FigureData) -> Figure {
     let mut scene = Scene::new(width, title);
     scene.data = values::sheet(figure);
     scene.height = 6.0;
-    let mut legend = chart::SharedLegend::default();
-    let source = spec
-        .published
-        .as_ref()
-        .map(|published| format!("Published: {}", published.source));
+    let mut legend = SharedLegend::default();
     for row in rows {
-        let ours = row.iter().map(|(_, (_, data))| Some(&data.ours));
-        let theirs = row.iter().map(|(_, (_, data))| data.published.as_ref());
-        for (source, contents) in [
-            ("This run", Vec::from_iter(ours)),
-            (
-                source.as_deref().unwrap_or_default(),
-                Vec::from_iter(theirs),
-            ),
-        ] {
-            if spec.published.is_some() && contents.iter().any(Option::is_some) {
-                scene.height += 8.0;
-                scene.line(
-                    vec![Point(8.0, scene.height), Point(width - 8.0, scene.height)],
-                    Stroke::solid(ThemeColor::Axis, 0.6),
-                );
-                paragraph(&mut scene, source, MEDIUM + 1.0, ThemeColor::Series(0));
-            }
-            let (top, each) = (scene.height, width / row.len() as f64);
-            for (column, ((letter, (panel, _)), content)) in row.iter().zip(contents).enumerate() {
-                let Some(content) = content else { continue };
-                let part = draw_panel(*letter, panel, content, each, &mut legend);
-                scene.height = scene.height.max(top + part.height);
-                scene.place(part, Point(column as f64 * each, top));
-            }
+        let (top, each) = (scene.height, width / row.len() as f64);
+        for (column, (letter, (panel, data))) in row.iter().enumerate() {
+            let part = draw_panel(*letter, panel, data, each, &mut legend);
+            scene.height = scene.height.max(top + part.height);
+            scene.place(part, Point(column as f64 * each, top));
         }
     }
     let bottom = scene.height + 4.0;
-    scene.height = crate::legend::draw(&mut scene, 14.0, bottom, &legend.keys) + 6.0;
+    let bottom = crate::legend::draw(&mut scene, 14.0, bottom, &legend.keys());
+    let source = spec.published.iter();
+    let source = source.map(|published| format!("Published: {}", published.source));
+    let changes = figure
+        .changes
+        .iter()
+        .map(|change| format!("Here, {change}."));
+    scene.height = footnotes(&mut scene, bottom, changes.chain(source)) + 6.0;
     let notes = String::from_iter(
         figure
             .starvation
@@ -86,18 +72,13 @@ pub(crate) fn described(figure: &FigureData) -> Figure {
             .chain(gaps(figure))
             .map(|note| format!(" {}.", note.trim_end_matches('.'))),
     );
-    let published = if spec.published.is_some() {
-        " Published whiskers are standard deviations."
-    } else {
-        ""
-    };
     let ratios = if spec.panels.iter().any(|panel| panel.relative) {
-        " A ratio compares a fault with its own baseline, and its whiskers are its 95 % interval."
+        " A ratio compares a fault with the time without it, and its whiskers are its 95 % interval."
     } else {
         ""
     };
     let caption = format!(
-        "{title}. Medians over the valid trials, with whiskers from the smallest to the largest.{ratios}{published}{notes}"
+        "{title}. Medians over the valid trials, with whiskers from the smallest to the largest.{ratios}{notes}"
     );
     Figure {
         name: format!("figure-{}", spec.name),
@@ -109,9 +90,9 @@ pub(crate) fn described(figure: &FigureData) -> Figure {
 fn draw_panel(
     letter: char,
     panel: &PanelSpec,
-    content: &PanelContent,
+    data: &PanelData,
     width: f64,
-    legend: &mut chart::SharedLegend,
+    legend: &mut SharedLegend,
 ) -> Scene {
     let mut scene = Scene::new(width, "");
     paragraph(
@@ -120,20 +101,52 @@ fn draw_panel(
         MEDIUM,
         ThemeColor::Text,
     );
+    if let (PanelContent::Chart(ours), Some(PanelContent::Chart(theirs))) =
+        (&data.ours, &data.published)
+    {
+        // Of a published distribution, only two latencies of other machines are known.
+        let theirs = Some(theirs).filter(|_| panel.draw != PanelKind::Cdf);
+        chart::draw(&mut scene, panel, ours, theirs, legend);
+        return scene;
+    }
+    draw_content(&mut scene, panel, &data.ours, legend);
+    match &data.published {
+        Some(PanelContent::Words(words)) => {
+            paragraph(
+                &mut scene,
+                &format!("Published: {words}"),
+                SMALL,
+                ThemeColor::Muted,
+            );
+        }
+        Some(content) => {
+            paragraph(&mut scene, "Published:", MEDIUM, ThemeColor::Text);
+            draw_content(&mut scene, panel, content, legend);
+        }
+        None => {}
+    }
+    scene
+}
+
+fn draw_content(
+    scene: &mut Scene,
+    panel: &PanelSpec,
+    content: &PanelContent,
+    legend: &mut SharedLegend,
+) {
     let top = scene.height;
     match content {
-        PanelContent::Chart(chart) => chart::draw(&mut scene, panel, chart, legend),
-        PanelContent::Table(sheet) => table::draw(&mut scene, sheet),
+        PanelContent::Chart(chart) => chart::draw(scene, panel, chart, None, legend),
+        PanelContent::Table(sheet) => table::draw(scene, sheet),
         PanelContent::Waits(graph) if graph.edges.is_empty() => paragraph(
-            &mut scene,
+            scene,
             "No valid trial has traced any waits.",
             SMALL,
             ThemeColor::Muted,
         ),
-        PanelContent::Waits(graph) => waits::draw_graph(&mut scene, graph, top),
-        PanelContent::Words(words) => paragraph(&mut scene, words, SMALL, ThemeColor::Muted),
+        PanelContent::Waits(graph) => waits::draw_graph(scene, graph, top),
+        PanelContent::Words(words) => paragraph(scene, words, SMALL, ThemeColor::Muted),
     }
-    scene
 }
 
 /// Adds text at the bottom.

@@ -17,21 +17,23 @@ pub(crate) enum ThemeColor {
     Series(usize),
 }
 
-/// Okabe and Ito's colours, which the colour-blind can tell apart, in an order in which neighbours also differ in
-/// lightness.
-const SERIES: [(&str, [u8; 3]); 7] = [
+/// Okabe and Ito's colours and two of Paul Tol's, which the colour-blind can tell apart, in an order in which neighbours also
+/// differ in lightness.
+const SERIES: [(&str, [u8; 3]); 9] = [
     ("c0", [0x00, 0x72, 0xb2]),
     ("c1", [0xd5, 0x5e, 0x00]),
     ("c2", [0x56, 0xb4, 0xe9]),
     ("c3", [0x00, 0x9e, 0x73]),
     ("c4", [0xcc, 0x79, 0xa7]),
     ("c5", [0xe6, 0x9f, 0x00]),
-    ("c6", [0x55, 0x55, 0x55]),
+    ("c6", [0x88, 0x22, 0x55]),
+    ("c7", [0x99, 0x99, 0x33]),
+    ("c8", [0x55, 0x55, 0x55]),
 ];
 
 impl ThemeColor {
-    /// The number of distinct series colours.
-    pub(crate) const DISTINCT: usize = SERIES.len();
+    /// The number of series whose lines a reader can tell apart in one panel.
+    pub(crate) const DISTINCT: usize = 7;
 
     /// Returns the colour's name in style sheets.
     pub(crate) fn name(self) -> &'static str {

@@ -5,6 +5,8 @@ use crate::string_enum;
 string_enum! {
     /// The subject of a limitation of a run, the most important first.
     pub enum Topic {
+        /// A system runs in a build that differs from its authors' own.
+        ChangedBuild = "changed-build",
         /// The nodes have neither CPU budgets nor separate disks.
         NoBudgets = "no-budgets",
         /// The cluster has limitations.

@@ -59,6 +59,7 @@ impl Caveats {
 fn in_words(topic: Topic) -> &'static str {
     match topic {
         Topic::NoBudgets => "no CPU budgets; no separate disks",
+        Topic::ChangedBuild => "a system runs in a changed build",
         Topic::Cluster => "the cluster has limitations",
         Topic::Ycsb => "the load differs from that of YCSB",
         Topic::SpreadClients => "clients also connect to slow members",

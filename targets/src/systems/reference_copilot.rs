@@ -29,6 +29,19 @@ pub struct ReferenceCopilot {
     /// late. The default is `always`.
     #[serde(skip_serializing_if = "FastTakeover::is_default")]
     pub fast_takeover: FastTakeover,
+    /// Asks for a fair measurement of replicas that poll without pause. Without this field, `path` runs on any machine.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub build: Option<CopilotBuild>,
+}
+
+/// The authors' replicas poll without pause, so a part of a core slows them far more than it slows other systems.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum CopilotBuild {
+    /// The programs at `path` run, and a cluster without a whole core for each replica is rejected.
+    Original,
+    /// The programs in this directory run instead. You have changed their idle loops to sleep, and the results say so.
+    Sleeping(String),
 }
 
 /// The authors' replicas switch their fast takeover on 35 s after they start. Without a core for each, it then fires all the time.
@@ -51,6 +64,17 @@ impl FastTakeover {
 }
 
 impl ReferenceCopilot {
+    fn sleeping_build(&self) -> Option<&str> {
+        match self.build.as_ref()? {
+            CopilotBuild::Sleeping(folder) => Some(folder),
+            CopilotBuild::Original => None,
+        }
+    }
+
+    fn folder(&self) -> Option<&str> {
+        self.sleeping_build().or(self.path.as_deref())
+    }
+
     fn takes_over(&self) -> bool {
         self.protocol.has_pilots() && self.fast_takeover != FastTakeover::Never
     }
@@ -65,7 +89,7 @@ const SPARE_IDS: u32 = 20;
 impl Validate for ReferenceCopilot {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         let folder = "where its programs `master` and `server` are";
-        super::check_build(self.path.as_deref(), folder, at, problems);
+        super::check_build(self.folder(), folder, at, problems);
     }
 }
 
@@ -135,7 +159,7 @@ impl Target for ReferenceCopilot {
 
     fn member(&self, layout: &Layout, index: usize) -> MemberCommand {
         let supervisor = CopilotMember {
-            programs: self.path.clone().unwrap_or_default().into(),
+            programs: self.folder().unwrap_or_default().into(),
             protocol: self.protocol,
             durability: self.durability,
             waits_for_takeover: self.takes_over(),
@@ -151,11 +175,24 @@ impl Target for ReferenceCopilot {
     }
 
     fn constants(&self) -> BTreeMap<String, String> {
-        super::settings(self)
+        let mut settings = super::settings(self);
+        // A folder is no setting, and differs between machines.
+        settings.extend(
+            self.sleeping_build()
+                .map(|_| ("build".to_owned(), "sleeping".to_owned())),
+        );
+        settings
+    }
+
+    fn change(&self) -> Option<&'static str> {
+        self.sleeping_build().map(
+            |_| "reference-copilot is a changed build, whose idle loops sleep instead of polling",
+        )
     }
 
     fn limitation(&self) -> Option<&'static str> {
-        Some(if self.protocol.has_pilots() {
+        let polls = self.protocol.has_pilots() && self.sleeping_build().is_none();
+        Some(if polls {
             "reference-copilot stores keys and values as integers of 8 bytes, whatever `value` says, and each of its \
                  replicas keeps a CPU busy even when it is idle"
         } else {
@@ -170,10 +207,18 @@ impl Target for ReferenceCopilot {
     }
 
     fn cpu_shortage(&self, cpus: f64) -> Option<CpuShortage> {
-        (self.takes_over() && cpus < 1.0).then_some(CpuShortage {
-            consequence: "its fast takeover fires all the time, and a pilot hangs or crashes without any fault",
-            is_refused: self.fast_takeover == FastTakeover::WithWholeCores,
-        })
+        let shortage = match self.build {
+            Some(CopilotBuild::Sleeping(_)) => None,
+            Some(CopilotBuild::Original) => Some(CpuShortage {
+                consequence: "its replicas would spend their share on polling, and seem far slower than they are",
+                is_refused: true,
+            }),
+            None => self.takes_over().then_some(CpuShortage {
+                consequence: "its fast takeover fires all the time, and a pilot hangs or crashes without any fault",
+                is_refused: self.fast_takeover == FastTakeover::WithWholeCores,
+            }),
+        };
+        shortage.filter(|_| cpus < 1.0)
     }
 
     fn overhead(&self) -> Span {
@@ -182,7 +227,7 @@ impl Target for ReferenceCopilot {
     }
 
     fn build_files(&self) -> Vec<String> {
-        let folder = Path::new(self.path.as_deref().unwrap_or_default());
+        let folder = Path::new(self.folder().unwrap_or_default());
         let programs = ["server", "master"].map(|name| folder.join(name));
         let programs = programs.map(|program| program.to_string_lossy().into_owned());
         programs.into()
@@ -227,6 +272,22 @@ mod tests {
         assert_eq!((supervisor.index, supervisor.members.len()), (2, 3));
         assert_eq!(supervisor.programs, Path::new("/opt/copilot/bin"));
         assert_eq!(supervisor.protocol, Protocol::MultiPaxos);
+    }
+
+    #[test]
+    fn only_a_build_that_is_labelled_as_changed_is_measured_fairly_on_part_of_a_core() {
+        let with = |build| ReferenceCopilot {
+            build: Some(build),
+            fast_takeover: FastTakeover::Never,
+            ..running(Protocol::Copilot)
+        };
+        let original = with(CopilotBuild::Original);
+        assert!(original.cpu_shortage(0.33).unwrap().is_refused);
+        assert!(original.cpu_shortage(1.0).is_none() && original.change().is_none());
+        let sleeping = with(CopilotBuild::Sleeping("/opt/sleeping".into()));
+        assert!(sleeping.cpu_shortage(0.33).is_none() && sleeping.change().is_some());
+        assert_eq!(sleeping.build_files()[0], "/opt/sleeping/server");
+        assert_eq!(sleeping.constants()["build"], "sleeping");
     }
 
     #[test]

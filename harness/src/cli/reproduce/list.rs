@@ -71,7 +71,7 @@ async fn ask(cells: &[&Cell]) -> Result<Preflight, CliError> {
 
 fn entry(experiment: &Experiment, impossible: &BTreeMap<CellId, String>) -> String {
     let (spec, plan) = (&experiment.spec, Plan::of(experiment));
-    let longest = Plan::longest(experiment).or(plan.longest_with_windows());
+    let longest = Plan::longest(experiment);
     let systems = spec.targets.iter().map(|target| {
         let target = target.target();
         let cells = || {

@@ -30,11 +30,13 @@ pub(super) fn describe(
     let sizes = || cells().map(|cell| (&cell.target, cell.servers()));
     let disturbed = cells().filter(|cell| !cell.faults.is_empty() && cell.servers() > 1);
     let own = BTreeSet::from_iter(targets().filter_map(|spec| spec.target().limitation()));
+    let changes = BTreeSet::from_iter(targets().filter_map(|spec| spec.target().change()));
     let of_cluster = match cluster.mode() {
         ClusterMode::User | ClusterMode::Plain => Topic::NoBudgets,
         ClusterMode::Root | ClusterMode::Machines => Topic::Cluster,
     };
-    let (topics, limitations) = about(of_cluster, cluster.limitations())
+    let (topics, limitations) = about(Topic::ChangedBuild, changes)
+        .chain(about(of_cluster, cluster.limitations()))
         .chain(about(Topic::Ycsb, experiment.ycsb_notes()))
         .chain(about(
             Topic::SpreadClients,

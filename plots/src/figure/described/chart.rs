@@ -3,55 +3,39 @@
 use results::Metric;
 use results::figure::{Axis, Chart, Gap, Mark, PanelKind, PanelSpec, Series};
 
+use super::legend::{Look, SharedLegend};
 use crate::font;
-use crate::legend::{Bar, Hatched, LegendSymbol};
+use crate::legend::{Bar, LegendSymbol};
 use crate::panel::{Labels, NOTE, Panel, SMALL};
 use crate::scale::Scale;
 use crate::scene::{Anchor, Dash, Point, Scene, Shape, Stroke, Style, ThemeColor};
 
 const HEIGHT: f64 = 150.0;
-const SHAPES: [Shape; 4] = [
-    Shape::Circle,
-    Shape::Square,
-    Shape::Triangle,
-    Shape::Diamond,
-];
 /// The part of a group's width that its bars take.
 const BARS: f64 = 0.84;
 
 struct Plot<'a> {
     spec: &'a PanelSpec,
     chart: &'a Chart,
+    published: Option<&'a Chart>,
     panel: Panel,
     x: Scale,
     y: Scale,
 }
 
-/// The one legend of a figure. A series has the same colour in all panels.
-#[derive(Default)]
-pub(super) struct SharedLegend {
-    series: Vec<String>,
-    pub(super) keys: Vec<(LegendSymbol, String)>,
-}
-
-impl SharedLegend {
-    fn style_of(&mut self, name: &str) -> usize {
-        self.series
-            .iter()
-            .position(|known| known == name)
-            .unwrap_or_else(|| {
-                self.series.push(name.to_owned());
-                self.series.len() - 1
-            })
-    }
-}
-
-/// Adds a chart at the bottom, and its keys to the legend.
-pub(super) fn draw(scene: &mut Scene, spec: &PanelSpec, chart: &Chart, legend: &mut SharedLegend) {
+/// Adds a chart at the bottom, with the `published` values on the same axes, and adds its keys to the legend.
+pub(super) fn draw(
+    scene: &mut Scene,
+    spec: &PanelSpec,
+    chart: &Chart,
+    published: Option<&Chart>,
+    legend: &mut SharedLegend,
+) {
     let top = scene.height + 8.0;
     let plot = Plot::new(
         spec,
         chart,
+        published,
         Panel {
             left: 64.0,
             top,
@@ -60,7 +44,6 @@ pub(super) fn draw(scene: &mut Scene, spec: &PanelSpec, chart: &Chart, legend: &
         },
     );
     plot.draw_axes(scene);
-    let mut keys = Vec::new();
     if let Some(claim) = spec.claim.as_ref().filter(|_| spec.relative) {
         let [low, high] = [claim.at_least, claim.at_most].map(|factor| plot.y.at(factor.ratio()));
         scene.rectangle(
@@ -69,17 +52,20 @@ pub(super) fn draw(scene: &mut Scene, spec: &PanelSpec, chart: &Chart, legend: &
             ThemeColor::Axis,
             0.25,
         );
-        keys.push((
+        legend.explain(
             LegendSymbol::Band(ThemeColor::Axis, 0.25),
-            "published range".to_owned(),
-        ));
+            "published range",
+        );
     }
     for (index, series) in chart.series.iter().enumerate() {
-        let style = legend.style_of(&series.name);
+        let look = legend.look_of(series);
         let symbol = match spec.draw {
-            PanelKind::Bars => plot.draw_bars(scene, index, style, series),
-            _ => plot.draw_line(scene, style, series),
+            PanelKind::Bars => plot.draw_bars(scene, index, look.bar, series),
+            _ => plot.draw_line(scene, look, series),
         };
+        if let Some((symbol, meaning)) = plot.draw_published(scene, index, look, series) {
+            legend.explain(symbol, meaning);
+        }
         let name = if series.name.is_empty() {
             "measured"
         } else {
@@ -91,7 +77,7 @@ pub(super) fn draw(scene: &mut Scene, spec: &PanelSpec, chart: &Chart, legend: &
             }
             _ => String::new(),
         };
-        keys.push((symbol, format!("{name}{missing}")));
+        legend.add_series(symbol, &format!("{name}{missing}"));
     }
     if chart
         .series
@@ -99,10 +85,10 @@ pub(super) fn draw(scene: &mut Scene, spec: &PanelSpec, chart: &Chart, legend: &
         .any(|series| series.reference.iter().any(Result::is_ok))
     {
         let stroke = reference_stroke(spec, ThemeColor::Text);
-        keys.push((
+        legend.explain(
             LegendSymbol::Line(stroke, None),
-            "the same cell without its fault".to_owned(),
-        ));
+            "the same cell without its fault",
+        );
     }
     if spec.relative {
         let level = [plot.panel.left, plot.panel.right].map(|x| Point(x, plot.y.at(1.0)));
@@ -114,22 +100,21 @@ pub(super) fn draw(scene: &mut Scene, spec: &PanelSpec, chart: &Chart, legend: &
         .flat_map(|series| &series.marks)
         .flatten();
     if marks.any(|mark| mark.claimed.is_some()) {
-        keys.push((
-            LegendSymbol::Line(claim_stroke(), None),
-            "claimed bound".to_owned(),
-        ));
+        legend.explain(LegendSymbol::Line(claim_stroke(), None), "published bound");
     }
     plot.panel.edges(scene);
     scene.height = plot.panel.bottom + 35.0;
-    keys.retain(|(_, name)| legend.keys.iter().all(|(_, known)| known != name));
-    legend.keys.extend(keys);
 }
 
 fn reference_stroke(spec: &PanelSpec, color: ThemeColor) -> Stroke {
     match spec.draw {
         PanelKind::Bars => Stroke::solid(ThemeColor::Text, 1.6),
-        _ => Stroke::solid(color, 0.7).dashed(Dash::Dashed),
+        _ => Stroke::solid(color, 0.7).dashed(Dash::Dotted),
     }
+}
+
+fn published_stroke(color: ThemeColor) -> Stroke {
+    Stroke::solid(color, 1.0).dashed(Dash::Dashed)
 }
 
 fn claim_stroke() -> Stroke {
@@ -148,7 +133,12 @@ fn scale(
         .fold((f64::MAX, 0.0), |(low, high), value| {
             (value.min(low), value.max(high))
         });
-    let ticks = if axis == Axis::X { 4 } else { 5 };
+    let ticks = match axis {
+        Axis::X => 4,
+        // Ratios near 1 then get steps of 0.2.
+        Axis::Y if spec.relative => 7,
+        Axis::Y => 5,
+    };
     // Start the axis lower, so that the shortest bar is visible too.
     let low = if spec.draw == PanelKind::Bars {
         low / 2.0
@@ -163,11 +153,15 @@ fn scale(
 }
 
 impl<'a> Plot<'a> {
-    fn new(spec: &'a PanelSpec, chart: &'a Chart, panel: Panel) -> Plot<'a> {
+    fn new(
+        spec: &'a PanelSpec,
+        chart: &'a Chart,
+        published: Option<&'a Chart>,
+        panel: Panel,
+    ) -> Plot<'a> {
         let marks = || {
-            chart
-                .series
-                .iter()
+            (published.into_iter().chain([chart]))
+                .flat_map(|chart| &chart.series)
                 .flat_map(|series| series.marks.iter().chain(&series.reference))
                 .flatten()
         };
@@ -199,6 +193,7 @@ impl<'a> Plot<'a> {
         Plot {
             spec,
             chart,
+            published,
             panel,
             x,
             y: scale(heights, spec, Axis::Y, panel.upwards()),
@@ -211,7 +206,7 @@ impl<'a> Plot<'a> {
         panel.y_axis(scene, &self.y, Labels::Shown);
         let upwards = match spec.draw {
             PanelKind::Cdf => "share of requests".to_owned(),
-            _ if spec.relative => format!("{} / baseline", spec.y),
+            _ if spec.relative => format!("relative {}", spec.y),
             _ => spec.y.title(),
         };
         panel.y_title(scene, 16.0, &upwards);
@@ -237,25 +232,58 @@ impl<'a> Plot<'a> {
         }
     }
 
+    /// Returns the left and the right edge of the bar that the series with this `index` has in a place.
+    fn edges(&self, index: usize, place: f64) -> (f64, f64) {
+        let width = BARS / self.chart.series.len() as f64;
+        let start = place - BARS / 2.0 + index as f64 * width;
+        (self.x.at(start), self.x.at(start + width * 0.92))
+    }
+
+    /// Draws what was published for a series, and returns the key that explains it.
+    fn draw_published(
+        &self,
+        scene: &mut Scene,
+        index: usize,
+        look: Look,
+        series: &Series,
+    ) -> Option<(LegendSymbol, &'static str)> {
+        let mut all = self.published?.series.iter();
+        let theirs = all.find(|theirs| theirs.name == series.name)?;
+        let marks = Vec::from_iter(theirs.marks.iter().flatten());
+        let last = marks.last()?;
+        let words = |mark| Some(format!("published, {}", self.words(theirs, mark)));
+        if self.spec.draw == PanelKind::Bars {
+            for mark in &marks {
+                let (left, right) = self.edges(index, mark.x);
+                let at = Point(right - (right - left) / 4.0, self.y.at(mark.y.median));
+                scene.mark(at, Shape::Diamond, ThemeColor::Text, words(mark));
+            }
+            return Some((
+                LegendSymbol::Mark(Shape::Diamond, ThemeColor::Text),
+                "published value",
+            ));
+        }
+        let points = marks.iter().map(|mark| self.at(mark));
+        scene.line(points.collect(), published_stroke(look.bar.color));
+        scene.mark(self.at(last), look.shape, look.bar.color, words(last));
+        let symbol = LegendSymbol::Line(published_stroke(ThemeColor::Text), None);
+        Some((symbol, "published curve"))
+    }
+
+    fn at(&self, mark: &Mark) -> Point {
+        Point(self.x.at(mark.x), self.y.at(mark.y.median))
+    }
+
     fn draw_bars(
         &self,
         scene: &mut Scene,
         index: usize,
-        style: usize,
+        bar: Bar,
         series: &Series,
     ) -> LegendSymbol {
-        let bar = Bar {
-            color: ThemeColor::Series(style),
-            hatched: if style % 2 == 1 {
-                Hatched::Yes
-            } else {
-                Hatched::No
-            },
-        };
-        let (width, bottom) = (BARS / self.chart.series.len() as f64, self.panel.bottom);
+        let bottom = self.panel.bottom;
         for (place, mark) in series.marks.iter().enumerate() {
-            let start = place as f64 - BARS / 2.0 + index as f64 * width;
-            let (left, right) = (self.x.at(start), self.x.at(start + width * 0.92));
+            let (left, right) = self.edges(index, place as f64);
             let middle = left.midpoint(right);
             match mark {
                 Ok(mark) if mark.y.median.is_finite() => {
@@ -264,7 +292,9 @@ impl<'a> Plot<'a> {
                         Point(left, self.y.at(mark.y.median)),
                         Point(right, bottom),
                     );
-                    self.draw_whisker(scene, middle, mark, ThemeColor::Text);
+                    // The published value stands beside the whisker.
+                    let x = self.published.map_or(middle, |_| left.midpoint(middle));
+                    self.draw_whisker(scene, x, mark, ThemeColor::Text);
                     if let Some(bound) = mark.claimed {
                         let ends = [left, right].map(|x| Point(x, self.y.at(bound)));
                         scene.line(ends.into(), claim_stroke());
@@ -294,52 +324,34 @@ impl<'a> Plot<'a> {
         LegendSymbol::Bar(bar)
     }
 
-    fn draw_line(&self, scene: &mut Scene, index: usize, series: &Series) -> LegendSymbol {
-        let (color, shape) = (ThemeColor::Series(index), SHAPES[index % SHAPES.len()]);
-        let is_cdf = self.spec.draw == PanelKind::Cdf;
-        // Of a published distribution only the median and p99 are known, and a line between them would be invented.
-        let min_points = if is_cdf { 3 } else { 2 };
+    fn draw_line(&self, scene: &mut Scene, look: Look, series: &Series) -> LegendSymbol {
+        let (color, is_cdf) = (look.bar.color, self.spec.draw == PanelKind::Cdf);
+        // If only the median and p99 of a distribution are known, a line between them would be invented.
+        let has_line = !is_cdf || series.marks.len() > 2;
         let stroke = Stroke::solid(color, 1.3);
-        let at = |mark: &Mark| Point(self.x.at(mark.x), self.y.at(mark.y.median));
-        let reference = series
-            .reference
-            .split(Result::is_err)
-            .map(|piece| (piece, reference_stroke(self.spec, color)));
-        for (piece, stroke) in reference.chain(
-            series
-                .marks
-                .split(Result::is_err)
-                .map(|piece| (piece, stroke)),
-        ) {
-            let points: Vec<_> = piece
-                .iter()
-                .flatten()
-                .filter(|mark| mark.x.is_finite())
-                .map(at)
-                .collect();
-            if piece.len() >= min_points && points.len() > 1 {
-                scene.line(points, stroke);
-            } else if is_cdf {
-                for Point(x, y) in points {
-                    scene.line(vec![Point(x, y - 4.0), Point(x, y + 4.0)], stroke);
+        for (marks, stroke) in [
+            (&series.reference, reference_stroke(self.spec, color)),
+            (&series.marks, stroke),
+        ] {
+            for piece in marks.split(Result::is_err).filter(|_| has_line) {
+                let finite = piece.iter().flatten().filter(|mark| mark.x.is_finite());
+                let points = Vec::from_iter(finite.map(|mark| self.at(mark)));
+                if points.len() > 1 {
+                    scene.line(points, stroke);
                 }
             }
         }
-        for mark in series
-            .marks
-            .iter()
-            .flatten()
-            .filter(|mark| !is_cdf || [0.5, 0.99].contains(&mark.y.median))
-        {
-            self.draw_whisker(scene, at(mark).0, mark, color);
-            let shape = if (mark.x + mark.y.median).is_finite() {
-                shape
-            } else {
-                Shape::Cross
+        let has_marks = !(is_cdf && has_line);
+        for mark in series.marks.iter().flatten() {
+            let shape = match (mark.x + mark.y.median).is_finite() {
+                true if has_marks => look.shape,
+                false if has_marks || [0.5, 0.99].contains(&mark.y.median) => Shape::Cross,
+                _ => continue,
             };
-            scene.mark(at(mark), shape, color, Some(self.words(series, mark)));
+            self.draw_whisker(scene, self.at(mark).0, mark, color);
+            scene.mark(self.at(mark), shape, color, Some(self.words(series, mark)));
         }
-        LegendSymbol::Line(stroke, Some(shape))
+        LegendSymbol::Line(stroke, has_marks.then_some(look.shape))
     }
 
     fn draw_whisker(&self, scene: &mut Scene, x: f64, mark: &Mark, color: ThemeColor) {

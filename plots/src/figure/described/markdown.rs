@@ -15,14 +15,19 @@ pub(crate) fn write_claim_table(
     let Some(sentence) = figure.sentence() else {
         return Ok(());
     };
-    let mut claims = Sheet::new(["claim", "section", "needs", "verdict", "found"]);
+    let mut claims = Sheet::new([
+        "claim",
+        "published",
+        "worst case [95 %]",
+        "verdict",
+        "cases",
+    ]);
     for result in &figure.claims {
-        let claim = &result.claim;
         claims.push([
-            claim.says.clone(),
-            claim.section.clone(),
-            claim.condition(),
-            result.verdict().to_string(),
+            result.statement() + ".",
+            result.claim.published(),
+            result.measured(),
+            result.verdict_in_words(),
             result.grounds(),
         ]);
     }

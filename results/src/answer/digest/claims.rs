@@ -1,10 +1,8 @@
 //! The table and the notes of a run that is compared with a publication.
 
 use sheet::Sheet;
+use verdict::Analysis;
 use verdict::figure::{ClaimResult, ClaimVerdict, FigureData};
-use verdict::{Analysis, BoundVerdict};
-
-use crate::answer::overview::ratio;
 
 fn numbered(analysis: &Analysis) -> impl Iterator<Item = (usize, &ClaimResult)> {
     (1..).zip(analysis.figures.iter().flat_map(|figure| &figure.claims))
@@ -12,21 +10,13 @@ fn numbered(analysis: &Analysis) -> impl Iterator<Item = (usize, &ClaimResult)> 
 
 /// Returns a row for each claim, if the run has any.
 pub(super) fn table(analysis: &Analysis) -> Option<Sheet> {
-    let mut sheet = Sheet::new(["", "verdict", "confirmed", "least favourable [95 %]"]);
+    let mut sheet = Sheet::new(["", "published", "worst case [95 %]", "verdict"]);
     for (number, result) in numbered(analysis) {
-        let all = result.comparisons.iter();
-        let confirmed = all
-            .clone()
-            .filter(|found| found.verdict.agreement() == BoundVerdict::Inside);
         sheet.push([
             format!("{number}. {}", result.claim.says),
-            result.verdict().to_string(),
-            format!("{} of {}", confirmed.count(), all.len()),
-            result
-                .worst()
-                .and_then(|worst| worst.ratio)
-                .map(ratio)
-                .unwrap_or_default(),
+            result.claim.published(),
+            result.measured(),
+            result.verdict_in_words(),
         ]);
     }
     (!sheet.rows.is_empty()).then_some(sheet)

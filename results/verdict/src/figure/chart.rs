@@ -1,11 +1,13 @@
 //! The points of bars, curves, lines and distributions.
 
+use std::collections::BTreeMap;
+
 use evidence::{Crashes, Metric, Quantiles, TrialData};
 use records::{Latency, Ops, ResultsError};
 use vocab::ids::Phase;
 use vocab::numbers::MedianRange;
 
-use super::subject::{Categories, Grid, Subject};
+use super::subject::{Categories, Grid, StoredTrial, Subject};
 use super::{ClaimSpec, PanelKind, PanelSpec};
 
 /// Numbers that are drawn between two axes.
@@ -22,6 +24,8 @@ pub struct Chart {
 pub struct Series {
     /// The name shown in the legend.
     pub name: String,
+    /// The part of the name that selects the colour. Load curves of one system share it, and differ in their marks.
+    pub family: String,
     /// The marks, or the reason for each missing one. Bars and lines have one entry for each place.
     pub marks: Vec<Result<Mark, Gap>>,
     /// The marks of the same cells without their faults, unless one series has them for all.
@@ -96,7 +100,11 @@ impl Chart {
                             .map(|subject| point(panel, subject).ok_or_else(|| Gap::of(subject))),
                     ),
                     (PanelKind::Cdf, [subject, ..]) => {
-                        marks = distribution(subject, subject.phase())?;
+                        let trials = subject
+                            .trials()
+                            .iter()
+                            .map(|trial| (*trial, subject.phase()));
+                        marks = distribution(trials, subject, subject.phase())?;
                     }
                     (_, [subject, ..]) => marks.push(
                         height(panel, subject)
@@ -109,32 +117,28 @@ impl Chart {
                     ),
                 }
             }
+            let first = grid
+                .one(name, "")
+                .filter(|_| panel.draw == PanelKind::Curves);
+            let family = first.zip(panel.series.get(..1));
             series.push(Series {
                 name: name.clone(),
+                family: family.map_or_else(|| name.clone(), |(first, label)| first.name(label)),
                 marks,
-                reference: reference(panel, names, grid, name)?,
+                reference: reference(panel, names, grid, name),
             });
         }
-        // The baseline comes last, so that each fault keeps its colour in panels without a baseline.
-        // Cells that were measured at different times have different baselines, and pooling those would draw other ratios than were judged.
-        let mut references = Vec::from_iter(
-            series
-                .iter()
-                .map(|series| &series.reference)
-                .filter(|marks| marks.iter().any(Result::is_ok)),
-        );
-        references.dedup();
-        if let [shared] = references[..] {
-            let marks = shared.clone();
-            series
-                .iter_mut()
-                .for_each(|series| series.reference.clear());
-            series.push(Series {
-                name: Series::NO_FAULT.to_owned(),
-                marks,
-                reference: Vec::new(),
-            });
-        }
+        // The values without a fault come last, so that each fault keeps its place in panels that lack them.
+        let shared = match panel.draw {
+            PanelKind::Cdf => distribution_without_faults(panel, names, grid)?,
+            _ => take_shared_reference(&mut series),
+        };
+        series.extend(shared.map(|marks| Series {
+            name: Series::NO_FAULT.to_owned(),
+            family: Series::NO_FAULT.to_owned(),
+            marks,
+            reference: Vec::new(),
+        }));
         Ok(Chart {
             places: names.places.clone(),
             series,
@@ -142,38 +146,72 @@ impl Chart {
     }
 }
 
-/// Returns the marks of a series without its faults, if the series differ only in their faults.
+fn differs_only_in_faults(panel: &PanelSpec) -> bool {
+    let is_fault = |label: &String| label == "fault" || label.starts_with("faults");
+    panel.series.iter().all(is_fault)
+}
+
+/// Returns the bars or the line of a series without its faults.
 fn reference(
     panel: &PanelSpec,
     names: &Categories,
     grid: &Grid<'_>,
     series: &str,
-) -> Result<Vec<Result<Mark, Gap>>, ResultsError> {
-    let is_fault = |label: &String| label == "fault" || label.starts_with("faults");
-    if panel.relative || panel.draw == PanelKind::Curves || !panel.series.iter().all(is_fault) {
-        return Ok(Vec::new());
+) -> Vec<Result<Mark, Gap>> {
+    let has_places = matches!(panel.draw, PanelKind::Bars | PanelKind::Lines);
+    if panel.relative || !has_places || !differs_only_in_faults(panel) {
+        return Vec::new();
     }
-    let mut marks = Vec::new();
-    for (index, place) in names.places.iter().enumerate() {
-        match grid
+    let mark = |(index, place): (usize, &String)| {
+        let subject = grid
             .one(series, place)
             .filter(|subject| subject.phase() == Phase::Fault)
-        {
-            Some(subject) if panel.draw == PanelKind::Cdf => {
-                marks = distribution(subject, Phase::Baseline)?;
-            }
-            Some(subject) => {
-                let mark = subject.value_in(&panel.y, Phase::Baseline).map(|y| Mark {
-                    x: index as f64,
-                    y,
-                    claimed: None,
-                });
-                marks.push(mark.ok_or_else(|| Gap::of(subject)));
-            }
-            None => marks.push(Err(Gap::because("not measured"))),
+            .ok_or_else(|| Gap::because("not measured"))?;
+        let y = subject.value_in(&panel.y, Phase::Baseline);
+        Ok(Mark {
+            x: index as f64,
+            y: y.ok_or_else(|| Gap::of(subject))?,
+            claimed: None,
+        })
+    };
+    names.places.iter().enumerate().map(mark).collect()
+}
+
+/// Removes the references of the series and returns them, if they are all the same.
+fn take_shared_reference(series: &mut [Series]) -> Option<Vec<Result<Mark, Gap>>> {
+    let all = series.iter().map(|series| &series.reference);
+    let mut known = all.filter(|marks| marks.iter().any(Result::is_ok));
+    let shared = known.next()?.clone();
+    known.all(|marks| *marks == shared).then(|| {
+        for series in series {
+            series.reference.clear();
         }
+        shared
+    })
+}
+
+/// Returns one distribution of the requests that the cells of a panel served without their faults.
+fn distribution_without_faults(
+    panel: &PanelSpec,
+    names: &Categories,
+    grid: &Grid<'_>,
+) -> Result<Option<Vec<Result<Mark, Gap>>>, ResultsError> {
+    let subjects = names.series.iter().filter_map(|name| grid.one(name, ""));
+    let subjects = Vec::from_iter(subjects.filter(|subject| {
+        subject.phase() == Phase::Fault && subject.value_in(&Metric::P50, Phase::Baseline).is_some()
+    }));
+    // Cells share their controls, each of which counts once.
+    let mut trials = BTreeMap::new();
+    for (own, phase) in subjects.iter().map(|subject| subject.without_faults()) {
+        trials.extend(
+            own.iter()
+                .map(|trial| (&trial.0.record.setup.id, (*trial, phase))),
+        );
     }
-    Ok(marks)
+    let first = subjects.first().filter(|_| differs_only_in_faults(panel));
+    first
+        .map(|first| distribution(trials.into_values(), first, Phase::Baseline))
+        .transpose()
 }
 
 fn claimed(panel: &PanelSpec, claims: &[ClaimSpec], subject: &Subject<'_>) -> Option<f64> {
@@ -205,13 +243,15 @@ fn point(panel: &PanelSpec, subject: &Subject<'_>) -> Option<Mark> {
     })
 }
 
-/// Returns the latency distribution of all requests. For published data, only the known percentiles are returned.
-fn distribution(
+/// Returns the latency distribution of all requests in a phase of some trials. Without their histograms, as for published data,
+/// it returns the percentiles that are known of a `phase` of the subject.
+fn distribution<'a>(
+    trials: impl Iterator<Item = (StoredTrial<'a>, Phase)>,
     subject: &Subject<'_>,
     phase: Phase,
 ) -> Result<Vec<Result<Mark, Gap>>, ResultsError> {
     let (mut served, mut not_served) = (Latency::new(), 0);
-    for (trial, dir) in subject.trials() {
+    for ((trial, dir), phase) in trials {
         if let Some(summary) = trial
             .compared(phase, Ops::All)
             .filter(|summary| summary.of_all.is_some())

@@ -146,19 +146,27 @@ impl ClaimSpec {
         }
     }
 
-    /// Describes the required result, such as `throughput at least 0.94x (wider margin: 0.85x)`.
-    pub fn condition(&self) -> String {
-        let bound = match (self.shows, self.at_least, self.at_most) {
-            (Some(Observation::Crash), ..) => return "a crash".to_owned(),
-            (Some(Observation::Quorums), ..) => return "the published quorums".to_owned(),
-            (Some(Observation::Proof), ..) => return "proof by the probes".to_owned(),
+    /// Describes what the publication states, such as `at least 0.94x`.
+    pub fn published(&self) -> String {
+        match (self.shows, self.at_least, self.at_most) {
+            (Some(Observation::Crash), ..) => "a crash".to_owned(),
+            (Some(Observation::Quorums), ..) => "the published quorums".to_owned(),
+            (Some(Observation::Proof), ..) => "proof by the probes".to_owned(),
             (None, Some(least), Some(most)) => format!("from {least} to {most}"),
             (None, Some(least), None) => format!("at least {least}"),
             (None, None, Some(most)) => format!("at most {most}"),
-            (None, None, None) => return "the published shape".to_owned(),
-        };
+            (None, None, None) => "the published shape".to_owned(),
+        }
+    }
+
+    /// Describes the required result, such as `throughput at least 0.94x (wider margin: 0.85x)`.
+    pub fn condition(&self) -> String {
+        if self.at_least.or(self.at_most).is_none() {
+            return self.published();
+        }
         let accepted = self.accept.map(|bound| format!(" (wider margin: {bound})"));
-        format!("{} {bound}{}", self.of, accepted.unwrap_or_default())
+        let (bound, accepted) = (self.published(), accepted.unwrap_or_default());
+        format!("{} {bound}{accepted}", self.of)
     }
 
     /// Checks that every label named in the claim exists in some cell.

@@ -2,7 +2,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use evidence::Metric;
-use records::{Environment, Parameters, ResultsError, RunDir, WaitGraph};
+use records::{Environment, Parameters, ResultsError, RunDir, Topic, WaitGraph};
 use sheet::Sheet;
 use vocab::numbers::significant;
 
@@ -29,6 +29,8 @@ pub struct FigureData {
     pub claims: Vec<ClaimResult>,
     /// The machines of the run, in a sentence.
     pub setup: String,
+    /// How the measured programs differ from their authors' own.
+    pub changes: Vec<String>,
     /// A sentence about the starved trials, if there are any.
     pub starvation: Option<String>,
     /// How many other starved trials were set aside.
@@ -115,6 +117,7 @@ impl FigureData {
             panels,
             claims,
             setup: setup(run.environment()),
+            changes: changes(run.environment()),
             starvation: CellAnalysis::starvation(cells),
             set_aside: run.trials_set_aside(),
         })
@@ -212,6 +215,12 @@ impl FigureSpec {
         });
         comparisons.collect()
     }
+}
+
+fn changes(environment: &Environment) -> Vec<String> {
+    let all = environment.limitations.iter().zip(&environment.topics);
+    let changes = all.filter(|(_, topic)| **topic == Topic::ChangedBuild);
+    changes.map(|(words, _)| words.clone()).collect()
 }
 
 fn setup(environment: &Environment) -> String {

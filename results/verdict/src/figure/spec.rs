@@ -75,7 +75,7 @@ pub struct PanelSpec {
     /// The columns of a `table`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub columns: Vec<Metric>,
-    /// In `bars`, draws the ratio to the baseline of the same trial, with its 95 % interval.
+    /// In `bars`, draws the ratio to the time without the faults, with its 95 % interval.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub relative: bool,
     /// The axes that are logarithmic.
@@ -127,7 +127,7 @@ string_enum! {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Claim {
-    /// The statement, which stands in the place of the published panel.
+    /// The statement, which stands below the panel.
     pub says: String,
     /// The bars that the claim applies to. The default is every bar.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -17,14 +17,17 @@ use crate::cell::CellAnalysis;
 pub(super) const MAX_SERIES: usize = 14;
 pub(super) const MAX_PLACES: usize = 24;
 
+/// A trial and its files.
+pub(super) type StoredTrial<'a> = (&'a TrialAnalysis, &'a TrialDir);
+
 pub(super) struct Subject<'a> {
     pub(super) labels: Parameters,
     pub(super) origin: Origin<'a>,
 }
 
 pub(super) enum Origin<'a> {
-    /// A cell of the run, with its valid trials and their files.
-    Cell(&'a CellAnalysis, Vec<(&'a TrialAnalysis, &'a TrialDir)>),
+    /// A cell of the run, with its valid trials and its controls.
+    Cell(&'a CellAnalysis, [Vec<StoredTrial<'a>>; 2]),
     /// A cell in which no trial was started.
     Planned,
     Published(&'a PublishedRow),
@@ -38,12 +41,12 @@ impl<'a> Subject<'a> {
     ) -> Subject<'a> {
         let mut labels = cell.parameters.clone();
         labels.insert("target".to_owned(), cell.target.clone().into());
-        let trials = cell
-            .representative_trials()
-            .filter_map(|trial| Some((trial, *dirs.get(&trial.record.setup.id)?)));
+        let stored = |trial: &'a TrialAnalysis| Some((trial, *dirs.get(&trial.record.setup.id)?));
+        let trials = cell.representative_trials().filter_map(stored).collect();
+        let controls = cell.controls.iter().filter_map(stored).collect();
         Subject {
             labels,
-            origin: Origin::Cell(cell, trials.collect()),
+            origin: Origin::Cell(cell, [trials, controls]),
         }
     }
 
@@ -126,10 +129,19 @@ impl<'a> Subject<'a> {
         }
     }
 
-    pub(super) fn trials(&self) -> &[(&TrialAnalysis, &TrialDir)] {
+    pub(super) fn trials(&self) -> &[StoredTrial<'a>] {
         match &self.origin {
-            Origin::Cell(_, trials) => trials,
+            Origin::Cell(_, [trials, _]) => trials,
             Origin::Planned | Origin::Published(_) => &[],
+        }
+    }
+
+    /// Returns the trials that show the system without its faults, and the phase in which they do. Controls are preferred to
+    /// baselines, because their servers are as warm as those under the faults.
+    pub(super) fn without_faults(&self) -> (&[StoredTrial<'a>], Phase) {
+        match &self.origin {
+            Origin::Cell(_, [_, controls]) if !controls.is_empty() => (controls, Phase::Fault),
+            _ => (self.trials(), Phase::Baseline),
         }
     }
 

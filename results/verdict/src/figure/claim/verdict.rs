@@ -185,19 +185,35 @@ impl ClaimResult {
         format!("It {outcome} in {alike} of {count} cases. {lead} is {case}: {found}.")
     }
 
+    /// Returns the statement, with the place where the publication makes it.
+    pub fn statement(&self) -> String {
+        let says = self.claim.says.trim_end_matches('.');
+        match self.claim.section.as_str() {
+            "" => says.to_owned(),
+            section => format!("{says} ({section})"),
+        }
+    }
+
+    /// Returns the ratio of the least favourable case with its interval, or nothing if that case has no ratio.
+    pub fn measured(&self) -> String {
+        let ratio = self.worst().and_then(|worst| worst.ratio);
+        ratio.map(|ratio| ratio.show(2)).unwrap_or_default()
+    }
+
+    /// Returns the verdict, with the wider margin if the claim needs that.
+    pub fn verdict_in_words(&self) -> String {
+        match (self.verdict(), self.claim.accept) {
+            (verdict @ ClaimVerdict::WithinMargin, Some(margin)) => {
+                format!("{verdict} of {margin}")
+            }
+            (verdict, _) => verdict.to_string(),
+        }
+    }
+
     /// Describes the claim and its verdict.
     pub fn sentences(&self) -> String {
-        let section = match self.claim.section.as_str() {
-            "" => String::new(),
-            section => format!(" ({section})"),
-        };
-        let says = self.claim.says.trim_end_matches('.');
-        let (verdict, margin) = (self.verdict(), self.claim.accept);
-        let margin = margin
-            .filter(|_| verdict == ClaimVerdict::WithinMargin)
-            .map(|bound| format!(" of {bound}"));
-        let margin = margin.unwrap_or_default();
-        format!("{says}{section}: {verdict}{margin}. {}", self.grounds())
+        let (statement, verdict) = (self.statement(), self.verdict_in_words());
+        format!("{statement}: {verdict}. {}", self.grounds())
     }
 
     /// Every comparison of these claims, which are numbered from 1.
