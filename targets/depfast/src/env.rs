@@ -76,6 +76,9 @@ pub(crate) trait Transport {
     fn send(&self, to: NodeId, frame: Frame) -> Result<FrameId, SendError>;
     /// Removes a frame that is still in this node's send queue. Returns whether it was there.
     fn withdraw(&self, to: NodeId, frame_id: FrameId) -> bool;
+
+    /// See [`Rpc::coalesce`](crate::Rpc::coalesce). A simulated network has no cost for each write that this could save.
+    fn coalesce(&self, _to: NodeId, _lasting: Duration) {}
     /// Keeps a connection to `id` from now on; it replaces an earlier one.
     fn add_peer(&self, id: NodeId, address: String);
     fn remove_peer(&self, id: NodeId);

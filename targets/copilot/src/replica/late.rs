@@ -4,6 +4,9 @@
 //! quorum. A voter that lets this time pass is late, and from then on its missing vote counts against the fast path at once.
 //! It is still asked for every vote, and the first that comes in time ends its lateness, whether it was waited for or not.
 //!
+//! A voter that is far later still gets its messages in bursts, because each write costs the pilot CPU time. Its first vote that
+//! comes sooner, or that a majority needs, ends that. To the protocol, this is only a network that takes a little longer.
+//!
 //! # Why this is safe
 //!
 //! Lateness decides only when a pilot stops waiting, so it may be wrong, differ between the pilots, or be lost in a crash.
@@ -23,11 +26,18 @@
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::rc::Rc;
+use std::time::Duration;
 
 use depfast::{Instant, Outcome, QuorumEvent, Verdict};
 
 use super::Copilot;
 use crate::core::ReplicaId;
+
+/// A vote that misses its deadline by this much is far too late. Coalescing alone delays it less.
+const FAR_TOO_LATE: Duration = Duration::from_millis(10);
+
+/// For how long messages are coalesced after such a vote.
+const COALESCING_TIME: Duration = Duration::from_millis(100);
 
 /// The peers that this replica has waited for in vain, and that have not voted in time since.
 #[derive(Default)]
@@ -46,10 +56,14 @@ impl Copilot {
 
     /// Ends a voter's lateness if this vote is in time. The old votes of a voter that works off a backlog are not.
     pub(super) fn note_vote(&self, voter: ReplicaId, due: &VotesDue) {
-        let mut late = self.late_voters.0.borrow_mut();
-        if late.contains(&voter) && due.0.get().is_none_or(|due| self.env.now() < due) {
-            late.remove(&voter);
+        let now = self.env.now();
+        let overdue = due.0.get().filter(|due| now >= *due);
+        if overdue.is_none() {
+            self.late_voters.0.borrow_mut().remove(&voter);
         }
+        let is_far_behind = overdue.is_some_and(|due| now >= due + FAR_TOO_LATE);
+        self.rpc
+            .coalesce(voter, COALESCING_TIME * u32::from(is_far_behind));
     }
 
     /// Waits for the last votes of a fast quorum, as long as voters that are not late can complete it.

@@ -1,7 +1,8 @@
 //! One TCP connection between two nodes, used in both directions.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::io;
+use std::time::{Duration, Instant};
 
 use bytes::{Buf, Bytes, BytesMut};
 use tokio::io::AsyncReadExt;
@@ -19,11 +20,14 @@ const FRAME_LIMIT: usize = 64 << 20;
 const READ_BUDGET: usize = 256 << 10;
 const MESSAGE_BUDGET: usize = 256;
 const READ_AHEAD: usize = 64 << 10;
+/// The pause after each write to a peer whose messages are coalesced.
+const COALESCING_PAUSE: Duration = Duration::from_millis(4);
 
 /// The outgoing messages of a connection.
 pub(super) struct PeerOutbox {
     queue: RefCell<FrameQueue>,
     filled: Notify,
+    coalesces_until: Cell<Option<Instant>>,
 }
 
 impl PeerOutbox {
@@ -31,7 +35,19 @@ impl PeerOutbox {
         Self {
             queue: RefCell::new(FrameQueue::new(limit)),
             filled: Notify::new(),
+            coalesces_until: Cell::new(None),
         }
+    }
+
+    pub(super) fn coalesce(&self, lasting: Duration) {
+        self.coalesces_until
+            .set(Instant::now().checked_add(lasting));
+    }
+
+    /// Whether to let further frames gather. A backlog is written without a pause.
+    fn pauses(&self) -> bool {
+        let until = self.coalesces_until.get();
+        until.is_some_and(|until| Instant::now() < until) && self.queue.borrow().is_empty()
     }
 
     pub(super) fn push(&self, frame_id: FrameId, frame: Frame) -> Result<FrameId, SendError> {
@@ -74,6 +90,7 @@ async fn send_frames(to_peer: &WriteHalf<'_>, outbox: &PeerOutbox) -> io::Result
             .borrow_mut()
             .drain(|slices| to_peer.try_write_vectored(slices));
         match sent {
+            Ok(()) if outbox.pauses() => tokio::time::sleep(COALESCING_PAUSE).await,
             Ok(()) => {}
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => to_peer.writable().await?,
             Err(error) => return Err(error),
@@ -114,5 +131,23 @@ async fn receive_frames(
         if from_peer.read_buf(&mut buffer).await? == 0 {
             return Ok(());
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_empty_outbox_pauses_and_only_while_it_coalesces() {
+        let outbox = PeerOutbox::new(100);
+        assert!(!outbox.pauses());
+        outbox.coalesce(Duration::from_secs(3600));
+        assert!(outbox.pauses());
+        outbox.push(1, vec![Bytes::from_static(b"a")]).unwrap();
+        assert!(!outbox.pauses());
+        assert!(outbox.withdraw(1) && outbox.pauses());
+        outbox.coalesce(Duration::ZERO);
+        assert!(!outbox.pauses());
     }
 }

@@ -98,6 +98,14 @@ impl Transport for Peers {
             .any(|open| open.channel.peer == to && open.outbox.withdraw(frame_id))
     }
 
+    fn coalesce(&self, to: NodeId, lasting: Duration) {
+        for open in self.connections.borrow().iter() {
+            if open.channel.peer == to {
+                open.outbox.coalesce(lasting);
+            }
+        }
+    }
+
     fn add_peer(&self, id: NodeId, address: String) {
         self.remove_peer(id);
         if let Some(this) = self.this.upgrade() {

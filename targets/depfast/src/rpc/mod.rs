@@ -18,6 +18,7 @@ use std::cell::RefCell;
 use std::collections::btree_map::Entry;
 use std::io;
 use std::rc::Rc;
+use std::time::Duration;
 
 use bytes::Bytes;
 
@@ -219,6 +220,14 @@ impl Rpc {
             id: CAST,
         };
         let _lost = self.0.send(to, header, body);
+    }
+
+    /// Lets the messages to a peer wait up to about 5 ms, so that several share one write. That saves CPU time on a peer which
+    /// is too late for its quorums anyway. It ends after `lasting`, or when it is called again with no time.
+    pub fn coalesce(&self, to: NodeId, lasting: Duration) {
+        if let Some(transport) = &*self.0.transport.borrow() {
+            transport.coalesce(to, lasting);
+        }
     }
 }
 
