@@ -33,6 +33,7 @@ PARTS = {
     "audits-headline": audits.headline,
     "fields": lambda: fields.reference(json.loads((ROOT / "experiments/depbench.schema.json").read_text("utf-8"))),
     "papers": papers.overview,
+    "papers-claims": papers.claims,
     "papers-headline": papers.totals,
     "speed-headline": speed_headline,
 }

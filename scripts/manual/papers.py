@@ -4,14 +4,18 @@ import csv
 import json
 import re
 from datetime import datetime
+from itertools import groupby
 from pathlib import Path
 
 from . import origin
 from .markdown import table
-from .measurement import DATA, Cell, Measurement, shown
+from .measurement import DATA, Cell, Measurement, estimate, shown
 
 COLUMNS = ["minutes", "same shape", "confirmed", "failed", "undecided"]
 VERDICTS = [("holds", "better than published"), ("does not hold",), ("undecided",)]
+MAIN_FIGURES = ["atc22-fig5", "atc22-fig6"]
+# The answers to a claim, from the best to the worst.
+ANSWERS = ["better than published", "holds as published", "holds within the wider margin", "cannot run here", "undecided", "does not hold"]
 
 
 def record(series: Path, commit: str) -> None:
@@ -27,6 +31,8 @@ def record(series: Path, commit: str) -> None:
         summary: list[Cell] = [f"{(ended - began) / 60:.2g}", shape[1] if shape else "open"]
         summary += [str(sum(row["verdict"] in words for row in rows)) for words in VERDICTS]
         version, command = origin.version(environment["program"]["version"], commit), f"depbench reproduce {name}"
+        if "changed-build" in environment["topics"]:
+            command += " --set 'targets.reference-copilot.build={sleeping: FOLDER}'"
         Measurement(version, commit, origin.machine(), command, COLUMNS, [summary]).write(f"papers/{name}")
         with (DATA / f"papers/{name}.csv").open("w", newline="", encoding="utf-8") as file:
             writer = csv.DictWriter(file, list(rows[0]), lineterminator="\n")
@@ -43,6 +49,30 @@ def figures() -> dict[str, list[str]]:
 def overview() -> str:
     rows = ([f"[`{name}`](data/papers/{name}.json)", *row] for name, row in figures().items())
     return f"{table(['figure', *COLUMNS], rows)}\n\n{totals()}"
+
+
+def answer(row: dict[str, str]) -> str:
+    if row["verdict"] != "holds":
+        return row["verdict"]
+    return "holds as published" if row["bound_met"] == "published" else "holds within the wider margin"
+
+
+def claim_row(name: str, cases: list[dict[str, str]]) -> list[str]:
+    """Shows a claim by its least favourable case."""
+    bound = re.search(r"at (least|most) \S+", cases[0]["needs"])
+    sign = -1 if bound and bound[1] == "least" else 1
+    worst = max(cases, key=lambda row: (ANSWERS.index(answer(row)), sign * float(row["ratio"] or 0)))
+    ratio = shown(estimate(worst["ratio"], worst["ratio_low"], worst["ratio_high"])) if worst["ratio_low"] else ""
+    return [f"`{name}`", worst["claim"], bound[0] if bound else worst["needs"], ratio, answer(worst)]
+
+
+def claims() -> str:
+    rows = []
+    for name in MAIN_FIGURES:
+        with (DATA / f"papers/{name}.csv").open(newline="", encoding="utf-8") as file:
+            by_claim = groupby(csv.DictReader(file), key=lambda row: row["claim"])
+            rows += [claim_row(name, list(cases)) for _, cases in by_claim]
+    return table(["figure", "claim", "published", "worst case here", "verdict"], rows)
 
 
 def totals() -> str:
