@@ -39,7 +39,8 @@ fn duel(seed: u64, size: u32, role: PilotRole, owner: ReplicaId) -> Vec<BTreeSet
     let begun = (0..10).any(|_| {
         scene.sim.reset_links();
         scene.run(millis(100));
-        scene.slow(owner, millis(50));
+        // An owner that is much later holds its proposals back, which leaves few entries to compete for.
+        scene.slow(owner, millis(15));
         scene.sim.run_until(millis(200), || {
             note(&scene, role, &mut attempts);
             !attempts.is_empty()
