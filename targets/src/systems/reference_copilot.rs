@@ -89,7 +89,15 @@ const SPARE_IDS: u32 = 20;
 impl Validate for ReferenceCopilot {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         let folder = "where its programs `master` and `server` are";
-        super::check_build(self.folder(), folder, at, problems);
+        match self.sleeping_build() {
+            None => super::check_build(self.path.as_deref(), folder, at, problems),
+            Some(sleeping) if sleeping.trim().is_empty() => problems.add_with_help(
+                at.key("build"),
+                "the folder of the changed build is missing",
+                format!("write `build: {{sleeping: FOLDER}}`, {folder}"),
+            ),
+            Some(_) => {}
+        }
     }
 }
 
@@ -171,6 +179,9 @@ impl Target for ReferenceCopilot {
     }
 
     fn how_to_install(&self) -> String {
+        if self.sleeping_build().is_some() {
+            return "correct the folder in `build: {sleeping: FOLDER}`. To run the original instead, remove `build` and put the original into ./copilot/bin".to_owned();
+        }
         "build https://github.com/princeton-sns/copilot with Go, and put `master` and `server` into ./copilot/bin".to_owned()
     }
 
@@ -258,6 +269,11 @@ mod tests {
         };
         assert_eq!(count(ReferenceCopilot::default()), 1);
         assert_eq!(count(running(Protocol::Copilot)), 0);
+        let sleeping = |folder: &str| ReferenceCopilot {
+            build: Some(CopilotBuild::Sleeping(folder.to_owned())),
+            ..ReferenceCopilot::default()
+        };
+        assert_eq!([count(sleeping("")), count(sleeping("/opt/bin"))], [1, 0]);
     }
 
     #[test]
