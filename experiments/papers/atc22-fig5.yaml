@@ -26,8 +26,18 @@ cases:
       # There are never more connections than clients, so each client has its own.
       workload.connections: 340
       # paper: workload.connections: 1024
-      sweep.workload.clients: [1, 4, 16, 64, 340]
-      # paper: sweep.workload.clients: [1, 4, 16, 32, 64, 128, 256, 340, 512, 1024]
+      sweep.workload.clients: [1, 4, 16, 64]
+      # paper: sweep.workload.clients: [1, 4, 16, 32, 64, 128]
+  - labels: {slow: none}
+    set:
+      faults: []
+      # On a part of a core, etcd takes up to two seconds to accept this many connections.
+      phases: {warmup: 3s, baseline: 2s}
+      # paper: phases: {warmup: 10s, baseline: 120s}
+      workload.connections: 340
+      # paper: workload.connections: 1024
+      sweep.workload.clients: [340]
+      # paper: sweep.workload.clients: [256, 340, 512, 1024]
   - labels: {load: pipelined on 16 connections}
     set:
       faults: []

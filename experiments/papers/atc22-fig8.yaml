@@ -27,8 +27,18 @@ cases:
       # Each client has its own connection.
       workload.connections: 200
       # paper: workload.connections: 1024
-      sweep.workload.clients: [1, 4, 16, 64, 200]
-      # paper: sweep.workload.clients: [1, 4, 16, 32, 64, 128, 256, 340, 512, 1024]
+      sweep.workload.clients: [1, 4, 16, 64]
+      # paper: sweep.workload.clients: [1, 4, 16, 32, 64, 128]
+  - labels: {slow: none}
+    set:
+      faults: []
+      # On a part of a core, etcd takes up to two seconds to accept this many connections.
+      phases: {warmup: 3s, baseline: 2s}
+      # paper: phases: {warmup: 10s, baseline: 120s}
+      workload.connections: 200
+      # paper: workload.connections: 1024
+      sweep.workload.clients: [200]
+      # paper: sweep.workload.clients: [256, 340, 512, 1024]
   - labels: {slow: follower, fault: slow CPU}
     set:
       faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
