@@ -7,10 +7,14 @@
 //! While the other pilot lags there are no turns, and the same size keeps a pilot from proposing each command by itself.
 //!
 //! A busy pilot waits for more than the usual size. Late messages arrive one by one and cost it CPU time, which it wins back by
-//! proposing less often.
+//! proposing less often. The first moments of a slowdown can shrink the batches to a third, so the target of such a pilot returns to
+//! their long-term size when the load allows that.
 
 /// The weight of a new batch in the moving average. It forgets a load that has ended within some dozens of batches.
 const SMOOTHING: f64 = 1.0 / 16.0;
+
+/// The weight of a new batch in the long-term average, which must outlast the batches before a slow peer is noticed.
+const LONG_TERM_SMOOTHING: f64 = 1.0 / 256.0;
 
 /// From this many commands in a batch on, a pilot has so many clients that it always has something to propose, and
 /// the CPU time of small batches costs them more than waiting does.
@@ -27,6 +31,8 @@ const TOLERATED_MISSES: u32 = 8;
 pub(crate) struct BatchTarget {
     /// The moving average of the commands in a batch.
     usual: f64,
+    /// A slower average, of only the batches that were not held back.
+    long_term: f64,
     /// How many batches in a row were held back and still missed the target.
     misses: u32,
 }
@@ -44,7 +50,7 @@ impl BatchTarget {
         if self.is_busy() { BUSY_GROWTH } else { 1.0 }
     }
 
-    /// Records a batch. One that was held back can only lower the target, which would otherwise keep raising itself.
+    /// Records a batch. One that was held back cannot raise the usual size beyond the long-term one, or it would keep raising itself.
     pub(crate) fn record(&mut self, commands: u64, was_held_back: bool) {
         let has_missed = was_held_back && !self.is_reached(commands);
         self.misses = if has_missed {
@@ -52,11 +58,18 @@ impl BatchTarget {
         } else {
             0
         };
-        if !was_held_back {
-            self.usual += (commands as f64 - self.usual) * SMOOTHING;
+        let before_growth = commands as f64 / self.growth();
+        let next = if !was_held_back {
+            self.long_term += (commands as f64 - self.long_term) * LONG_TERM_SMOOTHING;
+            commands as f64
         } else if self.misses > TOLERATED_MISSES {
-            self.usual += (commands as f64 / self.growth() - self.usual) * SMOOTHING;
-        }
+            before_growth
+        } else if self.long_term >= BUSY {
+            before_growth.min(self.long_term).max(self.usual)
+        } else {
+            self.usual
+        };
+        self.usual += (next - self.usual) * SMOOTHING;
     }
 }
 
@@ -88,7 +101,17 @@ mod tests {
     }
 
     #[test]
-    fn held_back_batches_only_lower_the_target() {
+    fn small_batches_at_the_start_of_a_slowdown_do_not_set_the_target() {
+        let mut target = BatchTarget::default();
+        (0..2000).for_each(|_| target.record(20, false));
+        (0..30).for_each(|_| target.record(3, false));
+        assert!(!target.is_busy());
+        (0..200).for_each(|_| target.record(36, true));
+        assert!(!target.is_reached(26) && target.is_reached(30));
+    }
+
+    #[test]
+    fn held_back_batches_do_not_raise_the_usual_target() {
         assert_eq!(target_after(&[(40, false), (80, true)]), 59);
         assert_eq!(target_after(&[(40, false), (40, true)]), 40);
         assert_eq!(target_after(&[(40, false), (1, true)]), 1);
