@@ -2,6 +2,9 @@
 
 use std::fs;
 
+use node::cgroup::{CgroupMode, Hierarchies};
+use testenv::MachineLock;
+
 use crate::support::lab::Lab;
 use crate::support::needs_program;
 use crate::validity::{REDIS, described, script};
@@ -50,6 +53,33 @@ fn a_crash_in_paired_windows_is_a_result() {
         "panicwin",
         "{warmup: 0s, baseline: 1s, paired: {windows: 3, on: 1s, off: 1s}}",
     );
+}
+
+#[test]
+fn a_system_call_that_a_share_of_memory_fails_on_cgroup_v1_is_not_a_crash() {
+    let _swap = MachineLock::swap();
+    let is_v1 = Hierarchies::detect().mode() == CgroupMode::V1;
+    for (name, words, is_excused) in [
+        ("efault", "epoll_wait: Bad address", is_v1),
+        ("ownpanic", "no pilot", false),
+    ] {
+        let Some(lab) = Lab::as_root(name).filter(|_| has_redis(name)) else {
+            return;
+        };
+        let start = script(&format!(
+            "{REDIS} & until grep -q fault-effective {}; do sleep 0.1; done; echo 'panic: {words}' >&2; kill -9 $!; exit 2",
+            lab.out().join("trials/own/1/events.csv").display()
+        ));
+        let rest = "phases: {warmup: 0s, baseline: 1s, fault: 3s}\n\
+                    faults: [{type: {memory.limit: {share: 90%}}, on: {node: s1}}]\n";
+        let ended = lab.start(&described(1, &[&start], rest)).end();
+        if is_excused {
+            ended.expect(2).says(&["made one of its system calls fail"]);
+        } else {
+            ended.expect(1).says(&["crashed, 1 of 1"]);
+        }
+        lab.assert_clean();
+    }
 }
 
 /// An experiment in which the first server that gets a write panics, and no other.

@@ -3,13 +3,13 @@
 use clusters::spec::ClusterSpec;
 use clusters::{Cluster, Node, NodeError, Rebuilt};
 use experiment::Cell;
-use results::{EventKind, HistoryVerdict, TrialWriter, Validity};
+use results::{EventKind, HistoryVerdict, InvalidCause, TrialWriter, Validity};
 use vocab::ids::NodeName;
 
 use super::TrialError;
 use super::breakdown::{Breakdown, Symptoms};
 use super::clocks::Clocks;
-use super::deploy::{Clients, Deployment, LogExcerpt, LogOffsets};
+use super::deploy::{Clients, Deployment, LogExcerpt, LogOffsets, was_denied_memory};
 use super::drive::{TrialContext, drive};
 use super::events::TrialUpdate;
 use super::fault::{ActiveFaults, clear_all};
@@ -243,6 +243,17 @@ async fn attempt(
         && trial.cluster.nodes().all(|node| node.lost().is_none())
     {
         diagnosis.breakdown = symptoms.diagnose(end.as_ref());
+    }
+    if let Some(Breakdown::Crashed(crash)) = &diagnosis.breakdown
+        && let Some(member) = deployment.member(&crash.node)
+        && was_denied_memory(&trial.cell.faults, member.node(), &crash.last_words).await?
+    {
+        let reason = format!(
+            "the memory limit was meant to slow the server on {}, but cgroup v1 made one of its system calls fail",
+            crash.node
+        );
+        diagnosis.breakdown = None;
+        return Ok(vec![Objection::new(InvalidCause::WrongEffect, reason)]);
     }
     match (driven, end.map(|end| end.exit)) {
         // A member's exit either explains these errors, or came after the last check during the load.

@@ -6,8 +6,8 @@ mod form;
 mod group;
 mod logs;
 mod member;
+mod memory_share;
 mod observe;
-mod rseq;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -33,6 +33,7 @@ pub(super) use group::{Clients, Grouping};
 pub(super) use logs::{LogExcerpt, LogOffsets};
 pub(super) use member::{Member, stop};
 use member::{STOP_TIMEOUT, prepare};
+pub(super) use memory_share::was_denied_memory;
 
 /// How often the members are polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -110,7 +111,7 @@ impl Deployment {
             layout.program = node.program().to_owned();
             let mut plan = target.member(&layout, index);
             data_paths.protect_member(&mut plan);
-            rseq::disable_if_unsafe(faults, node, &mut plan.env).await?;
+            memory_share::avoid_rseq(faults, node, &mut plan.env).await?;
             plans.push((node, address, plan));
         }
         self.copy_project(
