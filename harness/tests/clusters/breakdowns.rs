@@ -59,20 +59,26 @@ fn a_crash_in_paired_windows_is_a_result() {
 fn a_system_call_that_a_share_of_memory_fails_on_cgroup_v1_is_not_a_crash() {
     let _swap = MachineLock::swap();
     let is_v1 = Hierarchies::detect().mode() == CgroupMode::V1;
-    for (name, words, is_excused) in [
-        ("efault", "epoll_wait: Bad address", is_v1),
-        ("ownpanic", "no pilot", false),
+    for (name, limited, words, is_excused) in [
+        ("efault", "s2", "epoll_wait: Bad address", is_v1),
+        ("enomem", "s2", "write: Cannot allocate memory", is_v1),
+        ("ownpanic", "s2", "no pilot", false),
+        ("bystander", "s1", "epoll_wait: Bad address", false),
     ] {
         let Some(lab) = Lab::as_root(name).filter(|_| has_redis(name)) else {
             return;
         };
         let start = script(&format!(
-            "{REDIS} & until grep -q fault-effective {}; do sleep 0.1; done; echo 'panic: {words}' >&2; kill -9 $!; exit 2",
+            "{REDIS} --repl-diskless-sync-delay 0 --replica-read-only no {{primary}} & \
+             until [ {{name}} = s2 ] && grep -q fault-effective {}; do sleep 0.1; done; echo 'panic: {words}' >&2; kill -9 $!; exit 2",
             lab.out().join("trials/own/1/events.csv").display()
         ));
-        let rest = "phases: {warmup: 0s, baseline: 1s, fault: 3s}\n\
-                    faults: [{type: {memory.limit: {share: 90%}}, on: {node: s1}}]\n";
-        let ended = lab.start(&described(1, &[&start], rest)).end();
+        let primary = r#"lists: {primary: {each: "--replicaof {address} {port}", between: " ", of: earlier}}"#;
+        let rest = format!(
+            "phases: {{warmup: 0s, baseline: 1s, fault: 3s}}\n\
+             faults: [{{type: {{memory.limit: {{share: 90%}}}}, on: {{node: {limited}}}}}]\n"
+        );
+        let ended = lab.start(&described(2, &[primary, &start], &rest)).end();
         if is_excused {
             ended.expect(2).says(&["made one of its system calls fail"]);
         } else {

@@ -246,7 +246,13 @@ async fn attempt(
     }
     if let Some(Breakdown::Crashed(crash)) = &diagnosis.breakdown
         && let Some(member) = deployment.member(&crash.node)
-        && was_denied_memory(&trial.cell.faults, member.node(), &crash.last_words).await?
+        && was_denied_memory(
+            &trial.cell.faults,
+            recorder,
+            member.node(),
+            &crash.last_words,
+        )
+        .await?
     {
         let reason = format!(
             "the memory limit was meant to slow the server on {}, but cgroup v1 made one of its system calls fail",

@@ -10,7 +10,7 @@ use history::Operation;
 use results::record::{MemberObservation, RequestSlice};
 use results::stats::Gauge;
 use results::{EventKind, LoadStart, NodeSample, ResultsError, TrialEvent, TrialWriter};
-use vocab::ids::NodeName;
+use vocab::ids::{FaultName, NodeName};
 use vocab::time::{Monotonic, TrialTime, Wall};
 
 use super::linearizability::TrialHistory;
@@ -29,8 +29,10 @@ pub(super) struct TrialRecorder {
     history: TrialHistory,
     /// How long the two logs of each member were at known times.
     log_lengths: BTreeMap<NodeName, Vec<(TrialTime, [u64; 2])>>,
-    /// The samples and the injections so far, if the requests of windows are to be written with the speed of the CPUs.
-    gauged: Option<(Vec<NodeSample>, Vec<TrialEvent>)>,
+    /// The injections so far.
+    injections: Vec<TrialEvent>,
+    /// The samples so far, if the requests of windows are to be written with the speed of the CPUs.
+    gauged: Option<Vec<NodeSample>>,
 }
 
 impl TrialRecorder {
@@ -41,6 +43,7 @@ impl TrialRecorder {
             early: Vec::new(),
             history: TrialHistory::default(),
             log_lengths: BTreeMap::new(),
+            injections: Vec::new(),
             gauged: None,
         }
     }
@@ -52,8 +55,8 @@ impl TrialRecorder {
 
     /// Records the requests of the windows, with the speed that the gauges showed meanwhile.
     pub(super) fn window_requests(&mut self, slices: &[RequestSlice]) -> Result<(), ResultsError> {
-        let (samples, events) = self.gauged.take().unwrap_or_default();
-        let (gauge, mut slices) = (Gauge::of(&samples, &events), slices.to_vec());
+        let samples = self.gauged.take().unwrap_or_default();
+        let (gauge, mut slices) = (Gauge::of(&samples, &self.injections), slices.to_vec());
         for slice in &mut slices {
             slice.cpu_speed = gauge.speed(slice.start, slice.end());
         }
@@ -119,6 +122,13 @@ impl TrialRecorder {
         self.event(clock::now(), event)
     }
 
+    /// Returns whether a fault has been injected into a node.
+    pub(super) fn was_injected(&self, fault: &FaultName, node: &NodeName) -> bool {
+        self.injections
+            .iter()
+            .any(|event| event.fault.as_ref() == Some(fault) && event.node.as_ref() == Some(node))
+    }
+
     /// Notes that the leader has just reported its term.
     pub(super) fn term_seen(&mut self) {
         self.writer.term_seen(self.time(clock::now()));
@@ -151,7 +161,7 @@ impl TrialRecorder {
         }
         let sample = NodeSample { at, ..sample.usage };
         self.writer.sample(&sample)?;
-        if let Some((samples, _)) = &mut self.gauged {
+        if let Some(samples) = &mut self.gauged {
             samples.push(sample);
         }
         Ok(())
@@ -187,8 +197,8 @@ impl TrialRecorder {
         if event.kind == EventKind::FaultEffective {
             self.history.first_fault.get_or_insert(at);
         }
-        if let (Some((_, events)), EventKind::FaultCommanded) = (&mut self.gauged, event.kind) {
-            events.push(event.clone());
+        if event.kind == EventKind::FaultCommanded {
+            self.injections.push(event.clone());
         }
         self.writer.event(&TrialEvent { at, ..event })
     }

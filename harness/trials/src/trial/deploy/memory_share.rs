@@ -2,7 +2,7 @@
 //!
 //! Under a `share`, the OOM killer is off, so a page that the kernel itself touches cannot wait for memory. The kernel writes to
 //! a thread's area for restartable sequences whenever it resumes that thread, and kills the process if that fails. A system
-//! call fails with EFAULT, which no program expects of a valid buffer.
+//! call fails with EFAULT if its buffer was swapped out, and with ENOMEM if it needs a new page, as a write to a file does.
 
 use std::collections::BTreeMap;
 
@@ -10,12 +10,17 @@ use clusters::{Node, NodeError};
 use faults::{FaultSpec, FaultType};
 use node::cgroup::CgroupMode;
 
-/// The text of EFAULT in C, Go, Java and Rust, in lower case.
-const EFAULT: &str = "bad address";
+use crate::trial::recorder::TrialRecorder;
 
-async fn disables_oom_killer(faults: &[FaultSpec], node: &Node) -> Result<bool, NodeError> {
-    let is_share = |fault: &FaultSpec| matches!(&fault.kind, FaultType::MemoryLimit(limit) if limit.share.is_some());
-    Ok(faults.iter().any(is_share) && node.facts().await?.cgroups.mode() == CgroupMode::V1)
+/// The texts of EFAULT and ENOMEM in C, Go, Java and Rust, in lower case.
+const ERRORS: [&str; 2] = ["bad address", "cannot allocate memory"];
+
+fn is_share(fault: &FaultSpec) -> bool {
+    matches!(&fault.kind, FaultType::MemoryLimit(limit) if limit.share.is_some())
+}
+
+async fn has_cgroup_v1(node: &Node) -> Result<bool, NodeError> {
+    Ok(node.facts().await?.cgroups.mode() == CgroupMode::V1)
 }
 
 /// Tells glibc not to register restartable sequences, if one of these faults would put them at risk on this node.
@@ -24,7 +29,7 @@ pub(super) async fn avoid_rseq(
     node: &Node,
     env: &mut BTreeMap<String, String>,
 ) -> Result<(), NodeError> {
-    if disables_oom_killer(faults, node).await? {
+    if faults.iter().any(is_share) && has_cgroup_v1(node).await? {
         let tunables = env
             .entry("GLIBC_TUNABLES".to_owned())
             .and_modify(|own| own.push(':'));
@@ -33,11 +38,17 @@ pub(super) async fn avoid_rseq(
     Ok(())
 }
 
-/// Returns whether a member with these last words died of a system call that one of the faults made fail.
+/// Returns whether a member with these last words died of a system call that one of the faults on its node made fail.
 pub(in crate::trial) async fn was_denied_memory(
     faults: &[FaultSpec],
+    recorder: &TrialRecorder,
     node: &Node,
     last_words: &str,
 ) -> Result<bool, NodeError> {
-    Ok(last_words.to_lowercase().contains(EFAULT) && disables_oom_killer(faults, node).await?)
+    let is_cause =
+        |fault: &FaultSpec| is_share(fault) && recorder.was_injected(&fault.name, node.name());
+    let last_words = last_words.to_lowercase();
+    Ok(ERRORS.iter().any(|error| last_words.contains(error))
+        && faults.iter().any(is_cause)
+        && has_cgroup_v1(node).await?)
 }
