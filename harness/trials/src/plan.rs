@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use experiment::{Cell, Experiment};
+use results::{Blocks, StoppingRule};
 use vocab::ids::TrialId;
 use workloads::Workload;
 
@@ -111,20 +112,35 @@ impl Plan {
             let longest = rule.map_or(Duration::ZERO, |rule| rule.longest.duration());
             longest.max(once * experiment.spec.trials.get())
         });
-        Some(Plan::of(experiment).limited(groups.sum(), experiment.spec.measure?))
+        let least = Plan::until_first_look(experiment);
+        Some(limited(groups.sum(), least, experiment.spec.measure?))
+    }
+
+    /// Estimates the duration of the trials and controls that `measure` needs before it first looks at the result.
+    fn until_first_look(experiment: &Experiment) -> Duration {
+        let planned = experiment.spec.trials.get();
+        let first_look = planned.max(Blocks::LOOKS[0]);
+        let adds_trials = |cell: &Cell| experiment.adds_trials(cell).is_some();
+        let trials = experiment.cells.iter().map(|cell| {
+            let count = if adds_trials(cell) {
+                first_look
+            } else {
+                planned
+            };
+            trial_duration(cell) * count
+        });
+        let controls = experiment.controls().into_iter().map(|(control, users)| {
+            let sharing = users.into_iter().filter(|cell| adds_trials(cell)).count();
+            trial_duration(&control) * Blocks::controls(first_look, sharing)
+        });
+        trials.chain(controls).sum()
     }
 
     /// Estimates the maximum duration of the trials, if `measure` may add windows to any.
     pub fn longest_with_windows(&self) -> Option<Duration> {
         let rule = self.trials.iter().find_map(|trial| trial.cell.measure)?;
-        Some(self.limited(self.trials.iter().map(PlannedTrial::longest).sum(), rule))
-    }
-
-    /// `measure.total` limits what is added, but not the planned trials.
-    fn limited(&self, longest: Duration, rule: results::StoppingRule) -> Duration {
-        rule.total.map_or(longest, |total| {
-            longest.min(total.duration().max(self.estimate()))
-        })
+        let longest = self.trials.iter().map(PlannedTrial::longest).sum();
+        Some(limited(longest, self.estimate(), rule))
     }
 
     /// Estimates the maximum duration of the searches.
@@ -163,8 +179,18 @@ impl PlannedTrial {
 
     /// Estimates the duration of the trial.
     pub fn estimate(&self) -> Duration {
-        self.cell.phases.total().duration() + self.cell.target.target().overhead().duration()
+        trial_duration(&self.cell)
     }
+}
+
+fn trial_duration(cell: &Cell) -> Duration {
+    cell.phases.total().duration() + cell.target.target().overhead().duration()
+}
+
+/// `measure.total` limits what is added, but not the trials that always run, which take the time `least`.
+fn limited(longest: Duration, least: Duration, rule: StoppingRule) -> Duration {
+    rule.total
+        .map_or(longest, |total| longest.min(total.duration().max(least)))
 }
 
 #[cfg(test)]
@@ -209,6 +235,22 @@ mod tests {
                 .enumerate()
                 .all(|(index, trial)| trial.order == index + 1)
         );
+    }
+
+    #[test]
+    fn the_longest_time_includes_the_first_look_which_the_total_does_not_cut_short() {
+        let longest = |total: &str| {
+            let text = format!(
+                "name: x\ncluster: {{local: {{servers: 3}}}}\ntargets: [etcd]\ntrials: 2\nexpect: [p99 <= 2x]\n\
+                 phases: {{warmup: 1s, baseline: 4s, fault: 10s, recovery: 0s}}\n\
+                 faults: [{{type: net.delay=40ms, on: {{role: leader}}}}]\n\
+                 measure: {{until: decided, longest: 10m, total: {total}}}\n"
+            );
+            Plan::longest(&from_text("x.yaml", text).unwrap()).unwrap()
+        };
+        // Three trials and a control take 15 s each, and 5 s to start and stop.
+        assert_eq!(longest("30s"), Duration::from_secs(4 * 20));
+        assert_eq!(longest("5m"), Duration::from_secs(300));
     }
 
     #[test]
