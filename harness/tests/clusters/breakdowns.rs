@@ -76,7 +76,7 @@ fn a_system_call_that_a_share_of_memory_fails_on_cgroup_v1_is_not_a_crash() {
         let primary = r#"lists: {primary: {each: "--replicaof {address} {port}", between: " ", of: earlier}}"#;
         let rest = format!(
             "phases: {{warmup: 0s, baseline: 1s, fault: 3s}}\n\
-             faults: [{{type: {{memory.limit: {{share: 90%}}}}, on: {{node: {limited}}}}}]\n"
+             faults: [{{type: {{memory.limit: {{share: 90%}}}}, on: {{node: {limited}, allow_majority: true}}}}]\n"
         );
         let ended = lab.start(&described(2, &[primary, &start], &rest)).end();
         if is_excused {

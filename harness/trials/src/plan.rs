@@ -242,7 +242,7 @@ mod tests {
         let longest = |total: &str| {
             let text = format!(
                 "name: x\ncluster: {{local: {{servers: 3}}}}\ntargets: [etcd]\ntrials: 2\nexpect: [p99 <= 2x]\n\
-                 phases: {{warmup: 1s, baseline: 4s, fault: 10s, recovery: 0s}}\n\
+                 phases: {{warmup: 1s, baseline: 4s, fault: 9s, recovery: 1s}}\n\
                  faults: [{{type: net.delay=40ms, on: {{role: leader}}}}]\n\
                  measure: {{until: decided, longest: 10m, total: {total}}}\n"
             );
