@@ -60,6 +60,7 @@ def number(value: float | None) -> str:
     """Formats a value with at most three significant digits."""
     if value is None or math.isinf(value):
         return "∞"
-    value = float(f"{value:.3g}")
-    decimals = 0 if value >= 100 or value == 0 else 1 if value >= 10 else 2 if value >= 0.1 else 3
-    return f"{value:,.{decimals}f}"
+    rounded = float(f"{value:.3g}")
+    decimals = 0 if rounded >= 100 or rounded == 0 else 1 if rounded >= 10 else 2 if rounded >= 0.1 else 3
+    # Rounding twice would turn 0.7351 into 0.73.
+    return f"{value if decimals else rounded:,.{decimals}f}"

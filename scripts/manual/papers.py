@@ -13,7 +13,7 @@ from .measurement import DATA, Cell, Measurement, estimate, shown
 
 COLUMNS = ["minutes", "same shape", "confirmed", "failed", "undecided"]
 VERDICTS = [("holds", "better than published"), ("does not hold",), ("undecided",)]
-MAIN_FIGURES = ["atc22-fig5", "atc22-fig6", "raft-and-etcd"]
+MAIN_FIGURES = ["atc22-fig5", "atc22-fig6", "raft-and-etcd", "both-copilots"]
 # The answers to a claim, from the best to the worst.
 ANSWERS = ["better than published", "holds as published", "holds within the wider margin", "cannot run here", "undecided", "does not hold"]
 
