@@ -172,7 +172,7 @@ fn phase_row(
     [
         name,
         label,
-        format!("{}/s", thousands(phase.rps.median)),
+        Metric::Throughput.show(phase.rps.median),
         match (phase.of_all, phase.mean) {
             (None, Some(mean)) => format!("mean {}", latency(Some(mean))),
             (all, _) => latency(all.map(|all| all.p50)),

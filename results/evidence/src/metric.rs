@@ -101,9 +101,12 @@ impl Metric {
             .zip(NAMES)
     }
 
-    /// Parses a name such as `p99.9`.
+    /// Parses a name such as `p99.9` or `p999`.
     fn percentile(name: &str) -> Option<Metric> {
-        let percent: f64 = name.strip_prefix('p')?.parse().ok()?;
+        let percent: f64 = match name.strip_prefix("p99") {
+            Some(decimals) if !decimals.contains('.') => format!("99.{decimals}").parse().ok()?,
+            _ => name.strip_prefix('p')?.parse().ok()?,
+        };
         match (percent * PERCENTILE_STEPS).round() as u32 {
             50_000 => Some(Metric::P50),
             99_000 => Some(Metric::P99),
@@ -198,6 +201,8 @@ impl Metric {
     /// Formats a value of this metric with its unit.
     pub fn show(&self, value: f64) -> String {
         match self {
+            // Rounded to `0/s`, a trickle would look like an outage.
+            Metric::Throughput if value > 0.0 && value < 1.0 => format!("{value:.2}/s"),
             Metric::Throughput => format!("{}/s", thousands(value)),
             Metric::Errors if value == 0.0 => "0 %".to_owned(),
             Metric::Errors => format!("{} %", significant(100.0 * value.min(1.0))),
@@ -291,6 +296,13 @@ mod tests {
             assert_eq!(serde_json::from_str::<Metric>(&text).unwrap(), metric);
         }
         assert_eq!("p99-p95".parse(), Ok(Metric::P99P95));
+        assert_eq!("p999".parse(), Ok(Metric::Percentile(99_900)));
         assert!("latency".parse::<Metric>().is_err());
+    }
+
+    #[test]
+    fn a_low_throughput_is_not_shown_as_none() {
+        let shown = [0.0, 0.5, 1500.2].map(|value| Metric::Throughput.show(value));
+        assert_eq!(shown, ["0/s", "0.50/s", "1,500/s"]);
     }
 }

@@ -10,7 +10,6 @@ use super::change::number;
 use super::finding::{Finding, has_fault_phase, has_violation};
 use super::remarks::biased;
 use super::{counted, estimates, outcome};
-use sheet::thousands;
 
 /// The number of rows that fit on a screen together with the verdict.
 pub(super) const MAX_ROWS: usize = 20;
@@ -97,7 +96,7 @@ fn numbers(cell: &CellAnalysis) -> [Option<String>; 2] {
         .phase(Phase::Baseline)
         .or_else(|| cell.phase(Phase::Recovery));
     [
-        phase.map(|phase| format!("{}/s", thousands(phase.rps.median))),
+        phase.map(|phase| Metric::Throughput.show(phase.rps.median)),
         phase
             .and_then(|phase| phase.of_all)
             .map(|all| match all.p99.median {
