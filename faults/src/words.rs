@@ -90,7 +90,7 @@ fn place(scope: &FaultScope, servers: usize) -> Place {
     Place {
         nodes,
         several: count > 1,
-        peers: scope.to.map(|role| format!("the {role}")).or(peers),
+        peers: scope.receiver_in_words().or(peers),
     }
 }
 
@@ -129,6 +129,7 @@ net.duplicate: {share: 5%} | {node: s1} | 5 % of the packets from s1 duplicated
 net.corrupt: {share: 0.5%} | {node: s1} | 0.5 % of the packets from s1 corrupted
 net.rate: {rate: 1MB/s} | {node: s1} | the packets from s1 limited to 1 MB/s
 net.rate: {rate: 1MB/s, direction: both} | {node: s1} | the packets to and from s1 limited to 1 MB/s
+net.delay: {delay: 3s} | {role: leader, to: follower} | the packets from the leader to one follower delayed by 3 s
 net.delay: {delay: 3s, direction: in} | {role: follower, to: leader} | the packets from the leader to one follower delayed by 3 s
 net.partition: {} | {role: leader} | the leader cut off from the network
 net.partition: {direction: in} | {link: {from: s1, to: s2}} | s1 unable to receive from s2

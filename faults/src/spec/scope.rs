@@ -24,6 +24,7 @@ pub struct FaultScope {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub link: Option<Link>,
     /// With `role: follower`, `to: leader` limits a network fault to the link from each follower to the leader.
+    /// With `role: leader`, `to: follower` limits it to the link from the leader to one follower.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<Role>,
     /// Whether a network fault also affects the traffic with clients.
@@ -235,6 +236,12 @@ impl FaultScope {
         self.node.as_ref().or(from)
     }
 
+    /// Names the member that `to` selects, such as `the leader`.
+    pub(crate) fn receiver_in_words(&self) -> Option<String> {
+        let article = |role: Role| if role.leads() { "the" } else { "one" };
+        self.to.map(|role| format!("{} {role}", article(role)))
+    }
+
     /// Returns whether the scope is valid only for network faults.
     pub fn is_network_related(&self) -> bool {
         self.link.is_some() || self.to.is_some() || self.clients != ClientTraffic::Included
@@ -264,13 +271,15 @@ impl Validate for FaultScope {
                 "`clients` can be used with `role` or `node`, but not with `link`",
             );
         }
-        if self.to.is_some()
-            && (self.role, self.to, self.resolve)
-                != (Some(Role::Follower), Some(Role::Leader), Resolve::Once)
-        {
+        let is_replication = matches!(
+            (self.role, self.to),
+            (Some(Role::Follower), Some(Role::Leader)) | (Some(Role::Leader), Some(Role::Follower))
+        );
+        if self.to.is_some() && (!is_replication || self.resolve != Resolve::Once) {
             problems.add_with_help(
                 at.key("to"),
-                "`to` can only be `leader`, together with `role: follower` and without `resolve: track`",
+                "`to` can only be used together with `role`, for a link between a follower and the leader, and without \
+                 `resolve: track`",
                 "name any other link by its nodes, as in `{link: {from: s1, to: s2}}`",
             );
         }
@@ -305,8 +314,8 @@ impl fmt::Display for FaultScope {
             (None, None, Some(role)) => write!(f, "{} {role}s", self.count),
             (None, None, None) => f.write_str("nowhere"),
         }?;
-        if let Some(role) = self.to {
-            return write!(f, " (only towards the {role})");
+        if let Some(receiver) = self.receiver_in_words() {
+            return write!(f, " (only towards {receiver})");
         }
         match self.clients {
             ClientTraffic::Included => Ok(()),

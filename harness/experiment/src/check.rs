@@ -354,8 +354,13 @@ fn majority(spec: &Spec, members: &TargetMembers, problems: &mut Problems) {
         if fault.on.allow_majority {
             continue;
         }
-        let link = fault.on.link.as_ref().map(|link| &link.from);
-        match (fault.on.node.as_ref().or(link), fault.on.role) {
+        // A slow link makes only one of its ends slow, so both of its directions count once.
+        let link = fault.on.link.as_ref();
+        let link = link
+            .filter(|link| !named.contains(&&link.to))
+            .map(|link| &link.from);
+        let receiver = fault.on.to.filter(|to| *to == Role::Follower);
+        match (fault.on.node.as_ref().or(link), receiver.or(fault.on.role)) {
             (Some(node), _) if !named.contains(&node) => named.push(node),
             (None, Some(role)) => {
                 // A count above the number of members is rejected as well.

@@ -1,7 +1,8 @@
-//! The two quickest experiments of `experiments/known-bugs`, and the link by role that another one needs.
+//! The two quickest experiments of `experiments/known-bugs`, and the links by role, which another one needs.
 
 use results::stats::{BoundVerdict, CellAnalysis, Symptom};
-use results::{Absence, Analysis};
+use results::{Absence, Analysis, Metric, Ops};
+use vocab::ids::Phase;
 
 use crate::support::lab::{LIGHT, Lab};
 use crate::support::needs_program;
@@ -76,4 +77,24 @@ sweep: {{workload.exactly_once: [false, true]}}
         assert!(cell.trials[0].effects.leader_changes > 0);
         assert_eq!(never(Symptom::StaysDown, cell), BoundVerdict::Inside);
     }
+}
+
+#[test]
+fn a_delay_from_the_leader_to_one_follower_spares_the_clients() {
+    let Some(lab) = Lab::as_root("fromleader") else {
+        return;
+    };
+    lab.run_valid(&format!(
+        "cluster: {{local: {{servers: 3}}}}
+targets: [{{depfast-raft: {{}}}}]
+{LIGHT}phases: {{warmup: 0s, baseline: 2s, fault: 3s}}
+faults: [{{type: net.delay=400ms, on: leader->follower}}]
+"
+    ));
+    let analysis = Analysis::of(&lab.results()).unwrap();
+    let cell = &analysis.cells[0];
+    assert_eq!(cell.trials[0].record.links.len(), 1);
+    // A delay on all links of the leader would make every request slower than this.
+    let median = cell.compared_value(&Metric::P50, Ops::All, Phase::Fault);
+    assert!(median.unwrap() < 400.0, "{median:?}");
 }

@@ -258,6 +258,10 @@ impl TrialObserver<'_> {
                 }
                 Ok(())
             }
+            FaultEventKind::Towards(follower) => {
+                self.recorder.files().link(fault, follower);
+                Ok(())
+            }
             FaultEventKind::Left(left) => {
                 self.object(
                     InvalidCause::FaultFailed,

@@ -50,6 +50,8 @@ pub(super) enum FaultEventKind {
     /// An event to record in the trial, with its detail text.
     Event(EventKind, String),
     Read(ProbeMoment, Vec<Reading>),
+    /// The fault is on the link from the leader to this follower.
+    Towards(NodeName),
     /// The fault is unlikely to take effect, for this reason.
     Doubted(String),
     Judged(Effect),

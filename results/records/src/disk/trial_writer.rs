@@ -177,7 +177,7 @@ impl TrialWriter {
         self.record.fault_phases = phases.into_iter().collect();
     }
 
-    /// Notes that a fault is only on the link to this node. It is stored with the start of the load.
+    /// Notes that a fault is only on the link to this node. It is stored with the start of the load, or else when the trial ends.
     pub fn link(&mut self, fault: FaultName, to: NodeName) {
         self.record.links.insert(fault, to);
     }

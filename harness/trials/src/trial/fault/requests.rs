@@ -149,6 +149,10 @@ impl FaultRunner<'_> {
             .or(holder.map(|(node, _)| node))
             .filter(|to| *to != victim);
         let to = to.ok_or_else(|| format!("the {role} changed just before the fault began"))?;
+        if role == Role::Follower && self.receiver.get().is_none() {
+            // The diagnosis takes that follower for the slow member, and not the leader.
+            self.report(victim, FaultEventKind::Towards(to.clone()));
+        }
         Ok(FaultScope::link(Link {
             from: victim.clone(),
             to: self.receiver.get_or_init(|| to.clone()).clone(),
