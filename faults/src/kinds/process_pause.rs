@@ -67,7 +67,8 @@ impl FaultKind for ProcessPause {
                 return problems.add_with_help(
                     at.clone(),
                     "expected both `for` and `period`, or neither",
-                    "`{for: 100ms, period: 1s}` stops the server for the first 100 ms of every second, and `{}` for the whole fault",
+                    "`{for: 100ms, period: 1s}` stops the server for the first 100 ms of every second, and `{}` for the whole fault, \
+                     whose length you set with `--for` or `phases.fault`",
                 );
             }
         };

@@ -4,8 +4,20 @@ use std::str::FromStr;
 
 use serde_json::{Map, Value};
 use vocab::problem::{FieldPath, Problems, Validate, nearest};
+use vocab::units::{ByteRate, Span, split_list};
 
 use crate::kinds::{CatalogEntry, FaultType, list};
+use crate::presets::Preset;
+
+/// Other names for the types. A bare `latency` or `delay` is not among them, because it could mean the disk or the network.
+const ALIASES: [(&str, &str); 6] = [
+    ("pause", "process.pause"),
+    ("kill", "process.kill"),
+    ("cpu.limit", "cpu.quota"),
+    ("disk.delay", "disk.latency"),
+    ("net.latency", "net.delay"),
+    ("net.bandwidth", "net.rate"),
+];
 
 /// A fault on a command line cannot be understood.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -14,7 +26,7 @@ pub struct SpellingError(String);
 
 /// `TYPE`, `TYPE=VALUE` for a type with one required parameter, `TYPE=PARAMETER=VALUE,PARAMETER=VALUE…`, or both:
 /// `cpu.quota=5%`, `net.delay=40ms,jitter=5ms`, `process.pause=for=100ms,period=1s`, `process.pause`. The syntax of
-/// experiment files, `{cpu.quota: {share: 5%}}`, and JSON are accepted too.
+/// experiment files, `{cpu.quota: {share: 5%}}`, JSON and the name of a preset are accepted too.
 impl FromStr for FaultType {
     type Err = SpellingError;
 
@@ -67,14 +79,13 @@ impl FaultType {
                 let values = groups.next().unwrap_or_default();
                 let after = Vec::from_iter(groups.flatten().copied()).join(",");
                 let parameter = &values[0][..values[0].find('=').map_or(0, |sign| sign + 1)];
+                let values =
+                    split_list(&values.join(",")[parameter.len()..]).map_err(SpellingError)?;
                 Vec::from_iter(values.iter().map(|value| {
-                    format!(
-                        "{name}={before},{parameter}{},{after}",
-                        value.trim_start_matches(parameter)
-                    )
-                    .replace("=,", "=")
-                    .trim_end_matches(',')
-                    .to_owned()
+                    format!("{name}={before},{parameter}{value},{after}")
+                        .replace("=,", "=")
+                        .trim_end_matches(',')
+                        .to_owned()
                 }))
             }
         };
@@ -82,6 +93,13 @@ impl FaultType {
             .iter()
             .map(|text| text.parse::<FaultType>().and_then(|_| spelt(text)))
             .collect()
+    }
+
+    /// Returns the length of a single pause, if the text is one such as `pause=5s`.
+    pub fn pause_length(text: &str) -> Option<Span> {
+        let (name, length) = text.split_once('=')?;
+        let is_pause = find(name.trim()).ok()?.name == "process.pause";
+        length.parse().ok().filter(|_| is_pause)
     }
 }
 
@@ -93,6 +111,9 @@ fn wrong(text: &str, error: &serde_json::Error) -> SpellingError {
 }
 
 fn spelt(text: &str) -> Result<Value, SpellingError> {
+    if let Some(preset) = Preset::named(text.trim()) {
+        return spelt(&from_file(preset.text)?);
+    }
     let (name, parameters) = text.split_once('=').unwrap_or((text, ""));
     let fault = find(name.trim())?;
     let mut fields = Map::new();
@@ -109,6 +130,9 @@ fn spelt(text: &str) -> Result<Value, SpellingError> {
                 )));
             }
         };
+        if let Some(message) = ByteRate::ambiguity(value) {
+            return Err(SpellingError(message));
+        }
         if fields.insert(parameter.clone(), scalar(value)).is_some() {
             return Err(SpellingError(format!("`{parameter}` is given twice")));
         }
@@ -146,6 +170,8 @@ fn from_file(text: &str) -> Result<String, SpellingError> {
 }
 
 fn find(name: &str) -> Result<&'static CatalogEntry, SpellingError> {
+    let alias = ALIASES.iter().find(|(alias, _)| *alias == name);
+    let name = alias.map_or(name, |(_, usual)| usual);
     let all = list();
     let names: Vec<&str> = all.iter().map(|fault| fault.name).collect();
     let near = hint(name, names.iter().copied());
@@ -235,6 +261,8 @@ mod tests {
             cpu.contention=15x,threads=2            | cpu.contention 15x on 2 threads
             process.pause                           | process.pause
             process.pause=for=100ms,period=1s       | process.pause 100ms every 1s
+            cpu.limit=5%                            | cpu.quota 5%
+            atc22-slow-network                      | net.delay 40ms
             {net.delay: {delay: 40ms, jitter: 1ms}} | net.delay 40ms ± 1ms
             {process.pause: {}}                     | process.pause
             {"cpu.quota":{"share":"5%"}}            | cpu.quota 5%
@@ -242,6 +270,16 @@ mod tests {
         for [text, shown] in rows(table) {
             let kind: FaultType = text.parse().unwrap_or_else(|error| panic!("{error}"));
             assert_eq!(kind.to_string(), shown);
+        }
+    }
+
+    #[test]
+    fn every_alias_and_preset_names_a_fault() {
+        for (alias, usual) in ALIASES {
+            assert_eq!(find(alias).unwrap().name, usual);
+        }
+        for preset in crate::presets::PRESETS.iter() {
+            assert_eq!(preset.name.parse::<FaultType>(), Ok(preset.fault()));
         }
     }
 

@@ -114,7 +114,7 @@ fn parse_errors_name_the_expected_value() {
         cpu.quota: {share: 5%, cpu: 1}            | node: s1                  | share
         net.loss: {share: 5ms}                    | node: s1                  | such as 5%
         net.delay: {delay: 5}                     | node: s1                  | a time such as
-        net.rate: {rate: 10Mbit}                  | node: s1                  | such as 128KB/s
+        net.rate: {rate: 10MB}                    | node: s1                  | such as 128KB/s
         net.partition: {direction: left}          | node: s1                  | both
         process.pause: {}                         | role: leader, count: most | minority
         process.pause: {}                         | role: leader, count: 0    | minority

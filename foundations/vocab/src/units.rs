@@ -5,12 +5,14 @@
 
 mod bytes;
 mod cpus;
+mod list;
 mod rate;
 mod share;
 mod span;
 
 pub use bytes::Bytes;
 pub use cpus::Cpus;
+pub use list::split_list;
 pub use rate::{ByteRate, Rate};
 pub use share::{Factor, Share, Weight};
 pub use span::Span;

@@ -100,13 +100,18 @@ impl Override {
                         .get("cluster")
                         .is_some_and(|cluster| cluster.get("local").is_some());
                 let path = shorthand::long_path(if grows { "cluster.local.servers" } else { path });
-                let (key, first) =
-                    option(name, &path, values.split(',').next().unwrap_or_default())?;
-                set(root, &key, &first)?;
-                if !values.contains(',') {
-                    return Ok(());
+                if values.contains(',') {
+                    let (axis, list) =
+                        option(name, &format!("sweep.{path}"), &format!("[{values}]"))?;
+                    if let Some(first) = list.child(0) {
+                        let span = axis.span;
+                        set(root, &MapKey { span, text: path }, first)?;
+                    }
+                    (axis, list)
+                } else {
+                    let (key, value) = option(name, &path, values)?;
+                    return set(root, &key, &value);
                 }
-                option(name, &format!("sweep.{path}"), &format!("[{values}]"))?
             }
             Override::Set(text) => {
                 let start = source.add_option(&format!("--set {text}")) + "--set ".len();

@@ -63,6 +63,11 @@ pub(super) fn compile(
         return Err(Diagnostics::of_all(source, problems));
     }
     inventory::expand(&mut root, request.purpose, &mut problems)?;
+    shorthand::roles_for_absent_nodes(&mut root);
+    // A text that depbench has stored keeps its meaning.
+    if matches!(inline, InlineSecrets::Extract) {
+        shorthand::ambiguous_rates(&mut root, &mut problems);
+    }
     problems.extend(missing(&root));
     let extracted = secrets::settle(&mut root, &source.name, inline);
     let mut found = cells_of(&root, request.purpose, problems.clone());

@@ -1,13 +1,17 @@
 //! Expands the short forms that files share with the command line, so that everything else sees only the long ones.
 
+mod ambiguous;
 mod objective;
+mod place;
 
 use faults::spec::FaultType;
 use serde_json::{Value, json};
 use vocab::ids::Role;
 
+pub(super) use self::ambiguous::ambiguous_rates;
+pub(super) use self::place::roles_for_absent_nodes;
 use crate::diagnostic::Diagnostic;
-use crate::document::{Meaning, YamlNode, YamlValue};
+use crate::document::{Meaning, Quoting, YamlNode, YamlValue};
 
 /// The number of keys whose history the objective `linearizable` checks.
 const SAMPLE_KEYS: u32 = 16;
@@ -74,7 +78,7 @@ impl Expansion {
             }),
             ["faults", _, "on"] => {
                 let roles = self.roles.clone();
-                self.replace(node, |text| Ok(scope(text, &roles)));
+                self.replace(node, |text| Ok(place::parse(text, &roles)));
             }
             ["workload"] => self.rate(node),
             ["sweep" | "compare"] => self.fields(node, path),
@@ -98,6 +102,7 @@ impl Expansion {
             ["faults"] => self.fields(node, &["faults", ""]),
             ["cases"] => self.fields(node, path),
             ["exclude"] => self.fields(node, &[]),
+            ["sweep", "targets", ..] => keep_digits(node),
             ["sweep", field @ ..] => self.value(node, field),
             _ => {}
         }
@@ -220,6 +225,16 @@ fn check_history(root: &mut YamlNode) {
     }
 }
 
+/// Turns a value such as the version `3.10` into a text, because as a number it would be stored as `3.1`.
+fn keep_digits(node: &mut YamlNode) {
+    if let YamlValue::Scalar(scalar) = &mut node.value
+        && matches!(scalar.meaning(), Meaning::Number(_))
+        && scalar.text.ends_with('0')
+    {
+        scalar.style = Quoting::Quoted;
+    }
+}
+
 fn words(node: &YamlNode) -> Option<&str> {
     match node.as_scalar()?.meaning() {
         Meaning::Text(text) => Some(text.trim()),
@@ -279,29 +294,5 @@ fn complete_faults(faults: &mut YamlNode) {
         };
         fault.get_or_insert("name", &json!(name));
         fault.get_or_insert("on", &json!("follower"));
-    }
-}
-
-/// Reads a role, a number of members such as `2 followers`, the name of a node, or a link such as `s1->s2`.
-fn scope(text: &str, roles: &[Role]) -> Value {
-    let is_role = |word: &str| roles.iter().any(|role| role.as_str() == word);
-    if let Some((from, to)) = text
-        .split_once("->")
-        .map(|(from, to)| (from.trim(), to.trim()))
-    {
-        return if is_role(from) {
-            json!({"role": from, "to": to})
-        } else {
-            json!({"link": {"from": from, "to": to}})
-        };
-    }
-    let counted = roles.iter().find_map(|role| {
-        let count = text.strip_suffix('s')?.strip_suffix(role.as_str())?;
-        Some((role, count.trim().parse::<u32>().ok()?))
-    });
-    match counted {
-        Some((role, count)) => json!({"role": role, "count": count}),
-        _ if is_role(text) => json!({"role": text}),
-        _ => json!({"node": text}),
     }
 }

@@ -1,11 +1,13 @@
 //! The experiment that `run`, `plan` and `check` are given: a file, a question in options, or a file that such options change.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use experiment::{Experiment, LoadPurpose, Override, Question, cluster_of, from_bytes_as};
+use faults::FaultType;
 use vocab::ids::ExperimentName;
-use vocab::units::Span;
+use vocab::units::{Span, split_list};
 
 use super::CliError;
 use super::run::Changes;
@@ -36,16 +38,16 @@ pub(super) struct QuestionArgs {
     #[arg(long = "for", value_name = "TIME")]
     length: Option<Span>,
     /// Send requests at a fixed rate, such as `200/s`, or at several in turn. By default, the clients write as fast as they can.
-    #[arg(long, value_name = "RATE")]
+    #[arg(long, value_name = "RATE", value_parser = rates)]
     rate: Option<String>,
     /// The number of servers, or several numbers to compare. The default is 3.
-    #[arg(long, value_name = "N")]
+    #[arg(long, alias = "nodes", value_name = "N", value_parser = list)]
     servers: Option<String>,
     /// The number of clients, or several numbers to compare. The default is 64.
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", value_parser = list)]
     clients: Option<String>,
     /// The share of the requests that write, such as `50%`. The others read. The default is 100%.
-    #[arg(long, value_name = "SHARE")]
+    #[arg(long, alias = "writes", value_name = "SHARE", value_parser = list)]
     write: Option<String>,
     /// Compare several values of any other field, such as `targets.etcd.election_timeout=500ms,2s`, `workload.value=100B,10KiB` or
     /// `targets.etcd.path=old/etcd,new/etcd`. Can be repeated.
@@ -64,15 +66,49 @@ pub(super) struct QuestionArgs {
     within: Option<String>,
 }
 
-fn sweep(text: &str) -> Result<Override, &'static str> {
+fn list(text: &str) -> Result<String, String> {
+    Ok(split_list(text)?.join(","))
+}
+
+fn rates(text: &str) -> Result<String, String> {
+    let with_unit = |rate: String| {
+        if rate.ends_with(char::is_numeric) {
+            format!("{rate}/s")
+        } else {
+            rate
+        }
+    };
+    Ok(Vec::from_iter(split_list(text)?.into_iter().map(with_unit)).join(","))
+}
+
+fn sweep(text: &str) -> Result<Override, String> {
     let (path, values) = text
         .split_once('=')
         .ok_or("expected a field and its values, such as workload.value=100B,10KiB")?;
+    // Any other values may be texts, which share no unit.
+    if !values.contains(|c: char| !c.is_ascii_digit() && c != ',') {
+        list(values)?;
+    }
     Ok(Override::Values {
         option: "--sweep",
         path: path.to_owned(),
         values: values.to_owned(),
     })
+}
+
+/// Refuses a field that has two lists of values, because the second would replace the first.
+fn refuse_repeated(lists: &[Override]) -> Result<(), CliError> {
+    let mut seen = BTreeSet::new();
+    for list in lists {
+        if let Override::Values { path, .. } = list
+            && !seen.insert(path)
+        {
+            return Err(CliError::Refused(format!(
+                "two options give values for `{path}`; write all of them in one list"
+            )));
+        }
+    }
+    Ok(())
 }
 
 impl QuestionArgs {
@@ -95,29 +131,23 @@ impl QuestionArgs {
     ) -> Result<Experiment, CliError> {
         let name = self.name();
         let cluster = self.cluster.as_deref().map(cluster_of).transpose()?;
+        let pause = match &self.fault[..] {
+            [only] if self.length.is_none() => FaultType::pause_length(only),
+            _ => None,
+        };
         let question = Question {
             targets: self.target,
-            faults: self.fault,
+            faults: pause.map_or(self.fault, |_| vec!["process.pause".to_owned()]),
             places: self.on,
             expectations: self.expect,
-            length: self.length,
+            length: self.length.or(pause),
         };
         let asked = [
             cluster.map(|cluster| Override::Set(format!("cluster={cluster}"))),
             Some(Override::Question(question)),
         ];
-        let with_unit = |rate: &str| {
-            if rate.ends_with(char::is_numeric) {
-                format!("{rate}/s")
-            } else {
-                rate.to_owned()
-            }
-        };
-        let rates = self
-            .rate
-            .map(|rates| Vec::from_iter(rates.split(',').map(with_unit)).join(","));
         let lists = [
-            ("--rate", "workload.rate", rates),
+            ("--rate", "workload.rate", self.rate),
             ("--servers", "replicas", self.servers),
             ("--clients", "workload.clients", self.clients),
             ("--write", "workload.write", self.write),
@@ -129,11 +159,12 @@ impl QuestionArgs {
                 values: values?,
             })
         });
+        let lists = Vec::from_iter(lists.into_iter().flatten().chain(self.sweep));
+        refuse_repeated(&lists)?;
         let mut options = changes.options(purpose);
-        options.changes.splice(
-            ..0,
-            asked.into_iter().chain(lists).flatten().chain(self.sweep),
-        );
+        options
+            .changes
+            .splice(..0, asked.into_iter().flatten().chain(lists));
         options.changes.extend(self.within.map(Override::Within));
         match &self.file {
             Some(file) => super::compose::load(file, &options),

@@ -206,8 +206,7 @@ fn a_wrong_question_names_its_mistake() {
             "--fault net.loss=1% --expect recovery<=9s --set phases.recovery=9s",
             "`recovery: 14s`",
         ),
-        ("--fault net.latency=5ms", "did you mean `net.delay`?"),
-        ("--fault disk.delay=5ms", "did you mean `disk.latency`?"),
+        ("--fault net.dealy=5ms", "did you mean `net.delay`?"),
         ("--fault net.delay=5ms,7", "`net.delay=7`"),
         (
             "--fault net.loss=1% --on leder",

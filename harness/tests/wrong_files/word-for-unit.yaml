@@ -1,4 +1,4 @@
 name: x
 cluster: {local: {servers: 3}}
 targets: [{depfast-raft: {}}]
-phases: {warmup: 5 seconds}
+workload: {write: 5 percent}

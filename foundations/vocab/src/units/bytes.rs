@@ -24,11 +24,21 @@ impl Bytes {
 
     pub(super) fn parse(text: &str) -> Option<Bytes> {
         let (number, unit) = split_number(text)?;
+        let unit = match unit {
+            "byte" | "bytes" => "B",
+            // Kubernetes writes its binary sizes like this.
+            "Ki" => "KiB",
+            "Mi" => "MiB",
+            "Gi" => "GiB",
+            other => other,
+        };
         let (_, scale) = UNITS
             .iter()
             .find(|(name, _)| name.eq_ignore_ascii_case(unit))?;
         let bytes = number * *scale as f64;
-        (bytes < 1e18 && bytes.fract() == 0.0).then_some(Bytes(bytes as u64))
+        // A product such as that of `4.1MB` misses its whole number by a rounding error.
+        (bytes < 1e18 && (bytes - bytes.round()).abs() < 1e-3)
+            .then_some(Bytes(bytes.round() as u64))
     }
 }
 
@@ -45,7 +55,7 @@ impl fmt::Display for Bytes {
 string_unit!(
     Bytes,
     "a size such as 16B, 50MB or 64KiB",
-    r"^\s*[0-9.]+\s*([KkMmGg][iI]?)?[Bb]\s*$",
+    r"^\s*[0-9.]+\s*(([KkMmGg][iI]?)?[Bb]|[KMG]i|bytes?)\s*$",
     ["16B", "50MB", "1GiB"]
 );
 
@@ -67,6 +77,18 @@ mod tests {
         }
         assert_eq!("1.5KB".parse::<Bytes>().unwrap(), Bytes(1500));
         assert_eq!(Bytes(1500).to_string(), "1500B");
+    }
+
+    #[test]
+    fn other_spellings_mean_the_same() {
+        for (text, usual) in [
+            ("512Mi", "512MiB"),
+            ("16 bytes", "16B"),
+            ("50mb", "50MB"),
+            ("4.1MB", "4100KB"),
+        ] {
+            assert_eq!(text.parse::<Bytes>().unwrap().to_string(), usual);
+        }
     }
 
     #[test]

@@ -2,6 +2,13 @@ use std::fmt;
 
 use super::{Bytes, short, split_number, string_unit};
 
+/// Removes "per second" from the end of a unit.
+fn without_per_second(unit: &str) -> Option<&str> {
+    ["/s", "/sec", "ps"]
+        .into_iter()
+        .find_map(|end| unit.strip_suffix(end))
+}
+
 /// Operations per second; above zero.
 #[derive(Debug, Clone, Copy, PartialEq, PartialOrd)]
 pub struct Rate(f64);
@@ -29,7 +36,12 @@ impl Rate {
 
     fn parse(text: &str) -> Option<Rate> {
         let (number, unit) = split_number(text)?;
-        (unit == "/s" && number > 0.0).then_some(Rate(number))
+        let unit = unit.to_lowercase();
+        let is_rate = ["rps", "qps", "iops"].contains(&unit.as_str())
+            || unit.split_once('/').is_some_and(|(what, time)| {
+                ["", "ops", "req", "requests"].contains(&what) && ["s", "sec"].contains(&time)
+            });
+        (is_rate && number > 0.0).then_some(Rate(number))
     }
 }
 
@@ -42,7 +54,7 @@ impl fmt::Display for Rate {
 string_unit!(
     Rate,
     "a positive rate, such as 5000/s",
-    r"^\s*[0-9.]+\s*/s\s*$",
+    r"^\s*[0-9.]+\s*((ops|req|requests)?/s(ec)?|[rq]ps|[RQ]PS|iops|IOPS)\s*$",
     ["5000/s"]
 );
 
@@ -56,11 +68,33 @@ impl ByteRate {
         self.0
     }
 
+    /// Returns a message if people and programs disagree on whether this rate is in bits or in bytes: `10Mb/s` is written for
+    /// both, and `tc` reads `10mbps` as megabytes. Parsing accepts such rates, because stored runs may contain them.
+    pub fn ambiguity(text: &str) -> Option<String> {
+        let (number, unit) = split_number(text)?;
+        let prefix = without_per_second(unit)?.strip_suffix('b')?;
+        let is_ambiguous = text.parse::<ByteRate>().is_ok()
+            && (unit.contains('/') || !prefix.starts_with(char::is_uppercase));
+        let prefix = prefix.to_uppercase().replace('I', "i");
+        is_ambiguous.then(|| {
+            format!(
+                "`{}` could mean bits or bytes; write `{number}{prefix}bit/s` or `{number}{prefix}B/s`",
+                text.trim()
+            )
+        })
+    }
+
     fn parse(text: &str) -> Option<ByteRate> {
         let text = text.trim();
-        let bytes = match text.strip_suffix("bit/s") {
-            Some(amount) => Bytes(Bytes::parse(&format!("{amount}B"))?.0 / 8),
-            None => Bytes::parse(text.strip_suffix("/s")?)?,
+        let amount = without_per_second(text);
+        // `tc` leaves out "per second" after bits.
+        let bits = ["bit", "bits"]
+            .into_iter()
+            .find_map(|word| amount.unwrap_or(text).strip_suffix(word))
+            .or(text.strip_suffix("bps"));
+        let bytes = match bits {
+            Some(bits) => Bytes(Bytes::parse(&format!("{bits}B"))?.0 / 8),
+            None => Bytes::parse(amount?)?,
         };
         (bytes.0 > 0).then_some(ByteRate(bytes))
     }
@@ -75,7 +109,7 @@ impl fmt::Display for ByteRate {
 string_unit!(
     ByteRate,
     "a positive number of bytes per second, such as 128KB/s or 10Mbit/s",
-    r"^\s*[0-9.]+\s*([KkMmGg][iI]?)?([Bb]|bit)/s\s*$",
+    r"^\s*[0-9.]+\s*(([KkMmGg][iI]?)?(B(/s|/sec|ps)|bits?(/s|/sec)?)|[KMG]i?bps|([KMG]i|bytes?)/s)\s*$",
     ["128KB/s"]
 );
 
@@ -90,6 +124,26 @@ mod tests {
             "128KB/s".parse::<ByteRate>().unwrap().to_string(),
             "128KB/s"
         );
+    }
+
+    #[test]
+    fn other_spellings_mean_the_same() {
+        for text in ["200rps", "200 QPS", "200 req/s", "200 ops/sec"] {
+            assert_eq!(text.parse::<Rate>().unwrap().to_string(), "200/s");
+        }
+        for text in ["8Mbps", "8Mbit/s", "8mbit", "8 Mbits/sec", "1MBps", "1MB/s"] {
+            assert_eq!(text.parse::<ByteRate>().unwrap().to_string(), "1MB/s");
+            assert_eq!(ByteRate::ambiguity(text), None);
+        }
+    }
+
+    #[test]
+    fn a_rate_that_could_be_in_bits_or_bytes_is_ambiguous() {
+        for text in ["10Mb/s", "10mb/s", "10 mbps"] {
+            let message = ByteRate::ambiguity(text).unwrap();
+            assert!(message.ends_with("`10Mbit/s` or `10MB/s`"), "{message}");
+        }
+        assert_eq!(ByteRate::ambiguity("1 job/s"), None);
     }
 
     #[test]

@@ -43,6 +43,15 @@ impl Span {
     fn parse(text: &str) -> Option<Span> {
         const YEAR: f64 = 366.0 * 24.0 * 3600.0 * 1e9;
         let (number, unit) = split_number(text)?;
+        let unit = match unit {
+            "hr" | "hour" | "hours" => "h",
+            "min" | "mins" | "minute" | "minutes" => "m",
+            "sec" | "secs" | "second" | "seconds" => "s",
+            "msec" => "ms",
+            // The micro sign and the Greek letter look the same.
+            "\u{b5}s" | "\u{3bc}s" | "usec" => "us",
+            other => other,
+        };
         let (_, scale) = UNITS.iter().find(|(name, _)| *name == unit)?;
         let nanos = number * *scale as f64;
         (nanos <= YEAR).then(|| Span(Duration::from_nanos(nanos.round() as u64)))
@@ -79,7 +88,7 @@ impl fmt::Display for Span {
 string_unit!(
     Span,
     "a time such as 15s, 40ms, 250us or 2m",
-    r"^\s*[0-9.]+\s*(h|m|s|ms|us|ns)\s*$",
+    r"^\s*[0-9.]+\s*(h|m|s|ms|us|ns|hr|hours?|mins?|minutes?|secs?|seconds?|[mu]sec|µs|μs)\s*$",
     ["15s", "40ms"]
 );
 
@@ -101,6 +110,19 @@ mod tests {
         }
         assert_eq!("90s".parse::<Span>().unwrap().to_string(), "90s");
         assert_eq!("1500ms".parse::<Span>().unwrap().to_string(), "1.5s");
+    }
+
+    #[test]
+    fn other_spellings_mean_the_same() {
+        for (text, usual) in [
+            ("250\u{b5}s", "250us"),
+            ("250\u{3bc}s", "250us"),
+            ("1min", "1m"),
+            ("5 seconds", "5s"),
+            ("2 hours", "2h"),
+        ] {
+            assert_eq!(text.parse::<Span>().unwrap().to_string(), usual);
+        }
     }
 
     #[test]

@@ -93,6 +93,20 @@ fn suggest(problem: Diagnostic, name: &str, expected: ValidNames) -> Diagnostic 
         [only] => problem.label(format!("expected `{only}`")),
         several => problem.label(format!("expected one of {}", list(several))),
     };
+    match name {
+        "read" | "reads" if expected.contains(&"write") && expected.contains(&"clients") => {
+            return problem
+                .help("give the share of the writes instead, such as `write: 5%` for 95 % reads");
+        }
+        // Similar names would suggest a far weaker objective, such as `mean` for `max`.
+        "max" | "maximum" | "p100" if expected.contains(&"p99.9") => {
+            return problem.help(
+                "a sample cannot show how slow the slowest request may be, so bound a high percentile or the `outage`",
+            );
+        }
+        _ if expected.contains(&"p99.9") && name.contains(char::is_numeric) => return problem,
+        _ => {}
+    }
     // `raft` means `depfast-raft`.
     let part = || {
         expected

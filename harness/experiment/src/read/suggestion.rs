@@ -1,3 +1,5 @@
+use results::Metric;
+
 use crate::document::{Quoting, Scalar, YamlNode, YamlValue};
 
 /// Units to try on a bare number, the likeliest of each kind first.
@@ -6,24 +8,7 @@ const UNITS: [&str; 12] = [
 ];
 
 /// Words that people write for a unit.
-const WORDS: [(&str, &str); 16] = [
-    ("percent", "%"),
-    ("pct", "%"),
-    ("seconds", "s"),
-    ("second", "s"),
-    ("secs", "s"),
-    ("sec", "s"),
-    ("minutes", "m"),
-    ("minute", "m"),
-    ("min", "m"),
-    ("msec", "ms"),
-    ("times", "x"),
-    ("bytes", "B"),
-    ("ops/s", "/s"),
-    ("req/s", "/s"),
-    ("rps", "/s"),
-    ("mb", "MB"),
-];
+const WORDS: [(&str, &str); 3] = [("percent", "%"), ("pct", "%"), ("times", "x")];
 
 /// Suggests spellings for the scalar at `path` for which `heals` returns true.
 pub(super) fn suggestion(
@@ -45,7 +30,10 @@ pub(super) fn suggestion(
     if scalar.style == Quoting::Quoted && works(&Scalar::plain(&scalar.text)) {
         return Some(format!("leave out the quotes: `{}`", scalar.text));
     }
-    let working: Vec<String> = candidates(scalar.text.trim())
+    let metric = path
+        .split_last()
+        .and_then(|(_, parent)| root.descendant(parent)?.get("of")?.text()?.parse().ok());
+    let working: Vec<String> = candidates(scalar.text.trim(), metric)
         .into_iter()
         .filter(|candidate| works(&Scalar::plain(candidate)))
         .take(3)
@@ -58,7 +46,20 @@ pub(super) fn suggestion(
     }
 }
 
-fn candidates(text: &str) -> Vec<String> {
+/// Returns the units that a bare limit on this metric may have meant. Any others would make the objective far weaker.
+fn units_of_limit(metric: &Metric, number: f64) -> &'static [&'static str] {
+    match metric {
+        Metric::Throughput if number <= 1.0 => &["x"],
+        Metric::Throughput => &["%", "/s"],
+        Metric::Errors => &["%"],
+        Metric::Outage | Metric::Recovery if number < 100.0 => &["s"],
+        _ if number < 10.0 => &["ms", "x"],
+        _ => &["ms"],
+    }
+}
+
+/// `metric` is the one that the text is a limit on, if it is one.
+fn candidates(text: &str, metric: Option<Metric>) -> Vec<String> {
     let end = text
         .find(|c: char| !(c.is_ascii_digit() || c == '.'))
         .unwrap_or(text.len());
@@ -66,6 +67,10 @@ fn candidates(text: &str) -> Vec<String> {
     let Ok(number) = digits.parse::<f64>() else {
         return Vec::new();
     };
+    if let Some(metric) = metric.filter(|_| unit.is_empty()) {
+        let units = units_of_limit(&metric, number).iter();
+        return units.map(|unit| format!("{digits}{unit}")).collect();
+    }
     if unit.is_empty() {
         let fraction = (number > 0.0 && number < 1.0).then(|| format!("{}%", number * 100.0));
         let units = UNITS.iter().map(|unit| format!("{digits}{unit}"));

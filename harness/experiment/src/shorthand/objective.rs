@@ -2,6 +2,7 @@
 
 use results::Ops;
 use serde_json::{Value, json};
+use vocab::units::Share;
 
 /// No measurement can tell `<` from `<=`, so they mean the same.
 const SIGNS: [(&str, &str); 6] = [
@@ -49,11 +50,24 @@ pub(super) fn parse(text: &str) -> Result<Value, String> {
     let op = kinds
         .first()
         .map(|_| kinds.join(" ").trim_end_matches('s').to_owned());
+    let mut bound = (field, limit.trim().to_owned());
     let metric = match rest[..] {
         [] => subject.clone(),
         ["median"] => "p50".to_owned(),
+        ["average" | "avg"] => "mean".to_owned(),
+        ["error", "rate"] => "errors".to_owned(),
         ["recovery", "time"] => "recovery".to_owned(),
+        ["availability"] | ["success", "rate"] => {
+            let served = limit.parse::<Share>().ok().filter(|_| field == "at_least");
+            let failed = served.and_then(|served| Share::from_fraction(1.0 - served.fraction()));
+            let failed = failed.ok_or(
+                "an availability needs the least share of requests that are served, as in 'availability >= 99.9%'",
+            )?;
+            bound = ("at_most", failed.to_string());
+            "errors".to_owned()
+        }
         _ => rest.join(" "),
     };
-    Ok(json!({"of": metric, field: limit.trim(), "op": op, "during": phase.trim()}))
+    let (field, limit) = bound;
+    Ok(json!({"of": metric, field: limit, "op": op, "during": phase.trim()}))
 }

@@ -83,7 +83,12 @@ pub(crate) fn exists(
         return Ok(());
     };
     problem.message = format!("`{}` cannot be {done}: {}", key.text, problem.message);
-    if resolved.absent.len() > 1 || problem.help.is_none() {
+    let is_guess = |help: &String| help.starts_with("did you mean");
+    if problem
+        .help
+        .as_ref()
+        .is_none_or(|help| resolved.absent.len() > 1 && is_guess(help))
+    {
         let known = known_paths(root);
         problem = problem.did_you_mean(nearest(&key.text, known.iter().map(String::as_str)));
     }
