@@ -2,7 +2,10 @@
 
 mod guarded;
 
-use depbench_workloads::{Connector, Credentials, DriverKind};
+use depbench_workloads::{Connector, Credentials, DriverKind, LoadJob};
+use records::ErrorKind;
+use vocab::ids::Phase;
+use vocab::units::Span;
 
 use self::guarded::Guarded;
 
@@ -77,6 +80,42 @@ fn etcd() {
     let mut server = Guarded::start(DriverKind::Etcd, script);
     server.until_logged("prepared\n");
     server.admits_only_the_right_credentials();
+}
+
+#[test]
+fn an_expired_or_outdated_token_of_etcd_fails_no_request() {
+    // A new role outdates all tokens.
+    for (lifetime, meanwhile) in [("2s", "true"), ("5m", "add_role")] {
+        let script = r#"
+            echo only-a-key-for-this-test >jwt.key
+            etcd --unsafe-no-fsync --bcrypt-cost 4 --election-timeout 500 --listen-peer-urls unix://peer:0 \
+                --listen-client-urls http://127.0.0.1:$PORT --advertise-client-urls http://127.0.0.1:$PORT \
+                --auth-token jwt,sign-method=HS256,priv-key=jwt.key,ttl=$LIFETIME &
+            post() { python3 -c "import http.client as h, json; c = h.HTTPConnection('127.0.0.1:$PORT'); \
+                c.request('POST', '/v3/auth/$1', '$2', {'Authorization': '$3'} if '$3' else {}); r = c.getresponse(); \
+                print(json.load(r).get('token', '')); exit(r.status != 200)"; }
+            root='{"name": "root", "password": "'$PASSWORD'"}'
+            add_role() { post role/add '{"name": "r'$1'"}' $(post authenticate "$root"); }
+            until post role/add '{"name": "root"}'; do sleep 0.2; done
+            post user/add "$root"
+            post user/grant '{"user": "root", "role": "root"}'
+            post enable {}
+            for turn in $(seq 60); do $MEANWHILE $turn; echo prepared; sleep 0.5; done"#;
+        let script = format!("LIFETIME={lifetime} MEANWHILE={meanwhile}{script}");
+        let mut server = Guarded::start(DriverKind::Etcd, &script);
+        server.until_logged("prepared\n");
+        let workload = r#"{"clients": 4, "connections": 1, "write": "50%", "think": "10ms"}"#;
+        let mut job = LoadJob::new(
+            DriverKind::Etcd,
+            vec![server.address],
+            serde_json::from_str(workload).unwrap(),
+            &[(Phase::Baseline, Span::seconds(4))],
+        );
+        job.settings.connector = without_tls(server.right()).into();
+        let reported = crate::support::run(job);
+        assert!(reported.totals().ok > 0);
+        assert_eq!(reported.errors(ErrorKind::Server), 0, "{lifetime}");
+    }
 }
 
 #[test]

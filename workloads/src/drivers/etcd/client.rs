@@ -9,7 +9,7 @@ use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
 use tonic_prost::ProstCodec;
 
-use super::login::SharedLogin;
+use super::login::{SharedLogin, is_token_stale};
 use super::messages::{
     AuthenticateRequest, AuthenticateResponse, PutRequest, PutResponse, RangeRequest,
     RangeResponse, StatusRequest, StatusResponse,
@@ -19,6 +19,9 @@ const PUT: &str = "/etcdserverpb.KV/Put";
 const RANGE: &str = "/etcdserverpb.KV/Range";
 const STATUS: &str = "/etcdserverpb.Maintenance/Status";
 const AUTHENTICATE: &str = "/etcdserverpb.Auth/Authenticate";
+
+/// A new token can be stale too, if the users change meanwhile or its member lags. Each login costs etcd a password hash.
+const MAX_RENEWALS: u32 = 3;
 
 /// A client for one member. Clones share its connection, which reconnects automatically.
 #[derive(Debug, Clone)]
@@ -85,24 +88,27 @@ impl EtcdClient {
         self.send(STATUS, request).await
     }
 
-    async fn call<Q, P>(&mut self, path: &'static str, request: Q) -> Result<P, Status>
+    /// Renews a stale token and repeats the request, as etcd's own client does. A request that was refused has had no effect.
+    async fn call<Q, P>(&mut self, path: &'static str, message: Q) -> Result<P, Status>
     where
-        Q: Message + 'static,
+        Q: Message + Clone + 'static,
         P: Message + Default + 'static,
     {
-        let mut request = Request::new(request);
         let Some(login) = self.login.clone() else {
-            return self.send(path, request).await;
+            return self.send(path, Request::new(message)).await;
         };
-        let token = login.token(self).await?;
-        request.metadata_mut().insert("token", token.clone());
-        let result = self.send(path, request).await;
-        if let Err(status) = &result
-            && status.code() == Code::Unauthenticated
-        {
+        let mut renewals = 0;
+        loop {
+            let token = login.token(self).await?;
+            let mut request = Request::new(message.clone());
+            request.metadata_mut().insert("token", token.clone());
+            let result = self.send(path, request).await;
+            if !result.as_ref().is_err_and(is_token_stale) || renewals == MAX_RENEWALS {
+                return result;
+            }
             login.forget(&token).await;
+            renewals += 1;
         }
-        result
     }
 
     async fn send<Q, P>(&mut self, path: &'static str, request: Request<Q>) -> Result<P, Status>

@@ -1,8 +1,8 @@
 use std::io;
 
 use tokio::sync::Mutex;
-use tonic::Status;
 use tonic::metadata::{Ascii, MetadataValue};
+use tonic::{Code, Status};
 
 use super::client::{EtcdClient, reason};
 use super::dialer::{Dialer, try_tls};
@@ -27,6 +27,12 @@ pub(super) fn lacks_login(status: &Status) -> bool {
     ]
     .iter()
     .any(|text| status.message().contains(text))
+}
+
+/// Returns whether a token has expired, is unknown to the member, or is older than the last change of users and roles.
+pub(super) fn is_token_stale(status: &Status) -> bool {
+    status.code() == Code::Unauthenticated
+        || status.message().contains("revision of auth store is old")
 }
 
 pub(crate) async fn try_login(server: Destination) -> io::Result<()> {
