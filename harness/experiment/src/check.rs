@@ -322,6 +322,11 @@ fn server(
             (false, near) => (
                 format!("there is no server `{node}`: {target} runs on {list}"),
                 match (near, role, roles.last()) {
+                    _ if ["all", "followers"].contains(&node.as_str()) => {
+                        "say how many members get the fault, as in '2 followers'; to give every server a slower disk, \
+                         network or CPU, set the cluster's `machine`"
+                            .to_owned()
+                    }
                     (Some(near), ..) => format!("did you mean `{near}`?"),
                     (None, Some(role), _) => format!("did you mean the role `{role}`?"),
                     (None, None, Some(role)) => {

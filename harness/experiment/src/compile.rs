@@ -17,7 +17,7 @@ use super::sweep::{SweepPoint, Variant, points};
 use super::{
     Diagnostic, Diagnostics, Experiment, Spec, cases, changes, check, figures, inventory, paths,
 };
-use super::{method, shorthand};
+use super::{clients, method, shorthand};
 
 /// More trials than this are a mistake: at a minute each they take a week.
 const MAX_TRIALS: u64 = 10_000;
@@ -70,15 +70,14 @@ pub(super) fn compile(
     }
     problems.extend(missing(&root));
     let extracted = secrets::settle(&mut root, &source.name, inline);
+    clients::complete(&mut root, &request.changes, unchecked_cells);
     let mut found = cells_of(&root, request.purpose, problems.clone());
     if found.is_err() {
-        let (_, points) = documents(&root, &mut Vec::new());
-        let cells = Vec::from_iter(points.iter().map_while(|point| read(&point.root).ok()));
         let length = request.changes.iter().find_map(|change| match change {
             Override::Question(question) => question.length,
             _ => None,
         });
-        if let Some(root) = method::with_default(&root, &cells, length) {
+        if let Some(root) = method::with_default(&root, &unchecked_cells(&root), length) {
             found = cells_of(&root, request.purpose, problems.clone());
         }
     }
@@ -132,6 +131,12 @@ fn documents(root: &YamlNode, problems: &mut Vec<Diagnostic>) -> (Option<Spec>, 
         points = cases::points(root, problems);
     }
     (whole, points)
+}
+
+/// Returns the experiment of each cell as far as they can be read, for choosing defaults.
+fn unchecked_cells(root: &YamlNode) -> Vec<Spec> {
+    let (_, points) = documents(root, &mut Vec::new());
+    Vec::from_iter(points.iter().map_while(|point| read(&point.root).ok()))
 }
 
 /// Expands and checks the cells of a document, in which these `problems` were found so far.

@@ -10,6 +10,7 @@ mod cases;
 mod cell;
 mod changes;
 mod check;
+mod clients;
 mod compare;
 mod compile;
 mod control;

@@ -7,7 +7,7 @@ use clap::Args;
 use experiment::{Experiment, LoadPurpose, Override, Question, cluster_of, from_bytes_as};
 use faults::FaultType;
 use vocab::ids::ExperimentName;
-use vocab::units::{Span, split_list};
+use vocab::units::{Share, Span, split_list};
 
 use super::CliError;
 use super::run::Changes;
@@ -21,7 +21,7 @@ pub(super) struct QuestionArgs {
     #[arg(group = "experiment")]
     file: Option<PathBuf>,
     /// The system to measure: a name from `depbench list`, or a YAML file that describes your own. Separate several with commas.
-    /// The clients of etcd and ZooKeeper use all members, including a slow one, unless you add `--set targets.NAME.endpoints=leader`.
+    /// The clients of several systems all connect to the leader. Those of etcd or ZooKeeper alone use all members, including a slow one.
     #[arg(long, value_name = "NAME", group = "experiment")]
     target: Vec<String>,
     /// The fault, such as `net.delay=40ms`, `disk.latency=10ms`, `cpu.quota=10%,of=usage`, `net.loss=1%` or `process.pause`.
@@ -35,7 +35,7 @@ pub(super) struct QuestionArgs {
     on: Vec<String>,
     /// How long the fault is held. The default is 5 s, and one trial holds it for 20 s before a pass. Questions about a
     /// stopped member, a symptom or a recovery use 20 s throughout.
-    #[arg(long = "for", value_name = "TIME")]
+    #[arg(long = "for", alias = "duration", value_name = "TIME")]
     length: Option<Span>,
     /// Send requests at a fixed rate, such as `200/s`, or at several in turn. By default, the clients write as fast as they can.
     #[arg(long, value_name = "RATE", value_parser = rates)]
@@ -43,12 +43,15 @@ pub(super) struct QuestionArgs {
     /// The number of servers, or several numbers to compare. The default is 3.
     #[arg(long, alias = "nodes", value_name = "N", value_parser = list)]
     servers: Option<String>,
-    /// The number of clients, or several numbers to compare. The default is 64.
+    /// The number of clients, or several numbers to compare. The default is 64, or as many as `--rate` needs if they can share connections.
     #[arg(long, value_name = "N", value_parser = list)]
     clients: Option<String>,
     /// The share of the requests that write, such as `50%`. The others read. The default is 100%.
     #[arg(long, alias = "writes", value_name = "SHARE", value_parser = list)]
     write: Option<String>,
+    /// The share of the requests that read, as another way to give `--write`.
+    #[arg(long, alias = "reads", value_name = "SHARE", value_parser = remainders, conflicts_with = "write")]
+    read: Option<String>,
     /// Compare several values of any other field, such as `targets.etcd.election_timeout=500ms,2s`, `workload.value=100B,10KiB` or
     /// `targets.etcd.path=old/etcd,new/etcd`. Can be repeated.
     #[arg(long, value_name = "FIELD=VALUES", value_parser = sweep)]
@@ -68,6 +71,16 @@ pub(super) struct QuestionArgs {
 
 fn list(text: &str) -> Result<String, String> {
     Ok(split_list(text)?.join(","))
+}
+
+/// Returns what each share of a list leaves of the whole.
+fn remainders(text: &str) -> Result<String, String> {
+    let remainders = split_list(text)?.into_iter().map(|share| {
+        let share = share.parse::<Share>().ok()?;
+        Some(Share::from_fraction(1.0 - share.fraction())?.to_string())
+    });
+    let remainders = remainders.collect::<Option<Vec<_>>>();
+    Ok(remainders.ok_or("expected a share such as 95%")?.join(","))
 }
 
 fn rates(text: &str) -> Result<String, String> {
@@ -150,7 +163,7 @@ impl QuestionArgs {
             ("--rate", "workload.rate", self.rate),
             ("--servers", "replicas", self.servers),
             ("--clients", "workload.clients", self.clients),
-            ("--write", "workload.write", self.write),
+            ("--write", "workload.write", self.write.or(self.read)),
         ]
         .map(|(option, path, values)| {
             Some(Override::Values {

@@ -55,6 +55,7 @@ pub(super) fn parse(text: &str) -> Result<Value, String> {
         [] => subject.clone(),
         ["median"] => "p50".to_owned(),
         ["average" | "avg"] => "mean".to_owned(),
+        ["downtime"] => "outage".to_owned(),
         ["error", "rate"] => "errors".to_owned(),
         ["recovery", "time"] => "recovery".to_owned(),
         ["availability"] | ["success", "rate"] => {
