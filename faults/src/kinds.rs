@@ -79,6 +79,20 @@ impl FaultType {
         self.name().starts_with("net.")
     }
 
+    /// Whether the fault stops a member altogether, which the others notice only after a timeout. Pauses that come at least once
+    /// a second only slow it down.
+    pub fn stops_member(&self) -> bool {
+        match self {
+            FaultType::ProcessPause(pause) => pause
+                .period
+                .is_none_or(|period| period.duration() > Duration::from_secs(1)),
+            FaultType::ProcessKill(_) | FaultType::NetPartition(_) | FaultType::DiskStall(_) => {
+                true
+            }
+            _ => false,
+        }
+    }
+
     /// Returns how long a probe may have to wait for a reply that the active fault delays.
     pub fn answers_within(&self) -> Duration {
         let late = self.parameters().delays_answers();

@@ -22,7 +22,7 @@ pub use caveats::Caveats;
 pub use change::Change;
 pub use digest::{Digest, Note, NoteKind, Tone};
 pub use estimates::EstimateTable;
-pub use names::field_names;
+pub use names::{field_names, is_of_system, setting_in_words};
 pub use overview::Overview;
 pub(crate) use terminal::wrapped;
 

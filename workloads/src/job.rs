@@ -67,7 +67,7 @@ pub struct LoadJob {
     /// every [`TICK`], and the signal SIGUSR2 ends it early.
     #[serde(default)]
     pub windows: Option<Span>,
-    /// Sends all requests to this key, to test the set-up. Reads, if the workload has any, alternate with writes.
+    /// Sends all requests to this key, to test the set-up or the service. If the workload has writes and reads, they alternate.
     #[serde(default)]
     pub probe_key: Option<u64>,
 }

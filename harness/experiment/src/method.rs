@@ -35,8 +35,8 @@ pub(super) fn with_default(
     // A symptom shows only in a single trial, and a failover only after a timeout. Short trials give a ratio sooner.
     let is_long = has_symptoms
         || expected().any(|entry| entry.phase() == Phase::Recovery)
-        || faults()
-            .any(|fault| stops_for_long(&fault.kind) || !fault.is_plain() || fault.takes_turns());
+        || faults().any(|fault| fault.kind.stops_member())
+        || faults().any(|fault| !fault.is_plain() || fault.takes_turns());
     let [warmup, baseline, fault] =
         if is_long { [3, 10, 20] } else { [1, 3, 5] }.map(Span::seconds);
     let mut lengths = vec![
@@ -47,22 +47,17 @@ pub(super) fn with_default(
     let mut phases = faults()
         .map(|fault| fault.during)
         .chain(expected().map(results::ExpectEntry::phase));
-    if phases.any(|phase| phase == Phase::Recovery) {
+    if faults().any(|fault| stops_until_the_end(&fault.kind))
+        || phases.any(|phase| phase == Phase::Recovery)
+    {
         let needed = expected().filter_map(results::ExpectEntry::min_recovery);
         lengths.push(("recovery", needed.fold(Span::seconds(15), Span::max)));
     }
-    // Clients that wait for a stopped member find its successor only when they give up, which must not pass for the system's outage.
-    let times_failover = expected().any(|entry| entry.of == Some(results::Metric::Outage))
-        && faults().all(|fault| stops_member(&fault.kind))
-        && cells.iter().all(|cell| cell.workload.command.is_none());
     let mut root = root.clone();
     if let Some(phases) = root.get_or_insert("phases", &json!({})) {
         for (phase, length) in &lengths {
             phases.get_or_insert(phase, &json!(length));
         }
-    }
-    if times_failover && let Some(workload) = root.get_or_insert("workload", &json!({})) {
-        workload.get_or_insert("timeout", &json!("800ms"));
     }
     if has_symptoms {
         root.get_or_insert("trials", &json!(3));
@@ -76,25 +71,10 @@ pub(super) fn with_default(
     Some(root)
 }
 
-/// Whether the fault stops a member altogether, which the others notice only after a timeout.
-fn stops_member(fault: &FaultType) -> bool {
-    matches!(
-        fault,
-        FaultType::ProcessKill(_)
-            | FaultType::ProcessPause(_)
-            | FaultType::NetPartition(_)
-            | FaultType::DiskStall(_)
-    )
-}
-
-/// Pauses that come at least once a second slow a member down, and a short fault holds enough of them.
-fn stops_for_long(fault: &FaultType) -> bool {
-    match fault {
-        FaultType::ProcessPause(pause) => {
-            pause.period.is_none_or(|period| period > Span::seconds(1))
-        }
-        other => stops_member(other),
-    }
+/// A member that is paused repeatedly shows its recoveries within the fault phase.
+fn stops_until_the_end(fault: &FaultType) -> bool {
+    fault.stops_member()
+        && !matches!(fault, FaultType::ProcessPause(pause) if pause.period.is_some())
 }
 
 fn has_bounds(root: &YamlNode) -> bool {

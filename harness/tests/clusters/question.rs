@@ -17,7 +17,7 @@ fn a_frozen_leader_is_answered_on_one_screen_and_leads_to_the_election() {
     };
     let line = format!(
         "run --target etcd --fault process.pause --on leader --rate 100/s --expect outage<=300ms \
-         --for 10s --within 1s --out out --set phases.baseline=3s --set name={}",
+         --for 10s --within 1s --out out --set phases.baseline=3s --set phases.recovery=2s --set name={}",
         lab.name()
     );
     let ended = lab.until_valid(|| Program::start(briefly(PROGRAM, &line), lab.path()).end());

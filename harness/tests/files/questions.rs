@@ -280,13 +280,84 @@ fn a_recovery_is_watched_for_longer_than_its_bound() {
 }
 
 #[test]
-fn the_patience_of_the_clients_does_not_decide_a_failover() {
-    for (body, timeout) in [
-        ("faults: [process.pause]", "800ms"),
-        ("faults: [net.delay=1s]", "5s"),
-        ("faults: [process.pause]\nworkload: {timeout: 2s}", "2s"),
+fn an_objective_for_the_outage_changes_neither_the_load_nor_the_phases() {
+    let [with, without] = ["expect: [outage <= 3s]", ""]
+        .map(|body| asked(&format!("targets: [etcd]\nfaults: [process.pause]\n{body}")).spec);
+    assert_eq!(
+        (&with.workload, &with.phases),
+        (&without.workload, &without.phases)
+    );
+    assert!(without.phases.length(vocab::ids::Phase::Recovery).is_some());
+}
+
+/// Returns the stored form of a question about these targets, with `--rate` and one `--set` unless they are empty.
+fn stored(targets: &str, rate: &str, set: &str) -> Experiment {
+    let mut changes = vec![Override::Question(Question {
+        targets: vec![targets.to_owned()],
+        faults: vec!["net.delay=40ms".to_owned()],
+        ..Question::default()
+    })];
+    changes.extend((!rate.is_empty()).then(|| Override::Values {
+        option: "--rate",
+        path: "workload.rate".to_owned(),
+        values: rate.to_owned(),
+    }));
+    changes.extend((!set.is_empty()).then(|| Override::Set(set.to_owned())));
+    let options = LoadOptions {
+        changes,
+        ..LoadOptions::default()
+    };
+    experiment(
+        &from_bytes_as("q", "name: q".into(), &options)
+            .unwrap()
+            .resolved(),
+    )
+}
+
+#[test]
+fn a_rate_gets_the_clients_that_it_needs_up_to_a_limit() {
+    for (targets, rate, set, clients) in [
+        ("depfast-raft", "1000/s", "", 5000),
+        ("etcd", "100/s,200/s", "", 1000),
+        ("etcd", "5/s", "", 64),
+        ("etcd", "50000/s", "", 8192),
+        ("etcd", "1000/s", "workload.value=1MiB", 256),
+        ("etcd", "1000/s", "workload.connections=1", 512),
+        ("etcd", "1000/s", "workload.clients=8", 8),
+        ("etcd,postgres", "1000/s", "", 64),
+        ("etcd", "", "", 64),
     ] {
-        let spec = asked(&format!("targets: [etcd]\nexpect: [outage <= 5s]\n{body}")).spec;
-        assert_eq!(spec.workload.timeout.to_string(), timeout, "{body}");
+        for cell in stored(targets, rate, set).cells {
+            assert_eq!(
+                cell.workload.clients.get(),
+                clients,
+                "{targets} {rate} {set}"
+            );
+        }
     }
+}
+
+#[test]
+fn a_question_about_several_systems_connects_their_clients_alike() {
+    use targets::Endpoints::{All, Leader};
+    for (targets, set, of_etcd) in [
+        ("etcd,depfast-raft", "", Leader),
+        ("etcd,zookeeper", "", Leader),
+        ("etcd", "", All),
+        ("etcd,depfast-raft", "targets.etcd.endpoints=all", All),
+        ("etcd,zookeeper", "targets.zookeeper.endpoints=all", All),
+    ] {
+        let found = stored(targets, "", set).cells[0]
+            .target
+            .target()
+            .endpoints();
+        assert_eq!(found, Some(of_etcd), "{targets} {set}");
+    }
+}
+
+#[test]
+fn a_file_keeps_its_clients() {
+    let file =
+        asked("targets: [etcd, depfast-raft]\nworkload: {rate: 1000/s}\nfaults: [net.loss=1%]");
+    assert_has(&file.resolved(), &["endpoints: all", "clients: 64"]);
 }

@@ -17,6 +17,7 @@ mod background_load;
 mod cell_settings;
 mod conditions;
 mod control_server;
+mod differences;
 mod environment;
 mod execute;
 pub(crate) mod format_guard;
@@ -25,6 +26,7 @@ mod progress;
 mod report;
 mod reserved_name;
 mod session;
+mod setup;
 mod verdict;
 
 use std::collections::BTreeSet;
@@ -43,8 +45,9 @@ pub(crate) use lock::lock_run;
 pub use lock::try_lock;
 pub use progress::Verbosity;
 pub(crate) use progress::minutes;
-pub use report::{Detail, RunReport, setup_in_words};
+pub use report::{Detail, RunReport};
 pub use reserved_name::ReservedName;
+pub use setup::setup_in_words;
 pub use verdict::RunVerdict;
 
 /// A run did not complete. Its results so far are in its directory.

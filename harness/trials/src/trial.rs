@@ -38,6 +38,7 @@ mod events;
 mod exits;
 mod explain;
 mod fault;
+mod health_checks;
 mod last_words;
 mod linearizability;
 mod merge;

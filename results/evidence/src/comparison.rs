@@ -73,6 +73,25 @@ impl<'a> Comparison<'a> {
 
     /// Returns the ratio of the subject to the reference. For [`Metric::Errors`], it is the subject's share of failed requests.
     pub fn ratio(self, metric: &Metric, ops: Ops) -> Option<Ratio> {
+        let mut ratio = self.as_loaded(metric, ops)?;
+        let best = self.with_enough_clients(metric, ops);
+        ratio.doubts.few_clients = best
+            .filter(|best| metric.worse(*best, ratio.estimate) == ratio.estimate)
+            .map(|best| (best.min(ratio.estimate), best.max(ratio.estimate)));
+        Some(ratio)
+    }
+
+    /// Returns the best ratio that more clients could bring about, if they were too few.
+    fn with_enough_clients(self, metric: &Metric, ops: Ops) -> Option<f64> {
+        let shortage = self.own_cell()?.client_shortage(self.subject.phase())?;
+        let best = shortage.best(metric, ops)?;
+        if self.is_absolute || *metric == Metric::Errors {
+            return Some(best);
+        }
+        Some(best / self.values(metric, ops)[1]?)
+    }
+
+    fn as_loaded(self, metric: &Metric, ops: Ops) -> Option<Ratio> {
         if self.is_absolute && *metric != Metric::Errors {
             return self.level(metric, ops);
         }

@@ -27,6 +27,7 @@
 
 mod baseline;
 mod cell;
+mod client_shortage;
 mod comparison;
 mod counters;
 mod cpu_usage;
@@ -75,6 +76,7 @@ mod bound;
 mod check;
 
 pub use cell::{CellEvidence, CellPhase};
+pub use client_shortage::ClientShortage;
 pub use comparison::{Comparison, Selection};
 pub use cpu_usage::BaselineCpu;
 pub use crashes::Crashes;

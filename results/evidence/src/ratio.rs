@@ -52,6 +52,8 @@ pub struct Doubts {
     pub unsteady_baseline: Option<(f64, f64)>,
     /// The harm was still growing when the fault ended, or a trial with a fault of another length was worse.
     pub growing_harm: Option<(f64, f64)>,
+    /// Requests waited for a free client, which is no fault of the system.
+    pub few_clients: Option<(f64, f64)>,
 }
 
 impl Ratio {

@@ -14,7 +14,7 @@ mod slot;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use records::Ops;
+use records::{OpKind, Ops};
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
 use vocab::units::Span;
@@ -63,6 +63,23 @@ impl Timeline {
             lost: LostTime::default(),
             cleared: None,
         }
+    }
+
+    /// Adds the health checks that succeeded. They end an outage of the system, although the load may still be waiting.
+    pub(crate) fn with_health_checks(mut self, served: &[(TrialTime, OpKind)]) -> Timeline {
+        for series in &mut self.kinds {
+            let own = served
+                .iter()
+                .filter(|(_, kind)| series.ops == Ops::Only(*kind));
+            series.checks = own.map(|(at, _)| at.seconds()).collect();
+            series.checks.sort_by(f64::total_cmp);
+        }
+        self
+    }
+
+    /// Whether any health check succeeded.
+    pub fn has_health_checks(&self) -> bool {
+        self.kinds.iter().any(|series| !series.checks.is_empty())
     }
 
     pub(crate) fn of(&self, ops: Ops) -> Option<&Series> {

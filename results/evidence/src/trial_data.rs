@@ -158,6 +158,7 @@ impl TrialData {
             lost,
             cleared: cleared.map(|event| event.at).max(),
             ..Timeline::new(slots.collect(), by_kind(&intervals, of_kinds))
+                .with_health_checks(&dir.health_checks()?)
         };
         Ok(TrialData {
             record: judged(dir.record().clone(), &timeline, &counted, &turns, &log),

@@ -109,17 +109,18 @@ impl Environment {
     /// How many CPUs a node can use: its budget, else those that it is pinned to, else those of its machine.
     pub fn cpus_of(&self, node: &NodeName) -> Option<f64> {
         let node = self.nodes.iter().find(|entry| entry.node == *node)?;
-        if let Some(budget) = &node.budget {
+        node.cpus(&self.machines)
+    }
+}
+
+impl NodeEnvironment {
+    pub(crate) fn cpus(&self, machines: &[Machine]) -> Option<f64> {
+        if let Some(budget) = &self.budget {
             return budget.split_once("cpu")?.0.parse().ok();
         }
-        match node.pinned_to.len() {
-            0 => Some(
-                self.machines
-                    .iter()
-                    .find(|machine| machine.host == node.host)?
-                    .cpus
-                    .into(),
-            ),
+        let machine = machines.iter().find(|machine| machine.host == self.host);
+        match self.pinned_to.len() {
+            0 => Some(machine?.cpus.into()),
             pinned => Some(pinned as f64),
         }
     }

@@ -163,6 +163,9 @@ pub struct TrialRecord {
     /// The request timeout of depbench's own clients. Earlier versions did not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Span>,
+    /// The CPUs that the servers had without a fault. Earlier versions did not store them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub server_cpus: Option<crate::ServerCpus>,
     /// The receiver of each fault that is on a single link. The events of such a fault name the sender.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub links: BTreeMap<FaultName, NodeName>,

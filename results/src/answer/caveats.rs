@@ -17,8 +17,7 @@ const MAX_TOPICS: usize = 3;
 pub struct Caveats {
     /// A short line that lists the topics.
     pub line: String,
-    /// The topics alone.
-    pub(super) topics: String,
+    topics: BTreeSet<Topic>,
     /// The full text of each caveat.
     pub details: Vec<String>,
 }
@@ -41,19 +40,30 @@ impl Caveats {
             }
             topics.extend(of_cell);
         }
-        let mut named = Vec::from_iter(topics.into_iter().map(in_words));
-        let more = if named.len() > MAX_TOPICS {
-            "; and more"
-        } else {
-            ""
-        };
-        named.truncate(MAX_TOPICS);
-        (!details.is_empty()).then(|| Caveats {
-            topics: format!("{}{more}", named.join("; ")),
-            line: format!("Caveats: {}{more}.", named.join("; ")),
+        Some(Caveats {
+            line: format!("Caveats: {}.", listed(topics.iter().copied())?),
+            topics,
             details,
         })
     }
+
+    /// Lists the wanted topics, if there are any.
+    pub(super) fn about(&self, is_wanted: impl Fn(Topic) -> bool) -> Option<String> {
+        listed(
+            self.topics
+                .iter()
+                .copied()
+                .filter(|topic| is_wanted(*topic)),
+        )
+    }
+}
+
+fn listed(topics: impl Iterator<Item = Topic>) -> Option<String> {
+    let mut named = Vec::from_iter(topics.map(in_words));
+    if named.len() > MAX_TOPICS {
+        named.splice(MAX_TOPICS.., ["and more"]);
+    }
+    (!named.is_empty()).then(|| named.join("; "))
 }
 
 fn in_words(topic: Topic) -> &'static str {

@@ -152,7 +152,7 @@ const NOTABLE_CHANGE_FACTOR: f64 = 4.0 / 3.0;
 const SHARP_CHANGE_FACTOR: f64 = 2.0;
 
 /// Describes the change that a ratio shows, which is `None` if it has no interval.
-pub(super) fn in_words(change: Option<Change>, ratio: Ratio) -> String {
+fn in_words(change: Option<Change>, ratio: Ratio) -> String {
     match change {
         Some(Change::Unclear) if ratio.estimate <= SHARP_CHANGE_FACTOR.recip() => {
             "may have fallen sharply".to_owned()
@@ -179,6 +179,16 @@ pub(super) fn in_words(change: Option<Change>, ratio: Ratio) -> String {
         }
         Some(change) => change.to_string(),
         None => format!("was {} times normal", number(ratio.estimate)),
+    }
+}
+
+/// Describes a change in a way that always gives its size: in words if the interval allows that, and otherwise in numbers.
+pub(super) fn with_size(ratio: Ratio) -> String {
+    match change(ratio).zip(spread(ratio)) {
+        Some(_) if ratio.range.1 == 0.0 => Change::FellTo(0.0).to_string(),
+        Some((change, _)) if change.is_precise() => change.to_string(),
+        Some((_, spread)) => format!("{} ({spread})", in_words(None, ratio)),
+        None => in_words(None, ratio),
     }
 }
 

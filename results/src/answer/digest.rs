@@ -1,6 +1,9 @@
 //! The answer on one screen. The terminal, the report and `summary.md` all render this one model.
 
 mod claims;
+mod contrast;
+mod entries;
+mod grid;
 mod headline;
 mod next;
 mod notes;
@@ -31,7 +34,7 @@ pub struct Digest {
     pub notes: Vec<Note>,
     /// The command to run next.
     pub next: String,
-    /// The number of cells, each of which may take a further row of the screen.
+    /// The number of cells. The table of several may extend beyond the screen.
     cells: usize,
 }
 
@@ -70,6 +73,8 @@ pub enum NoteKind {
     Holds,
     /// A likely cause of the harm.
     Cause,
+    /// What a fault really took from its member.
+    Fault,
     /// Something else that has happened.
     Also,
     /// Conditions that may distort the numbers.
@@ -137,6 +142,7 @@ impl NoteKind {
             NoteKind::Holds => "holds",
             NoteKind::Warning => "beware",
             NoteKind::Cause => "cause",
+            NoteKind::Fault => "fault",
             NoteKind::Also => "also",
             NoteKind::Caveats => "caveat",
         }

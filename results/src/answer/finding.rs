@@ -339,7 +339,11 @@ pub(super) fn advice(cells: &[CellAnalysis]) -> Vec<String> {
     without_interval(cells).into_iter().chain(longer).collect()
 }
 
-pub(super) fn lacks_interval(cell: &CellAnalysis) -> bool {
+/// Whether a cell is compared, with its baseline or with other cells, on a single trial.
+pub(super) fn lacks_interval(analysis: &Analysis, cell: &CellAnalysis) -> bool {
+    if !has_fault_phase(cell) {
+        return analysis.cells.len() > 1 && cell.valid_trials().count() == 1;
+    }
     cell.crashes().is_none() && throughput(cell).is_some_and(|ratio| ratio.interval.is_none())
 }
 

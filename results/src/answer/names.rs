@@ -19,24 +19,57 @@ pub(super) fn beside(cells: &[CellAnalysis], faults: &[String]) -> Vec<String> {
     unique(names, |index| &faults[index], |index| full[index].clone())
 }
 
+/// Splits the name of each cell into that of its system, and the conditions under which it ran.
+pub(super) fn systems_and_conditions(cells: &[CellAnalysis]) -> Vec<(String, String)> {
+    let conditions = settings(cells, |path| !is_of_system(path)).map(|all| all.join(", "));
+    by_fields(cells, is_of_system)
+        .into_iter()
+        .zip(conditions)
+        .collect()
+}
+
+/// Whether a swept field belongs to the system, as opposed to its cluster, load or faults.
+pub fn is_of_system(path: &str) -> bool {
+    path.starts_with("targets") || path == evidence::Comparison::SIDE
+}
+
 fn by_fields(cells: &[CellAnalysis], wanted: fn(&str) -> bool) -> Vec<String> {
-    let fields = field_names(cells);
     let targets_differ = cells.iter().any(|cell| cell.target != cells[0].target);
-    let name = |cell: &CellAnalysis| {
+    let name = |(cell, settings): (&CellAnalysis, Vec<String>)| {
+        let target = targets_differ.then(|| cell.target.clone());
+        Vec::from_iter(target.into_iter().chain(settings)).join(", ")
+    };
+    cells
+        .iter()
+        .zip(settings(cells, wanted))
+        .map(name)
+        .collect()
+}
+
+fn settings(cells: &[CellAnalysis], wanted: fn(&str) -> bool) -> impl Iterator<Item = Vec<String>> {
+    let fields = field_names(cells);
+    cells.iter().map(move |cell| {
         let settings = cell
             .parameters
             .iter()
             .filter(|(path, _)| cells.len() > 1 && wanted(path));
-        let settings = settings.filter_map(|(path, value)| {
+        Vec::from_iter(settings.filter_map(|(path, value)| {
             let value = value
                 .as_str()
                 .map_or_else(|| value.to_string(), str::to_owned);
-            Some(format!("{} {value}", fields.get(path.as_str())?))
-        });
-        let target = targets_differ.then(|| cell.target.clone());
-        Vec::from_iter(target.into_iter().chain(settings)).join(", ")
-    };
-    cells.iter().map(name).collect()
+            Some(setting_in_words(path, fields.get(path.as_str())?, &value))
+        }))
+    })
+}
+
+/// Shows a swept field by its short `name`. The type and the place of a fault are stored in the form of a folder's name, and are
+/// shown much as they are typed.
+pub fn setting_in_words(path: &str, name: &str, value: &str) -> String {
+    match (&Vec::from_iter(path.split('.'))[..], value.split_once('-')) {
+        (["faults", _, "type"], _) => value.replacen('-', "=", 1).replace('-', ","),
+        (["faults", _, "on"], Some(("role" | "node", place))) => format!("{name} {place}"),
+        _ => format!("{name} {value}"),
+    }
 }
 
 /// Replaces the names that occur twice in the same group.

@@ -167,7 +167,7 @@ fn observations(cell: &CellAnalysis) -> Vec<String> {
             cell.valid_trials().any(|trial| !trial.turns.is_empty()),
             "worst turn".to_owned(),
         ),
-        (outage > 0.0, format!("down for {outage:.1} s")),
+        (outage > 0.0, format!("load unserved for {outage:.1} s")),
         (
             outage == 0.0 && errors > 0,
             counted(errors as usize, "error"),

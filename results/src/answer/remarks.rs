@@ -27,8 +27,12 @@ pub(super) fn biased(cell: &CellAnalysis) -> Option<String> {
     let ratio = throughput(cell)?;
     let ((low, high), (least, most)) = ratio.interval.zip(ratio.doubts.disturbed)?;
     let (least, most) = (least.min(low), most.max(high));
-    let is_open = change(ratio)? != Change::Unclear
-        && Change::of(ratio.estimate, (least, most)) == Change::Unclear;
+    // A conclusion changes if a noticeable loss could be hidden, or if a change could be no change at all.
+    let is_open = match change(ratio)? {
+        Change::Unclear => false,
+        Change::Within(_) => least < NOTICEABLE_SPEED,
+        _ => Change::of(ratio.estimate, (least, most)) == Change::Unclear,
+    };
     is_open.then(|| format!(
         "other work disturbed one phase more than the other; without it, the ratio might be anything from {} to {}",
         number(least), number(most)
@@ -79,7 +83,7 @@ fn correction(cell: &CellAnalysis) -> Option<String> {
     } else {
         ""
     };
-    ((measured / ratio.estimate - 1.0).abs() > Metric::Throughput.default_tolerance()).then(|| {
+    ((measured - ratio.estimate).abs() > Metric::Throughput.default_tolerance()).then(|| {
         format!(
             "as measured, the throughput was {} times normal, but the ratios {quiet}allow for the speed of the CPUs{drift}",
             number(measured)
@@ -87,8 +91,8 @@ fn correction(cell: &CellAnalysis) -> Option<String> {
     })
 }
 
-/// Returns the sentences without which the numbers would be misread.
-pub(super) fn warnings(cell: &CellAnalysis) -> Vec<String> {
+/// Returns the sentences without which the numbers of the `shown` metrics would be misread.
+pub(super) fn warnings(cell: &CellAnalysis, shown: &[Metric]) -> Vec<String> {
     let doubt = [Metric::Throughput, Metric::P50]
         .iter()
         .find_map(|metric| cell.comparison(Phase::Fault).doubt(metric, Ops::All));
@@ -101,7 +105,7 @@ pub(super) fn warnings(cell: &CellAnalysis) -> Vec<String> {
             [
                 unused_members(cell),
                 biased(cell),
-                poor_baseline(cell),
+                poor_baseline(cell, shown),
                 doubt,
             ]
             .into_iter()
@@ -133,7 +137,7 @@ pub(super) fn remarks(cell: &CellAnalysis) -> Vec<String> {
         [
             hidden_median(cell),
             biased(cell),
-            poor_baseline(cell),
+            poor_baseline(cell, &Metric::COMPARED),
             unserved(cell),
         ]
         .into_iter()
@@ -155,8 +159,8 @@ pub(super) fn remarks(cell: &CellAnalysis) -> Vec<String> {
 }
 
 /// Names a flaw of the baseline that could hide a noticeable loss, or that makes the fault look like a gain.
-fn poor_baseline(cell: &CellAnalysis) -> Option<String> {
-    Metric::COMPARED.iter().find_map(|metric| {
+fn poor_baseline(cell: &CellAnalysis, metrics: &[Metric]) -> Option<String> {
+    metrics.iter().find_map(|metric| {
         let ratio = cell
             .ratio(metric, Phase::Fault)
             .filter(|_| cell.tolerance.is_none())?;

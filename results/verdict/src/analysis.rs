@@ -41,6 +41,8 @@ pub struct Analysis {
     pub faults_name_nodes: BTreeSet<CellId>,
     /// Cells with the same number ran under the same conditions, and may be compared. A cell without one is not compared.
     pub conditions: BTreeMap<CellId, usize>,
+    /// How the set-up of each cell differs from that of the others, where its settings do not say so.
+    pub differences: BTreeMap<CellId, Vec<String>>,
     /// The cells whose clients use all members, although they could be told to use only the leader.
     pub spread_clients: BTreeSet<CellId>,
     /// The longest delay that the faults of each cell add, if they add a fixed one.

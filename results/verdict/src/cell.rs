@@ -39,6 +39,13 @@ impl CellAnalysis {
             .collect()
     }
 
+    /// Returns the CPUs that the servers had, if the run has stored them.
+    pub fn server_cpus(&self) -> Option<records::ServerCpus> {
+        self.trials
+            .iter()
+            .find_map(|trial| trial.record.server_cpus)
+    }
+
     /// Says in a sentence how many trials of these cells ran on a starved machine, if any did.
     pub fn starvation(cells: &[CellAnalysis]) -> Option<String> {
         let trials = cells.iter().flat_map(|cell| &cell.trials);

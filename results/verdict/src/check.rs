@@ -1,6 +1,6 @@
 //! The checks that a verdict must pass besides its interval. Each is a pure function of a bound and a ratio.
 //!
-//! A test switches each check off in turn, and requires that a simulated harm then passes wrongly.
+//! A test switches off each check that guards a pass, and requires that a simulated harm then passes wrongly.
 
 use std::fmt;
 
@@ -19,11 +19,14 @@ pub enum Check {
     SteadyBaseline,
     /// A pass does not rest on faults that ended before their harm had fully shown.
     SettledHarm,
+    /// A failure does not rest on requests that waited for one of depbench's own clients.
+    EnoughClients,
 }
 
 impl Check {
     /// All checks, in the order in which their reasons are given.
-    pub const ALL: [Check; 4] = [
+    pub const ALL: [Check; 5] = [
+        Check::EnoughClients,
         Check::AllCompared,
         Check::Undisturbed,
         Check::SteadyBaseline,
@@ -36,6 +39,7 @@ impl Check {
             Check::AllCompared => return ratio.not_compared > 0 && bound.keeps(ratio.estimate),
             Check::Undisturbed => ratio.doubts.disturbed,
             Check::SteadyBaseline => ratio.doubts.unsteady_baseline,
+            Check::EnoughClients => ratio.doubts.few_clients,
             Check::SettledHarm => ratio.doubts.growing_harm,
         };
         possible.is_some_and(|range| {
@@ -76,6 +80,7 @@ impl fmt::Display for Check {
                 "the service dipped or was still getting faster in the baseline, which makes the fault look milder, so \
                  lengthen `phases.warmup`, or add `measure`, which runs control trials"
             }
+            Check::EnoughClients => "requests waited inside depbench for a free client, so deciding it takes more clients",
             Check::SettledHarm => "the harm grew the longer the fault lasted, or was far worse at the end of one trial, so deciding it takes longer faults",
         })
     }

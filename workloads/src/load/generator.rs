@@ -61,11 +61,8 @@ impl Generator {
             recorder,
             sampler: Sampler::of(job),
             probe: job.probe_key.map(|key| {
-                if workload.kinds().contains(&OpKind::Read) {
-                    (key, [OpKind::Write, OpKind::Read])
-                } else {
-                    (key, [OpKind::Write; 2])
-                }
+                let kinds = workload.kinds();
+                (key, [kinds[0], kinds[kinds.len() - 1]])
             }),
         }
     }

@@ -1,4 +1,3 @@
-use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 use std::path::PathBuf;
@@ -7,7 +6,6 @@ use experiment::{Cell, Experiment, ExperimentError};
 use faults::spec::FaultType;
 use results::answer::Answer;
 use results::answer::Digest;
-use results::answer::counted;
 use results::figure::FigureData;
 use results::regression::RunMetrics;
 use results::{Analysis, ResultsError, RunDir, table};
@@ -16,9 +14,8 @@ use vocab::ids::Role;
 use vocab::ids::{CellId, Phase};
 use vocab::terminal;
 use vocab::units::Span;
-use workloads::Mode;
 
-use super::{RunError, cell_settings, conditions};
+use super::{RunError, cell_settings, conditions, differences, setup};
 use crate::engine::{standing, starved};
 
 /// The results of a run, computed from its files. Nothing is written until a method is called for it.
@@ -71,12 +68,8 @@ impl RunReport {
                 .iter()
                 .filter_map(|cell| Some((cell.id.clone(), added_delay(cell)?)))
                 .collect();
-            let setups = BTreeSet::from_iter(experiment.cells.iter().map(setup_in_words));
-            analysis.setup = setups
-                .first()
-                .filter(|_| setups.len() == 1)
-                .cloned()
-                .flatten();
+            analysis.setup = setup::shared(experiment, &analysis);
+            analysis.differences = differences::of(experiment, &analysis);
             analysis.conditions = conditions::numbered(experiment, &analysis.searches);
             let planned = Vec::from_iter(experiment.cells.iter().map(Cell::labels));
             for figure in &experiment.spec.figures {
@@ -189,29 +182,6 @@ fn faults_in_words(cell: &Cell) -> impl Iterator<Item = ((CellId, Phase), String
     words
         .into_iter()
         .filter_map(|(phase, words)| Some(((cell.id.clone(), phase), words?)))
-}
-
-/// Describes the servers and the load of a cell in a sentence.
-pub fn setup_in_words(cell: &Cell) -> Option<String> {
-    let load = Some(&cell.workload).filter(|load| {
-        load.command.is_none() && load.find.is_none() && load.rate_changes.is_empty()
-    })?;
-
-    let kind = match load.kinds()[..] {
-        [only] => format!("{only}s"),
-        _ => "mixed requests".to_owned(),
-    };
-    let sent = match load.mode {
-        Mode::Open { rate, .. } => format!("{} {kind} a second", rate.per_second()),
-        _ => format!(
-            "{kind} from {}",
-            counted(load.max_clients().get() as usize, "client")
-        ),
-    };
-    Some(format!(
-        "{} got {sent}.",
-        counted(cell.target.target().members(cell.servers()), "server")
-    ))
 }
 
 fn added_delay(cell: &Cell) -> Option<Span> {

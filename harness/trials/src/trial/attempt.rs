@@ -3,6 +3,7 @@
 use clusters::spec::ClusterSpec;
 use clusters::{Cluster, Node, NodeError, Rebuilt};
 use experiment::Cell;
+use results::record::ServerCpus;
 use results::{EventKind, HistoryVerdict, InvalidCause, TrialWriter, Validity};
 use vocab::ids::NodeName;
 
@@ -13,6 +14,7 @@ use super::deploy::{Clients, Deployment, LogExcerpt, LogOffsets, was_denied_memo
 use super::drive::{TrialContext, drive};
 use super::events::TrialUpdate;
 use super::fault::{ActiveFaults, clear_all};
+use super::health_checks::HealthChecks;
 use super::objection::Objection;
 use super::recorder::{TrialRecorder, event};
 use super::roles::Roles;
@@ -335,6 +337,14 @@ fn record_settings(cell: &Cell, files: &mut TrialWriter) {
     }
 }
 
+/// The budgets depend on the cluster, which may differ from cell to cell.
+fn server_cpus(cluster: &Cluster, deployment: &Deployment) -> Option<ServerCpus> {
+    let mut nodes = cluster.environment();
+    nodes.retain(|node| deployment.member(&node.node).is_some());
+    let local = std::thread::available_parallelism().ok()?.get();
+    ServerCpus::of(&nodes, &cluster.machines(), local as f64)
+}
+
 /// Fails if the set-up is refuted, and warns of what could not be proven.
 async fn prove_setup(trial: &Trial<'_>, context: &mut TrialContext<'_>) -> Result<(), TrialError> {
     let setup = Setup {
@@ -362,13 +372,32 @@ async fn prove_setup(trial: &Trial<'_>, context: &mut TrialContext<'_>) -> Resul
     Ok(())
 }
 
-/// Proves the set-up, starts the load and drives it to its end. Stops the workers if anything fails.
+/// Proves the set-up, and runs the load with its health checks.
 async fn under_load(
     trial: &Trial<'_>,
     mut context: TrialContext<'_>,
 ) -> Result<Vec<Objection>, TrialError> {
     (context.live)(TrialUpdate::Doing("connecting clients"));
     prove_setup(trial, &mut context).await?;
+    let checks = HealthChecks::start(trial, context.deployment, &context.roles).await?;
+    let Some(mut checks) = checks else {
+        return run_load(trial, &mut context).await;
+    };
+    let driven = tokio::select! {
+        driven = run_load(trial, &mut context) => driven,
+        never = checks.collect() => match never {},
+    };
+    checks.finish(context.recorder).await?;
+    driven
+}
+
+/// Starts the load and drives it to its end. Stops the workers if anything fails.
+async fn run_load(
+    trial: &Trial<'_>,
+    context: &mut TrialContext<'_>,
+) -> Result<Vec<Objection>, TrialError> {
+    let cpus = server_cpus(trial.cluster, context.deployment);
+    context.recorder.files().server_cpus(cpus);
     let (mut load, start) = workers::start(
         trial,
         context.deployment,
@@ -383,7 +412,7 @@ async fn under_load(
             .recorder
             .expect_history(context.deployment.addresses());
     }
-    let driven = drive(trial, &mut context, &mut load, start).await;
+    let driven = drive(trial, context, &mut load, start).await;
     if let Err(error) = &driven {
         // Recorded here, because a lost agent can be noticed in several places.
         if let TrialError::Node(NodeError::Lost { node, reason }) = error {

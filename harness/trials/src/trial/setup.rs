@@ -13,6 +13,8 @@ use experiment::Cell;
 
 use super::deploy::Deployment;
 
+pub(super) use client::single_key_load;
+
 /// A target that is ready, and has no load yet.
 #[derive(Clone, Copy)]
 pub(super) struct Setup<'a> {

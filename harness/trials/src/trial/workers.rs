@@ -300,7 +300,7 @@ fn when_started(report: &LoadReport) -> Option<(Monotonic, Wall)> {
 }
 
 /// The job of worker `index` of `count`.
-fn order(
+pub(super) fn order(
     trial: &Trial<'_>,
     deployment: &Deployment,
     leader: Option<&NodeName>,

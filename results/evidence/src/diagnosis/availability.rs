@@ -49,11 +49,11 @@ fn ends_down(scene: &Scene<'_>, episode: &Stretch) -> Sighting {
         .all(|series| is_down(series, &end.rows(series)));
     worst(scene.operations.iter().map(|series| {
         let (rows, noun) = (end.rows(series), series.noun());
-        let last_success = rows.iter().rposition(|row| row.ok > 0);
+        let last_success = rows.iter().rposition(|row| series.was_available(row));
         let mut silence = rows[last_success.map_or(0, |last| last + 1)..].to_vec();
         // The interval in which the fault ends cannot prove that the system worked, but it can prove that it did not.
         let closing = series.slots.iter().rfind(|row| row.start.seconds() < episode.end);
-        silence.extend(closing.filter(|row| row.ok == 0 && !end.includes(row.start, row.length)));
+        silence.extend(closing.filter(|row| !series.was_available(row) && !end.includes(row.start, row.length)));
         if is_down(series, &rows) && series.was_exercised(&rows) {
             let scope = if is_total { String::new() } else { format!(" for {noun}s") };
             let state = if last_success.is_some() { "almost down" } else { "down" };
@@ -76,7 +76,7 @@ fn ends_down(scene: &Scene<'_>, episode: &Stretch) -> Sighting {
 
 /// Clients that are answered in most seconds are only slow, however large the loss is.
 fn is_down(series: &Series, rows: &[&TimeSlot]) -> bool {
-    let silent = rows.iter().filter(|row| row.ok == 0).count();
+    let silent = rows.iter().filter(|row| !series.was_available(row)).count();
     2 * silent > rows.len() && served(rows) < DOWN_THROUGHPUT * series.normal.rps * seconds(rows)
 }
 

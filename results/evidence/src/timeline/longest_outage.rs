@@ -39,16 +39,18 @@ impl LongestOutage {
         // A gap of this length occurs by chance, because no request happens to be due.
         let idle = MIN_DUE_REQUESTS / series.normal.rps;
         let mut note = |gap: Range<f64>, possible: f64| {
-            let with_clients = timeline
-                .lost
-                .remainder(gap)
-                .into_iter()
+            let with_clients = between_checks(series, gap)
+                .flat_map(|part| timeline.lost.remainder(part))
                 .map(|part| part.end - part.start);
             let seen = with_clients
                 .filter(|length| *length >= idle)
                 .fold(0.0, f64::max);
             self.seen = self.seen.max(1e3 * seen);
             self.possible = self.possible.max(1e3 * possible);
+        };
+        let longest = |gap| {
+            let lengths = between_checks(series, gap).map(|part| part.end - part.start);
+            lengths.fold(0.0, f64::max)
         };
         // The previous success lies between these two times.
         let (mut earliest, mut latest) = (begin, begin);
@@ -61,21 +63,66 @@ impl LongestOutage {
             let slowest = row.max_ms.filter(|_| row.errors == Some(0));
             let within = slowest
                 .map_or(f64::INFINITY, |ms| ms / 1e3 + idle)
-                .min(last - first);
+                .min(longest(first..last));
             note(
                 latest..first,
-                within.max(exact.map_or(last, |_| first) - earliest),
+                within.max(longest(earliest..exact.map_or(last, |_| first))),
             );
             (earliest, latest) = (exact.map_or(first, |_| last), last);
         }
-        let is_open = end - latest >= idle.max(MIN_OPEN_SECONDS);
+        let last_check = series.checks_within(&(latest..end)).last();
+        let is_open = end - last_check.unwrap_or(&latest) >= idle.max(MIN_OPEN_SECONDS);
         note(
             latest..end,
             if is_open {
                 f64::INFINITY
             } else {
-                end - earliest
+                longest(earliest..end)
             },
         );
+    }
+}
+
+/// Splits a gap in the answers to the load at each health check that succeeded.
+fn between_checks(series: &Series, gap: Range<f64>) -> impl Iterator<Item = Range<f64>> {
+    let checks = series.checks_within(&gap).iter().copied();
+    let starts = [gap.start].into_iter().chain(checks.clone());
+    starts
+        .zip(checks.chain([gap.end]))
+        .map(|(start, end)| start..end)
+}
+
+#[cfg(test)]
+mod tests {
+    use records::{Interval, OpKind};
+    use vocab::time::TrialTime;
+    use vocab::units::Span;
+
+    use super::*;
+
+    /// The load's writes are served for 3 s, and then never during a fault of 5 s. Checks succeed in these tenths of a second.
+    fn outage(tenths: Range<i64>, kind: OpKind) -> [f64; 2] {
+        let at = |tenths| TrialTime::from_nanos(tenths * 100_000_000);
+        let slots = Vec::from_iter((0..8).map(|second| {
+            let (phase, ok) = if second < 3 {
+                (Phase::Baseline, 1000)
+            } else {
+                (Phase::Fault, 0)
+            };
+            let empty = Interval::new(phase, at(10 * second), Span::seconds(1), OpKind::Write);
+            TimeSlot::of(&Interval { ok, ..empty })
+        }));
+        let timeline = Timeline::new(slots.clone(), [(OpKind::Write.into(), slots)].into())
+            .with_health_checks(&Vec::from_iter(tenths.map(|tenth| (at(tenth), kind))));
+        let found = LongestOutage::by_phase(&timeline)[&Phase::Fault];
+        [found.seen, found.possible].map(f64::round)
+    }
+
+    #[test]
+    fn only_health_checks_of_the_same_kind_that_keep_succeeding_end_an_outage() {
+        assert_eq!(outage(46..80, OpKind::Write), [1600.0; 2]);
+        assert_eq!(outage(46..80, OpKind::Read), [5000.0, f64::INFINITY]);
+        assert_eq!(outage(46..47, OpKind::Write), [3400.0, f64::INFINITY]);
+        assert_eq!(outage(80..90, OpKind::Write), [5000.0, f64::INFINITY]);
     }
 }

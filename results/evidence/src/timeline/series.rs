@@ -1,5 +1,6 @@
 //! The slots of one kind of operation, or of all together, with their normal level and their outages.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use records::Ops;
@@ -18,6 +19,8 @@ pub struct Series {
     pub(crate) normal: Normal,
     /// The share of the baseline's successes that these operations had.
     share: f64,
+    /// The seconds at which health checks of this kind succeeded, in ascending order.
+    pub(super) checks: Vec<f64>,
 }
 
 /// The service in the median second of the baseline.
@@ -51,6 +54,7 @@ impl Series {
             slots,
             normal: Normal::default(),
             share: 1.0,
+            checks: Vec::new(),
         };
         let baseline = series.during(Phase::Baseline);
         let all = total.map(|total| served(&total.during(Phase::Baseline)));
@@ -86,6 +90,18 @@ impl Series {
         failed.fold(0, u64::saturating_add) >= MIN_FAILED_REQUESTS
             || due >= MIN_DUE_REQUESTS
             || self.normal.rps == 0.0
+    }
+
+    /// Returns the seconds within a stretch at which health checks succeeded.
+    pub(super) fn checks_within(&self, stretch: &Range<f64>) -> &[f64] {
+        let later = &self.checks[self.checks.partition_point(|at| *at < stretch.start)..];
+        &later[..later.partition_point(|at| *at < stretch.end)]
+    }
+
+    /// Whether the system served the load or a health check in a slot.
+    pub(crate) fn was_available(&self, slot: &TimeSlot) -> bool {
+        let stretch = slot.start.seconds()..slot.end().seconds();
+        slot.ok > 0 || !self.checks_within(&stretch).is_empty()
     }
 
     /// Splits consecutive slots into their outages.

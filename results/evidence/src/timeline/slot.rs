@@ -42,6 +42,8 @@ pub struct TimeSlot {
     /// When the first and the last success came.
     pub(super) answered: Option<(TrialTime, TrialTime)>,
     pub(super) max_ms: Option<f64>,
+    /// The shortest time from sending a request to its success, in milliseconds.
+    pub(crate) fastest_ms: Option<f64>,
 }
 
 impl TimeSlot {
@@ -67,6 +69,7 @@ impl TimeSlot {
             others: 0,
             answered: interval.answered,
             max_ms: interval.figures.max,
+            fastest_ms: interval.fastest_ms,
         }
     }
 
@@ -91,6 +94,11 @@ impl TimeSlot {
             .map(|total| total / self.ok as f64);
         self.errors = [self.errors, interval.known_errors()].into_iter().sum();
         self.dropped = [self.dropped, interval.known_dropped()].into_iter().sum();
+        self.fastest_ms = self
+            .fastest_ms
+            .into_iter()
+            .chain(interval.fastest_ms)
+            .reduce(f64::min);
         // The percentiles of different kinds cannot be merged.
         (self.p50_ms, self.p99_ms) = (None, None);
     }

@@ -14,7 +14,7 @@ pub(super) use windows::{read_slice, read_window, slice_columns, window_columns}
 use super::row_file::{RowFields, number_hint};
 use crate::{
     CanaryReading, ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures, NodeSample,
-    OwnMetric, ProbeReading, TrialEvent, wall_text,
+    OpKind, OwnMetric, ProbeReading, TrialEvent, wall_text,
 };
 
 /// An interval this long suggests that a spreadsheet has misread `1.000` seconds as a thousand.
@@ -144,6 +144,17 @@ fn error_column(kind: ErrorKind) -> String {
 pub(super) fn phase_of(name: &str) -> Option<Phase> {
     let mut phases = Phase::ALL.into_iter();
     phases.find(|phase| phase.to_string() == name)
+}
+
+/// The columns of `health-checks.csv`.
+pub(super) fn health_check_columns() -> Columns<(TrialTime, OpKind)> {
+    Columns::<(TrialTime, OpKind)>::default()
+        .with("at_s", |(at, _)| seconds(*at))
+        .with("operation", |(_, kind)| kind.to_string())
+}
+
+pub(super) fn read_health_check(fields: &RowFields<'_>) -> Result<(TrialTime, OpKind), String> {
+    Ok((time(fields, "at_s")?, fields.value("operation")?))
 }
 
 /// The columns of `events.csv`.

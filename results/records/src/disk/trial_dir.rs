@@ -9,7 +9,7 @@ use super::text_file::{Ending, read_lines};
 use super::{latency_log, rows};
 use crate::error::ResultsError;
 use crate::{
-    CanaryReading, IntervalRow, Latency, MemberObservation, NodeSample, Ops, OwnMetric,
+    CanaryReading, IntervalRow, Latency, MemberObservation, NodeSample, OpKind, Ops, OwnMetric,
     ProbeReading, RequestSlice, TrialEvent, TrialRecord, Validity, WaitGraph, WindowRecord,
 };
 
@@ -123,6 +123,12 @@ impl TrialDir {
             self.ending(),
             rows::read_own_metric,
         )
+    }
+
+    /// Reads the times at which health checks succeeded. The result is empty if the trial had none.
+    pub fn health_checks(&self) -> Result<Vec<(TrialTime, OpKind)>, ResultsError> {
+        let path = self.path.join("health-checks.csv");
+        read_rows(&path, self.ending(), rows::read_health_check)
     }
 
     /// The windows of a paired fault phase in the order of time, if the trial has a `windows.csv`.

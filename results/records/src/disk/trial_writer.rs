@@ -2,7 +2,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use vocab::ids::{FaultName, NodeName, Role};
-use vocab::time::Wall;
+use vocab::time::{TrialTime, Wall};
 
 use super::atomic_file::{read_json, write_atomically, write_json};
 use super::latency_log::LatencyLog;
@@ -12,8 +12,8 @@ use super::rows;
 use crate::error::ResultsError;
 use crate::{
     AllowedExit, CanaryReading, Crash, HistoryVerdict, Interval, LoadStart, MemberObservation,
-    NodeSample, OwnMetric, PhaseSpan, ProbeReading, RequestSlice, TrialEvent, TrialRecord,
-    TrialSetup, TrialState, Validity, WindowRecord,
+    NodeSample, OpKind, OwnMetric, PhaseSpan, ProbeReading, RequestSlice, ServerCpus, TrialEvent,
+    TrialRecord, TrialSetup, TrialState, Validity, WindowRecord,
 };
 
 /// Writes a trial's files while the trial runs.
@@ -98,6 +98,7 @@ impl TrialWriter {
             load: None,
             clients: None,
             timeout: None,
+            server_cpus: None,
             roles: [].into(),
             last_roles: std::collections::BTreeMap::new(),
             term_seen: None,
@@ -144,7 +145,7 @@ impl TrialWriter {
     }
 
     /// Notes that the leader has reported its term. It is stored when the trial ends.
-    pub fn term_seen(&mut self, at: vocab::time::TrialTime) {
+    pub fn term_seen(&mut self, at: TrialTime) {
         self.record.term_seen = Some(at);
     }
 
@@ -165,6 +166,11 @@ impl TrialWriter {
     pub fn clients(&mut self, clients: u32, timeout: vocab::units::Span) {
         self.record.timeout = Some(timeout);
         self.record.clients = Some(clients);
+    }
+
+    /// Records the CPUs of the servers. They are stored with the start of the load.
+    pub fn server_cpus(&mut self, cpus: Option<ServerCpus>) {
+        self.record.server_cpus = cpus;
     }
 
     /// Records whether the load has a fixed rate. This is stored with the start of the load.
@@ -239,6 +245,14 @@ impl TrialWriter {
         let mut file =
             RowFile::create(&self.dir.join("window-requests.csv"), rows::slice_columns())?;
         slices.iter().try_for_each(|slice| file.push(slice))?;
+        file.sync()
+    }
+
+    /// Writes the times at which health checks succeeded to `health-checks.csv`.
+    pub fn health_checks(&mut self, served: &[(TrialTime, OpKind)]) -> Result<(), ResultsError> {
+        let path = self.dir.join("health-checks.csv");
+        let mut file = RowFile::create(&path, rows::health_check_columns())?;
+        served.iter().try_for_each(|check| file.push(check))?;
         file.sync()
     }
 

@@ -1,19 +1,18 @@
 //! The sentence that names the system, the fault and the effect.
 
-use evidence::{Metric, NOTICEABLE_SPEED, Symptom};
+use evidence::{Cause, ClientShortage, Metric, NOTICEABLE_SPEED, Symptom};
 use verdict::{Analysis, CellAnalysis};
 use vocab::ids::Phase;
 use vocab::numbers::MedianRange;
 
-use crate::answer::change::{Change, change, in_words};
+use crate::answer::change::{Change, change, with_size};
 use crate::answer::finding::{Finding, has_fault_phase, has_violation};
-use crate::answer::remarks::biased;
-use crate::answer::{reasons, sentence};
+use crate::answer::{counted, reasons, sentence};
 
 /// A smaller share of failed requests is left to the table.
 const NOTABLE_FAILURES: f64 = 0.01;
 
-/// Of several cells, the headline contrasts the worst with the mildest. If the worst has lost throughput, that is all it compares.
+/// If the worst of several cells has lost throughput, that is all that the headline compares.
 pub(super) fn of(analysis: &Analysis, findings: &[Finding]) -> String {
     if let Some(worst) = analysis
         .comparisons
@@ -30,19 +29,17 @@ pub(super) fn of(analysis: &Analysis, findings: &[Finding]) -> String {
         return format!("Figure {words}.");
     }
     let cell = |finding: &Finding| &analysis.cells[finding.cell];
-    let mut measured =
-        Vec::from_iter(findings.iter().filter(|finding| {
-            !cell(finding).phases.is_empty() || cell(finding).crashes().is_some()
-        }));
-    if measured
-        .iter()
-        .any(|finding| has_fault_phase(cell(finding)))
-    {
-        measured.retain(|finding| has_fault_phase(cell(finding)));
-    }
+    let measured = super::contrast::of(analysis, findings);
     let clause = |finding: &Finding, is_brief| {
         let target = &cell(finding).target;
-        let settings = finding.name.split(", ").filter(|part| part != target);
+        let settings = finding
+            .name
+            .split(", ")
+            .filter(|part| !part.is_empty() && part != target);
+        let differences = analysis.differences.get(&cell(finding).id);
+        let settings = settings.chain(differences.into_iter().flatten().map(String::as_str));
+        let is_spread = findings.len() == 1 && may_suffer_from_placement(analysis, cell(finding));
+        let settings = settings.chain(is_spread.then_some("clients at all members"));
         let system = match Vec::from_iter(settings).join(", ").as_str() {
             "" => target.clone(),
             settings => format!("{target} ({settings})"),
@@ -62,19 +59,20 @@ pub(super) fn of(analysis: &Analysis, findings: &[Finding]) -> String {
             clause(only, false),
             objective(cell(only))
         ),
-        ([worst, .., mildest], _) => {
+        ([worst, others @ ..], _) => {
             let is_brief = has_suffered(cell(worst), &Metric::Throughput);
-            let joint = if worst.condition == mildest.condition {
-                ", while".to_owned()
-            } else {
-                format!(". {},", mildest.condition)
-            };
-            format!(
-                "{}, {}{joint} {}",
-                worst.condition,
-                clause(worst, is_brief),
-                clause(mildest, is_brief)
-            )
+            let mut text = format!("{}, {}", worst.condition, clause(worst, is_brief));
+            for other in others {
+                let words = clause(other, is_brief);
+                text = if other.condition != worst.condition {
+                    format!("{text}. {}, {words}", other.condition)
+                } else if others.len() == 1 {
+                    format!("{text}, while {words}")
+                } else {
+                    format!("{text}; {words}")
+                };
+            }
+            text
         }
     })
 }
@@ -98,6 +96,14 @@ fn effect(cell: &CellAnalysis, system: &str, is_brief: bool) -> String {
     }
     if has_violation(cell) {
         return format!("{system} gave answers that are not linearizable");
+    }
+    if let Some(shortage) = client_shortage(cell) {
+        return format!(
+            "the {} could send {system} only {} requests a second, because each took about {}",
+            counted(shortage.clients as usize, "client"),
+            sheet::thousands(shortage.rps),
+            Metric::Mean.show(shortage.response_ms())
+        );
     }
     let Some(throughput) = cell.ratio(&Metric::Throughput, Phase::Fault) else {
         return match cell
@@ -128,17 +134,14 @@ fn effect(cell: &CellAnalysis, system: &str, is_brief: bool) -> String {
     let latency = latencies
         .filter(|(ratio, _)| ratio.estimate.is_finite())
         .min_by_key(|(_, metric)| !has_suffered(cell, metric));
-    let how = if biased(cell).is_some() {
-        "changed no more than other work on the machine could explain".to_owned()
-    } else {
-        in_words(change(throughput), throughput)
-    };
-    let first = format!("the throughput of {system} {how}");
+    let first = format!("the throughput of {system} {}", with_size(throughput));
     match (failures(cell), latency) {
-        _ if throughput.estimate == 0.0
-            || (is_brief && has_suffered(cell, &Metric::Throughput)) =>
-        {
-            first
+        _ if throughput.estimate == 0.0 => first,
+        // The system that loses the larger share may still be the faster one.
+        _ if is_brief && has_suffered(cell, &Metric::Throughput) => {
+            let left = cell.compared_value(&Metric::Throughput, records::Ops::All, Phase::Fault);
+            let left = left.map(|rps| format!(", leaving {}", Metric::Throughput.show(rps)));
+            first + &left.unwrap_or_default()
         }
         (Some(share), _) => format!(
             "{first}, and {:.0} % of its requests were not served",
@@ -148,11 +151,29 @@ fn effect(cell: &CellAnalysis, system: &str, is_brief: bool) -> String {
             format!(
                 "{first}, and its {} {}",
                 metric.in_words(),
-                in_words(change(ratio), ratio)
+                with_size(ratio)
             )
         }
         _ => first,
     }
+}
+
+/// Whether the harm may come only from clients that use the slow member, although they need not.
+pub(super) fn may_suffer_from_placement(analysis: &Analysis, cell: &CellAnalysis) -> bool {
+    analysis.spread_clients.contains(&cell.id)
+        && cell.diagnosis().is_some_and(|found| {
+            let mut causes = found.causes.iter();
+            found.hurt && causes.all(|cause| cause.name == Cause::AttachedClients)
+        })
+}
+
+/// The shortage of clients in the phase that the answer is about.
+pub(super) fn client_shortage(cell: &CellAnalysis) -> Option<ClientShortage> {
+    cell.client_shortage(if has_fault_phase(cell) {
+        Phase::Fault
+    } else {
+        Phase::Baseline
+    })
 }
 
 /// Whether a metric is noticeably worse with the faults, and its interval does not put that in doubt.

@@ -3,12 +3,11 @@
 use std::path::Path;
 use std::time::Duration;
 
-use evidence::Cause;
 use records::InvalidCause;
 use verdict::{Analysis, BoundVerdict, CellAnalysis, Check, Reason};
 use vocab::ids::Phase;
 
-use super::headline::is_harmed;
+use super::headline::{client_shortage, is_harmed, may_suffer_from_placement};
 use super::notes::hidden_delay;
 use crate::answer::finding::lacks_interval;
 use crate::answer::reasons::MAX_ADVISED_TIME;
@@ -32,6 +31,11 @@ pub(super) fn command(analysis: &Analysis, dir: &Path) -> String {
         format!("run --resume {dir}")
     } else if cells().any(|cell| cell.crashes().is_some()) {
         format!("logs {dir}")
+    } else if let Some(clients) = cells()
+        .filter_map(|cell| Some(client_shortage(cell)?.clients_needed()))
+        .max()
+    {
+        format!("run {file} --clients {clients}")
     } else if let Some(options) = cells().find_map(|cell| for_verdict(analysis, cell)) {
         format!("run {file} {options}")
     } else if cells().any(|cell| cell.is_skipped()) {
@@ -85,16 +89,9 @@ fn for_verdict(analysis: &Analysis, cell: &CellAnalysis) -> Option<String> {
 
 /// Returns the options that would tell the effect of the fault apart from noise, or from that of the load.
 fn for_clearer_answer(analysis: &Analysis, cell: &CellAnalysis) -> Option<String> {
-    let may_be_clients = cell.diagnosis().is_some_and(|found| {
-        found.hurt
-            && found
-                .causes
-                .iter()
-                .all(|cause| cause.name == Cause::AttachedClients)
-    });
-    if lacks_interval(cell) {
+    if lacks_interval(analysis, cell) {
         Some("--trials 5".to_owned())
-    } else if may_be_clients && analysis.spread_clients.contains(&cell.id) {
+    } else if may_suffer_from_placement(analysis, cell) {
         Some(format!(
             "--set {}",
             quoted(&format!("targets.{}.endpoints=leader", cell.target))

@@ -1,14 +1,16 @@
 //! Chooses the notes of a digest. Of several cells, only the worst has its causes named.
 
-use evidence::Metric;
-use records::Ops;
+use evidence::{InterferenceSource, Metric, TrialAnalysis};
+use records::{Ops, Topic};
 use verdict::{Analysis, BoundVerdict, CellAnalysis, ExpectationResult};
 use vocab::ids::Phase;
 
-use super::headline::is_harmed;
+use super::headline::{client_shortage, is_harmed};
 use super::{Note, NoteKind};
 use crate::answer::finding::{self, Finding};
-use crate::answer::{Answer, counted, exits, listed, overview, reasons, remarks, sentence, turns};
+use crate::answer::{
+    Answer, counted, exits, listed, losses, overview, reasons, remarks, sentence, turns,
+};
 
 const NOTABLE_OUTAGE_MS: f64 = 1000.0;
 
@@ -63,9 +65,12 @@ pub(super) fn of(
         "",
         Vec::from_iter(CellAnalysis::starvation(&analysis.cells)),
     );
+    let mut shown = Metric::COMPARED.to_vec();
+    let columns = super::entries::columns(analysis);
+    shown.retain(|metric| findings.len() == 1 || columns.contains(&(metric, Phase::Fault)));
     for (place, found) in findings.iter().enumerate().take(overview::MAX_ROWS) {
         let (cell, name) = (&analysis.cells[found.cell], &names[found.cell]);
-        add(NoteKind::Warning, name, remarks::warnings(cell));
+        add(NoteKind::Warning, name, remarks::warnings(cell, &shown));
         add(
             NoteKind::Warning,
             name,
@@ -87,7 +92,9 @@ pub(super) fn of(
         if place == 0 {
             let unknown = diagnosis
                 .iter()
-                .filter(|found| found.hurt && cell.crashes().is_none())
+                .filter(|found| {
+                    found.hurt && cell.crashes().is_none() && client_shortage(cell).is_none()
+                })
                 .filter_map(|found| found.unknown.as_ref());
             add(
                 NoteKind::Cause,
@@ -112,6 +119,9 @@ pub(super) fn of(
                     .collect(),
             );
         }
+        if analysis.figures.is_empty() {
+            add(NoteKind::Fault, name, losses::sentences(cell));
+        }
         let events = [
             Vec::from_iter(
                 notable_outage(cell)
@@ -131,7 +141,11 @@ pub(super) fn of(
             );
         }
     }
-    if analysis.cells.iter().any(finding::lacks_interval) {
+    if analysis
+        .cells
+        .iter()
+        .any(|cell| finding::lacks_interval(analysis, cell))
+    {
         add(
             NoteKind::Warning,
             "",
@@ -144,7 +158,7 @@ pub(super) fn of(
         answer
             .caveats
             .iter()
-            .map(|caveats| caveats.topics.clone())
+            .filter_map(|caveats| caveats.about(|topic| matters(analysis, topic)))
             .collect(),
     );
     // What holds matters little beside what does not.
@@ -153,6 +167,30 @@ pub(super) fn of(
         kind => kind,
     });
     notes
+}
+
+/// Whether a caveat could change the reader's conclusion. The report lists the others too.
+fn matters(analysis: &Analysis, topic: Topic) -> bool {
+    let mut cells = analysis.cells.iter();
+    match topic {
+        Topic::Connections => cells.any(|cell| cell.target != analysis.cells[0].target),
+        Topic::SpreadClients => cells.any(is_harmed),
+        // Noise that could have brought a ratio about has its own warning. Only lasting noise distorts the absolute values.
+        Topic::Interference => cells.any(|cell| {
+            let disturbed = cell
+                .valid_trials()
+                .filter(|trial| was_mostly_disturbed(trial));
+            2 * disturbed.count() > cell.valid_trials().count()
+        }),
+        _ => true,
+    }
+}
+
+fn was_mostly_disturbed(trial: &TrialAnalysis) -> bool {
+    [Phase::Baseline, Phase::Fault].into_iter().any(|phase| {
+        let mut sources = InterferenceSource::ALL.into_iter();
+        sources.any(|source| trial.interference.share(phase, source) > Some(0.5))
+    })
 }
 
 fn skipped(analysis: &Analysis) -> Option<String> {
@@ -234,6 +272,22 @@ pub(super) fn notable_outage(cell: &CellAnalysis) -> Option<f64> {
 /// Clients that all wait for a stopped member notice its successor only when they give up.
 fn outage_of_clients(cell: &CellAnalysis) -> Option<String> {
     let timeout = cell.valid_trials().next()?.record.timeout?;
+    if cell
+        .valid_trials()
+        .any(|trial| trial.timeline.has_health_checks())
+    {
+        let outage = cell.compared_value(&Metric::Outage, Ops::All, Phase::Fault)?;
+        let waits = cell
+            .valid_trials()
+            .flat_map(|trial| &trial.effects.unavailable);
+        let waited = 1e3 * waits.map(|wait| wait.length).max()?.as_secs_f64();
+        return (waited > outage + NOTABLE_OUTAGE_MS).then(|| {
+            format!(
+                "the load stood still for longer than the system, because its clients wait {timeout} for a \
+                 stopped member (`workload.timeout`)"
+            )
+        });
+    }
     let is_as_long = (notable_outage(cell)? / 1e3 / timeout.as_secs_f64() - 1.0).abs() < 0.05;
     is_as_long.then(|| {
         format!(

@@ -20,7 +20,12 @@ impl Digest {
     /// Renders the digest with all control characters escaped. `columns` is `None` for a file or a pipe, whose lines are not broken.
     pub fn text(&self, columns: Option<usize>, has_color: bool) -> String {
         // The same notes are chosen for every width, so that a log says what the screen said.
-        let rows = SCREEN.1 + self.cells.saturating_sub(1).min(self.table.rows.len());
+        let rows = SCREEN.1
+            + if self.cells > 1 {
+                self.table.rows.len().saturating_sub(1)
+            } else {
+                0
+            };
         let fits = |count: &usize| {
             self.with_notes(*count, SCREEN.0, false)
                 .lines()

@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 use evidence::Metric;
 use records::Ops;
 use sheet::Sheet;
-use verdict::{Analysis, BoundVerdict, CellAnalysis};
+use verdict::{Analysis, CellAnalysis};
 use vocab::ids::Phase;
 
+use super::entries::{columns, fields, has_absolute_bound, outcome, title};
 use super::notes::notable_outage;
 use crate::answer::Answer;
-use crate::answer::finding::{Finding, has_fault_phase, has_violation};
-use crate::answer::overview::{MAX_ROWS, ratio};
+use crate::answer::finding::{Finding, has_fault_phase};
+use crate::answer::overview::MAX_ROWS;
 
 const RATIO: &str = "ratio [95 %]";
 
@@ -44,23 +45,11 @@ pub(super) fn of(
         _ if let Some(claims) = super::claims::table(analysis) => claims,
         (_, [cell], _) => of_cell(cell),
         (_, cells, Some(overview)) if !cells.iter().any(has_fault_phase) => overview.sheet.clone(),
+        _ if let Some(grid) = super::grid::of(analysis) => grid,
         _ => of_cells(analysis, findings, names, is_narrow),
     };
     sheet.remove_blank_columns(&[""]);
     sheet
-}
-
-/// Returns a metric without the faults and in a later phase, and its ratio.
-fn fields(cell: &CellAnalysis, metric: &Metric, ops: Ops, later: Phase) -> [String; 3] {
-    let [without, with] = [Phase::Baseline, later].map(|phase| {
-        cell.compared_value(metric, ops, phase)
-            .map(|value| metric.show(value))
-    });
-    let change = cell
-        .comparison(later)
-        .ratio(metric, ops)
-        .filter(|found| !metric.is_always_absolute() && found.estimate.is_finite());
-    [without, with, change.map(ratio)].map(Option::unwrap_or_default)
 }
 
 fn of_cell(cell: &CellAnalysis) -> Sheet {
@@ -121,30 +110,11 @@ fn of_cell(cell: &CellAnalysis) -> Sheet {
     sheet
 }
 
-fn title(metric: &Metric, phase: Phase) -> String {
-    match (metric, phase) {
-        (Metric::Recovery, _) => metric.in_words(),
-        (_, Phase::Recovery) => format!("{metric} afterwards"),
-        _ => metric.to_string(),
-    }
-}
-
 /// The worst cells, in the order of the experiment, so that a sweep reads like its curve.
 fn of_cells(analysis: &Analysis, findings: &[Finding], names: &[String], is_narrow: bool) -> Sheet {
     let mut shown = Vec::from_iter(findings.iter().take(MAX_ROWS).map(|finding| finding.cell));
     shown.sort_unstable();
-    let expected = || {
-        analysis
-            .cells
-            .iter()
-            .flat_map(|cell| &cell.expectations)
-            .map(|result| &result.expectation)
-    };
-    let first = (&Metric::Throughput, Phase::Fault);
-    let second = expected()
-        .map(|bound| (&bound.of, bound.during))
-        .find(|column| *column != first)
-        .unwrap_or((&Metric::P99, Phase::Fault));
+    let [first, second] = columns(analysis);
     let mut sheet = Sheet::new([
         "",
         "throughput",
@@ -159,30 +129,14 @@ fn of_cells(analysis: &Analysis, findings: &[Finding], names: &[String], is_narr
         for (metric, phase) in [first, second] {
             let [without, with, change] = fields(cell, metric, Ops::All, phase);
             let value = if has_fault_phase(cell) { with } else { without };
-            let prefers_value = change.is_empty()
-                || expected().any(|bound| bound.of == *metric && bound.is_absolute());
+            let prefers_value = change.is_empty() || has_absolute_bound(analysis, metric);
             row.extend(match (is_narrow, prefers_value) {
                 (false, _) => [value, change],
                 (true, true) => [value, String::new()],
                 (true, false) => [change, String::new()],
             });
         }
-        row.push(
-            match cell.verdicts() {
-                _ if cell.crashes().is_some() => "crashed",
-                _ if cell.is_skipped() => "skipped",
-                _ if cell.phases.is_empty() => "invalid",
-                _ if has_violation(cell) => BoundVerdict::Outside.outcome(),
-                verdicts if verdicts.is_empty() => "",
-                verdicts => BoundVerdict::of_all(
-                    verdicts
-                        .into_iter()
-                        .chain(cell.invalid().first().map(|_| BoundVerdict::Undecided)),
-                )
-                .outcome(),
-            }
-            .to_owned(),
-        );
+        row.push(outcome(cell).to_owned());
         sheet.push(row);
     }
     sheet

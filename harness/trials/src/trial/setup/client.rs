@@ -32,6 +32,20 @@ pub(super) enum Requests {
     Writes,
 }
 
+/// Returns a key for [`LoadJob::probe_key`], and a workload that reports every operation on it. It is the first key that `load`
+/// does not sample, because nobody else may write those.
+pub(in crate::trial) fn single_key_load(load: &Workload) -> (u64, Workload) {
+    let key = u64::from(load.sample_keys);
+    let workload = Workload {
+        value: load.value.max(MIN_VALUE),
+        keys: Keys::Uniform { count: key + 1 },
+        sample_keys: load.sample_keys.saturating_add(1),
+        exactly_once: load.exactly_once,
+        ..Workload::default()
+    };
+    (key, workload)
+}
+
 pub(super) struct ProbeClient {
     load: LoadWorkers,
     zero: Monotonic,
@@ -56,22 +70,18 @@ impl ProbeClient {
         let (target, load) = (setup.cell.target.target(), &setup.cell.workload);
         let node = setup.cluster.clients().next();
         let node = node.ok_or_else(|| TrialError::Load("the cluster has no client node".into()))?;
+        let (key, single) = single_key_load(load);
         let (write, value, rest) = match requests {
-            Requests::WritesAndReads => (0.5, load.value.max(MIN_VALUE), Span::millis(25)),
+            Requests::WritesAndReads => (0.5, single.value, Span::millis(25)),
             Requests::Writes => (1.0, MIN_VALUE, Span::millis(5)),
         };
-        // The first key that the load does not sample, because the history of a sampled key starts without a value.
-        let key = u64::from(load.sample_keys);
         let workload = Workload {
             clients: NonZeroU32::MIN,
             connections: NonZeroU32::MIN,
             write: Share::from_fraction(write).expect("it is from 0 to 1"),
             value,
-            keys: Keys::Uniform { count: key + 1 },
-            sample_keys: load.sample_keys.saturating_add(1),
-            exactly_once: load.exactly_once,
             think: Some(Span::millis(1)),
-            ..Workload::default()
+            ..single
         };
         let lifetime = target.start_within().duration() + LIFETIME_MARGIN;
         let job = LoadJob {
