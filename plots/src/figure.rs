@@ -9,6 +9,7 @@ mod distribution;
 pub(crate) mod file_name;
 mod lineup;
 mod multiples;
+mod palette;
 mod search;
 mod sweep;
 mod systems;

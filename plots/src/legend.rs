@@ -14,6 +14,26 @@ pub(crate) enum LegendSymbol {
     Band(ThemeColor, f64),
     /// A mark alone.
     Mark(Shape, ThemeColor),
+    Whisker,
+}
+
+/// The key that explains [`draw_whisker`].
+pub(crate) fn whisker_key() -> (LegendSymbol, String) {
+    (LegendSymbol::Whisker, "95 % interval".to_owned())
+}
+
+/// Draws a horizontal or vertical whisker, which always stands for a 95 % interval.
+pub(crate) fn draw_whisker(scene: &mut Scene, from: Point, to: Point) {
+    let pen = Stroke::solid(ThemeColor::Text, 0.9);
+    let (dx, dy) = if from.0 == to.0 {
+        (3.0, 0.0)
+    } else {
+        (0.0, 3.0)
+    };
+    scene.line(vec![from, to], pen);
+    for Point(x, y) in [from, to] {
+        scene.line(vec![Point(x - dx, y - dy), Point(x + dx, y + dy)], pen);
+    }
 }
 
 /// How a bar is filled.
@@ -76,6 +96,7 @@ fn draw_key(scene: &mut Scene, key: LegendSymbol, x: f64, y: f64) {
                 scene.mark(Point(x + KEY / 2.0, y), shape, stroke.color, None);
             }
         }
+        LegendSymbol::Whisker => draw_whisker(scene, Point(x, y), Point(x + KEY, y)),
         LegendSymbol::Bar(bar) => bar.draw(scene, from, to),
         LegendSymbol::Band(color, opacity) => scene.rectangle(from, to, color, opacity),
         LegendSymbol::Mark(shape, color) => scene.mark(Point(x + KEY / 2.0, y), shape, color, None),

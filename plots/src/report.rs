@@ -58,7 +58,7 @@ pub fn report(run: &RunDir, analysis: &Analysis) -> Result<ReportFiles, PlotErro
     .write(run.path())?;
     let folder = figures_folder(run.path())?;
 
-    let labels = cell_labels(&analysis.cells);
+    let labels = cell_labels(analysis);
     let names = file_name::of_cells(&analysis.cells);
     let dirs = run.trials()?;
     let places = dirs.iter().enumerate();

@@ -100,6 +100,15 @@ impl Scale {
         Scale::new(Spacing::Log, values, ends, ticks)
     }
 
+    /// Creates a linear scale of shares from 0 to 100 %.
+    pub(crate) fn shares(ends: (f64, f64)) -> Scale {
+        let ticks = [0, 25, 50, 75, 100].map(|percent| Tick {
+            value: f64::from(percent) / 100.0,
+            label: format!("{percent} %"),
+        });
+        Scale::with_ticks((0.0, 1.0), ends, ticks.into())
+    }
+
     /// Creates a percentile scale from zero to the given number of nines, and at least to 90 %.
     pub(crate) fn nines(nines: u32, ends: (f64, f64)) -> Scale {
         let tick = |value, label: &str| Tick {
@@ -118,6 +127,13 @@ impl Scale {
         }
         let high = ticks[ticks.len() - 1].value;
         Scale::new(Spacing::Nines, (0.0, high), ends, ticks)
+    }
+
+    /// Cuts off the values above `high`.
+    pub(crate) fn ending_at(mut self, high: f64) -> Scale {
+        self.high = self.high.min(high);
+        self.ticks.retain(|tick| tick.value <= high);
+        self
     }
 
     fn new(

@@ -139,6 +139,8 @@ function linkToTimeline(journal) {
   });
   inputs.forEach((input) => input.addEventListener("input", show));
   select(onset - 0.5, onset + 5);
+  // A band that the reader has not drawn would look like a fault.
+  selection.setAttribute("width", 0);
 }
 
 document.querySelectorAll(".journal").forEach(linkToTimeline);

@@ -146,3 +146,33 @@ fn the_words_of_a_note_do_not_choose_its_topic() {
         "{line}"
     );
 }
+
+/// A third of the requests take over 400 ms, which holds up all 8 clients. With more of them, etcd would serve the whole rate, and
+/// most requests at once, but its p99 would be no better.
+#[test]
+fn too_few_clients_excuse_only_the_bounds_that_more_of_them_could_keep() {
+    for (objective, verdict) in [
+        ("throughput >= 90%", "UNDECIDED"),
+        ("p50 <= 100ms", "UNDECIDED"),
+        ("p99 <= 1500ms", "UNDECIDED"),
+        ("p99 <= 50ms", "FAIL"),
+    ] {
+        let records = Records::of("too-few-clients").with("expect", &format!("[{objective}]"));
+        let said = records.depbench(&["report", "."], 0);
+        assert!(said.contains(verdict), "{objective}: {said}");
+        assert!(said.contains("the 8 clients could send"), "{said}");
+        assert!(said.contains("experiment.yaml --clients "), "{said}");
+    }
+}
+
+/// etcd elects a new leader after one to two seconds, but all clients of the load wait for the old one until the pause ends.
+#[test]
+fn an_outage_ends_with_the_failover_and_not_with_the_timeout() {
+    for (objective, verdict) in [("outage <= 4s", "PASS"), ("outage <= 800ms", "FAIL")] {
+        let records = Records::of("etcd-paused-leader").with("expect", &format!("[{objective}]"));
+        let said = records.depbench(&["report", "."], 0);
+        assert!(said.contains(verdict), "{objective}: {said}");
+        assert!(said.contains("`workload.timeout`"), "{said}");
+        assert!(!said.contains("still down"), "{said}");
+    }
+}

@@ -3,7 +3,7 @@
 use results::stats::Cause;
 use trials::run::RunVerdict;
 
-use crate::support::{Run, assert_within};
+use crate::support::{Records, Run, assert_within};
 
 /// The leader and the other follower are a majority, so no write waits for the delay.
 #[test]
@@ -35,4 +35,49 @@ fn etcd_keeps_a_distant_leader() {
     assert_within(run.ratio(0), 0.07..0.14);
     assert_eq!(run.causes(), [Cause::SlowLeader]);
     run.assert_snapshots();
+}
+
+/// The file gives etcd two handicaps: only its clients use the slow follower, and only its writes are synced.
+#[test]
+fn unequal_systems_are_named_as_such_in_the_headline_and_the_legend() {
+    let records = Records::of("two-systems");
+    let said = records.depbench(&["report", "."], 0);
+    let headline = said.lines().next().unwrap();
+    let figure = records.read("figures/systems.svg");
+    for setup in [
+        "clients at all members, synced writes",
+        "clients at the leader, writes in memory",
+    ] {
+        assert!(headline.contains(setup) && figure.contains(setup), "{said}");
+    }
+    assert_eq!(headline.matches("follower").count(), 1, "{said}");
+    for words in ["relative throughput", "95 % interval", ">100 %<"] {
+        assert!(figure.contains(words), "{words}");
+    }
+    let has_row = |words: &[&str]| {
+        said.lines().any(|line| {
+            line.split_whitespace()
+                .take(words.len())
+                .eq(words.iter().copied())
+        })
+    };
+    assert!(has_row(&["throughput", "etcd", "depfast-raft"]), "{said}");
+    assert!(
+        has_row(&["no", "fault"]) && has_row(&["net.delay=40ms"]),
+        "{said}"
+    );
+    let summary = records.read("summary.md");
+    assert!(
+        said.contains("0.33 CPUs each") && summary.contains("**fault:**"),
+        "{said}"
+    );
+}
+
+#[test]
+fn a_headline_compares_systems_under_the_same_load() {
+    let said = Records::of("rising-clients").depbench(&["report", "."], 0);
+    let headline = said.lines().next().unwrap();
+    assert_eq!(headline.matches("(clients 256)").count(), 2, "{said}");
+    assert!(said.contains("One trial gives no interval"), "{said}");
+    assert!(said.contains("--trials 5"), "{said}");
 }

@@ -1,6 +1,7 @@
 use std::collections::BTreeMap;
 
-use results::answer::field_names;
+use results::Analysis;
+use results::answer::{field_names, is_of_system, setting_in_words};
 use results::stats::{CellAnalysis, Crashes};
 use unicode_bidi::BidiInfo;
 
@@ -17,6 +18,10 @@ pub(crate) struct CellLabel {
     target: String,
     /// The path of each field, and its name with the value; empty when the experiment sweeps nothing.
     settings: Vec<(String, String)>,
+    /// How the set-up of this system differs from that of the others.
+    of_system: Vec<String>,
+    /// The differences that follow from other settings, as the budget does from the number of servers.
+    of_conditions: Vec<String>,
     /// The crashes, but only if other trials survived. Their numbers then fill the panel, so the label must report the crashes.
     crashes: Option<Crashes>,
 }
@@ -30,31 +35,39 @@ impl CellLabel {
     /// Formats the label on one line, without one of the fields.
     pub(super) fn line_without(&self, path: &str) -> String {
         let settings = self.settings.iter().filter(|(of, _)| of != path);
-        let texts = settings.map(|(_, text)| text.as_str());
+        let texts = settings
+            .map(|(_, text)| text)
+            .chain(&self.of_system)
+            .map(String::as_str);
         let parts: Vec<&str> = std::iter::once(self.target.as_str()).chain(texts).collect();
         parts.join(", ")
     }
 
     /// Splits the label into the name of the system and the conditions under which it ran.
     pub(super) fn system_and_conditions(&self) -> [String; 2] {
-        let of_system =
-            |path: &str| path.starts_with("targets") || path == results::stats::Comparison::SIDE;
         let texts = |wanted| {
-            self.settings
-                .iter()
-                .filter(move |(path, _)| of_system(path) == wanted)
-                .map(|(_, text)| text.as_str())
+            let settings = self.settings.iter();
+            settings
+                .filter(move |(path, _)| is_of_system(path) == wanted)
+                .map(|(_, text)| text.clone())
         };
+        let system = [self.target.clone()].into_iter().chain(texts(true));
         [
-            Vec::from_iter([self.target.as_str()].into_iter().chain(texts(true))).join(", "),
-            Vec::from_iter(texts(false)).join(", "),
+            Vec::from_iter(system.chain(self.of_system.clone())).join(", "),
+            Vec::from_iter(texts(false).chain(self.of_conditions.clone())).join(", "),
         ]
     }
 
     /// Returns the target followed by the settings, in lines that fit the width `room`.
     pub(super) fn lines(&self, room: f64) -> Vec<LabelLine> {
         const SETTINGS: f64 = NOTE + 0.5;
-        let texts: Vec<String> = self.settings.iter().map(|(_, text)| text.clone()).collect();
+        let texts = self.settings.iter().map(|(_, text)| text);
+        let texts = Vec::from_iter(
+            texts
+                .chain(&self.of_system)
+                .chain(&self.of_conditions)
+                .cloned(),
+        );
         let mut settings = font::wrap_list(&texts, SETTINGS, room);
         if settings.len() > 2 * LINES_KEPT_AT_ENDS + 1 {
             // Long paths often differ at their end only.
@@ -90,10 +103,30 @@ pub(super) type LabelLine = (String, f64, ThemeColor);
 
 /// Returns the labels of all cells in order. Each field is named by the shortest unique suffix of its path. Cells whose
 /// labels would still be equal get their full ID instead.
-pub(crate) fn cell_labels(cells: &[CellAnalysis]) -> Vec<CellLabel> {
+pub(crate) fn cell_labels(analysis: &Analysis) -> Vec<CellLabel> {
+    let cells = &analysis.cells;
+    let differences = |cell: &CellAnalysis| {
+        analysis
+            .differences
+            .get(&cell.id)
+            .cloned()
+            .unwrap_or_default()
+    };
+    let mut shared = BTreeMap::new();
+    for cell in cells {
+        let own = differences(cell);
+        let of_target = shared.entry(&cell.target).or_insert_with(|| own.clone());
+        of_target.retain(|words| own.contains(words));
+    }
     let names = field_names(cells);
     let label = |cell: &CellAnalysis| CellLabel {
         target: cell.target.clone(),
+        of_system: shared[&cell.target].clone(),
+        of_conditions: Vec::from_iter(
+            differences(cell)
+                .into_iter()
+                .filter(|words| !shared[&cell.target].contains(words)),
+        ),
         crashes: cell.crashes().filter(|crashes| crashes.count < crashes.of),
         settings: cell
             .parameters
@@ -104,7 +137,7 @@ pub(crate) fn cell_labels(cells: &[CellAnalysis]) -> Vec<CellLabel> {
                 let value = value
                     .as_str()
                     .map_or_else(|| value.to_string(), str::to_owned);
-                Some((path.clone(), format!("{name} {}", isolated(value))))
+                Some((path.clone(), setting_in_words(path, name, &isolated(value))))
             })
             .collect(),
     };

@@ -5,12 +5,13 @@ use results::sheet::Sheet;
 use results::stats::CellAnalysis;
 use vocab::ids::Phase;
 
-use super::{CellLabel, Figure, WIDTH, field, file_name, per_figure};
+use super::palette::Palette;
+use super::{CellLabel, Figure, PAGE_WIDTH, field, file_name, per_figure};
 use crate::font;
 use crate::legend::{self, LegendSymbol};
-use crate::panel::{Labels, NOTE, Panel};
+use crate::panel::{Labels, NOTE, Panel, footnotes};
 use crate::scale::Scale;
-use crate::scene::{Anchor, Dash, Point, Scene, Shape, Stroke, Style, ThemeColor};
+use crate::scene::{Anchor, Point, Scene, Shape, Stroke, Style, ThemeColor};
 
 const SWEPT: &str = "workload.clients";
 const HEIGHT: f64 = 220.0;
@@ -42,7 +43,14 @@ pub(crate) fn latency_throughput(analysis: &Analysis, labels: &[CellLabel]) -> V
         return Vec::new();
     }
     let limits = AxisLimits {
-        rps: loads().map(|load| load.rps).fold(0.0, f64::max),
+        rps: [f64::min, f64::max]
+            .map(|pick| {
+                loads()
+                    .map(|load| load.rps.max(1.0))
+                    .reduce(pick)
+                    .unwrap_or(1.0)
+            })
+            .into(),
         ms: (
             served().fold(f64::INFINITY, f64::min),
             served().fold(0.0, f64::max),
@@ -69,116 +77,114 @@ pub(crate) fn latency_throughput(analysis: &Analysis, labels: &[CellLabel]) -> V
 
 /// The ranges that the axes must cover.
 struct AxisLimits {
-    rps: f64,
+    rps: (f64, f64),
     /// Lowest and highest latency.
     ms: (f64, f64),
 }
 
+/// The name of a latency, and how it is read from a point.
+type Quantile = (&'static str, fn(&LoadPoint) -> Option<f64>);
+
+const QUANTILES: [Quantile; 3] = [
+    ("median", |load| load.p50),
+    ("p99", |load| load.p99),
+    ("mean", |load| load.mean),
+];
+
+/// Each quantile has its own panel, so that a number of clients cannot stand beside the mark of another one.
 fn draw(series: &[LoadCurve], limits: &AxisLimits) -> Scene {
     let mut scene = Scene::new(
-        WIDTH,
+        PAGE_WIDTH,
         "Latency against throughput as the number of clients grows",
     );
-    let mut keys = Vec::new();
-    for (index, (name, loads)) in series.iter().enumerate() {
-        for (quantile, _, stroke, shape) in quantiles(index, loads) {
-            let symbol = LegendSymbol::Line(stroke, Some(shape));
-            keys.push((symbol, format!("{name} {quantile}")));
+    scene.data = Sheet::new(["series", "clients", "rps", "p50_ms", "p99_ms", "mean_ms"]);
+    for (name, loads) in series {
+        for load in loads {
+            let numbers = [Some(load.rps), load.p50, load.p99, load.mean].map(field);
+            scene.data.push(
+                [name.clone(), load.clients.to_string()]
+                    .into_iter()
+                    .chain(numbers),
+            );
         }
     }
-    let top = legend::draw(&mut scene, 60.0, 6.0, &keys) + 6.0;
-    let panel = Panel {
-        left: 60.0,
-        top,
-        // Leave room for the half of the last tick label that extends past the panel.
-        right: WIDTH - 26.0,
-        bottom: top + HEIGHT,
-    };
-    let x = Scale::from_zero(limits.rps, panel.across(), 6);
-    let y = Scale::log(limits.ms.0 * 0.8, limits.ms.1 * 1.2, panel.upwards(), 10);
-    panel.x_axis(&mut scene, &x, Labels::Shown);
-    panel.y_axis(&mut scene, &y, Labels::Shown);
-    panel.edges(&mut scene);
-    scene.data = Sheet::new(["series", "clients", "rps", "p50_ms", "p99_ms", "mean_ms"]);
-    for (index, (name, loads)) in series.iter().enumerate() {
-        for load in loads {
-            scene.data.push([
-                name.clone(),
-                load.clients.to_string(),
-                field(load.rps),
-                field(load.p50),
-                field(load.p99),
-                field(load.mean),
-            ]);
-        }
-        for (_, latency_of, stroke, shape) in quantiles(index, loads) {
-            let known = || {
-                loads
-                    .iter()
-                    .filter_map(|load| Some((load, latency_of(load)?)))
-            };
-            let points =
-                Vec::from_iter(known().map(|(load, latency)| Point(x.at(load.rps), y.at(latency))));
-            scene.line(points.clone(), stroke);
-            for (point, (load, latency)) in points.into_iter().zip(known()) {
+    let colors = Palette::of(series.iter().map(|(name, _)| name));
+    let strokes = Vec::from_iter(colors.into_iter().map(|color| Stroke::solid(color, 1.4)));
+    let keys = series.iter().zip(&strokes);
+    let keys = keys.map(|((name, _), stroke)| {
+        (
+            LegendSymbol::Line(*stroke, Some(Shape::Circle)),
+            name.clone(),
+        )
+    });
+    let top = legend::draw(&mut scene, 60.0, 6.0, &Vec::from_iter(keys)) + 6.0;
+    let mut quantiles = QUANTILES.to_vec();
+    quantiles.retain(|(_, latency_of)| {
+        series
+            .iter()
+            .flat_map(|(_, loads)| loads)
+            .any(|load| latency_of(load).is_some())
+    });
+    let width = PAGE_WIDTH / quantiles.len() as f64;
+    for (column, (quantile, latency_of)) in quantiles.into_iter().enumerate() {
+        let edge = column as f64 * width;
+        // Half of the last tick label extends past the panel.
+        let panel = Panel {
+            left: edge + 60.0,
+            top,
+            right: edge + width - 26.0,
+            bottom: top + HEIGHT,
+        };
+        let x = Scale::log(limits.rps.0 * 0.8, limits.rps.1 * 1.1, panel.across(), 5);
+        let y = Scale::log(limits.ms.0 * 0.8, limits.ms.1 * 1.2, panel.upwards(), 10);
+        panel.x_axis(&mut scene, &x, Labels::Shown);
+        panel.y_axis(&mut scene, &y, Labels::Shown);
+        panel.edges(&mut scene);
+        let mut marks = Vec::new();
+        for ((_, loads), stroke) in series.iter().zip(&strokes) {
+            let known = loads
+                .iter()
+                .filter_map(|load| Some((load, latency_of(load)?)));
+            let place = |(load, latency): (&LoadPoint, f64)| Point(x.at(load.rps), y.at(latency));
+            scene.line(known.clone().map(place).collect(), *stroke);
+            for (load, latency) in known {
                 let (shape, words) = if latency.is_finite() {
-                    (shape, format!("{latency:.3} ms"))
+                    (Shape::Circle, format!("{latency:.3} ms"))
                 } else {
                     (Shape::Cross, "not served".to_owned())
                 };
                 let hint = format!("{} clients: {:.0}/s, {words}", load.clients, load.rps);
-                scene.mark(point, shape, stroke.color, Some(hint));
+                scene.mark(place((load, latency)), shape, stroke.color, Some(hint));
+                marks.push((place((load, latency)), load.clients));
             }
         }
-        label_loads(&mut scene, &x, &y, loads, ThemeColor::Series(index));
+        label_marks(&mut scene, &panel, &marks);
+        panel.x_title(&mut scene, "throughput (operations/s)");
+        panel.y_title(&mut scene, edge + 18.0, &format!("{quantile} latency (ms)"));
     }
-    panel.x_title(&mut scene, "throughput (operations/s)");
-    panel.y_title(&mut scene, 14.0, "latency (ms)");
-    scene.height = panel.bottom + 40.0;
+    let note = ["The numbers beside the marks are those of the clients."];
+    scene.height = footnotes(&mut scene, top + HEIGHT + 36.0, note) + 6.0;
     scene
 }
 
-/// A curve of a series: its quantile, and how it is drawn.
-type Quantile = (&'static str, fn(&LoadPoint) -> Option<f64>, Stroke, Shape);
-
-fn quantiles(index: usize, loads: &[LoadPoint]) -> impl Iterator<Item = Quantile> {
-    let solid = Stroke::solid(ThemeColor::Series(index), 1.4);
-    let dashed = solid.dashed(Dash::Dashed);
-    let all: [Quantile; 3] = [
-        ("p50", |load| load.p50, solid, Shape::Circle),
-        ("p99", |load| load.p99, dashed, Shape::Triangle),
-        ("mean", |load| load.mean, solid, Shape::Square),
-    ];
-    all.into_iter()
-        .filter(|(_, latency_of, ..)| loads.iter().any(|load| latency_of(load).is_some()))
-}
-
-/// Labels the upper marks with the number of clients, omitting labels that would overlap.
-fn label_loads(scene: &mut Scene, x: &Scale, y: &Scale, loads: &[LoadPoint], color: ThemeColor) {
-    let mut placed: Vec<Point> = Vec::new();
-    for load in loads {
-        let Some(highest) = load.p99.or(load.mean) else {
-            continue;
+/// Writes the number of clients beside each mark, unless it would come close to another mark or label.
+fn label_marks(scene: &mut Scene, panel: &Panel, marks: &[(Point, u64)]) {
+    let mut taken = Vec::from_iter(marks.iter().map(|(mark, _)| *mark));
+    for (mark, clients) in marks {
+        let half = font::width(&clients.to_string(), NOTE) / 2.0;
+        // A curve rises to the right, so there is room to its upper left and its lower right.
+        let places =
+            [-1.0, 1.0].map(|side| Point(mark.0 + side * (half + 3.0), mark.1 + side * 8.0));
+        let is_free = |at: &Point| {
+            let is_far = |other: &Point| {
+                (other.0 - at.0).abs() > half + 12.0 || (other.1 - at.1).abs() > 11.0
+            };
+            at.0 - half > panel.left && taken.iter().all(|other| other == mark || is_far(other))
         };
-        // A curve rises from the lower left to the upper right, so the label goes to the upper left of its mark. If it
-        // would cross the axis there, it goes to the lower right.
-        let mark = Point(x.at(load.rps), y.at(highest));
-        let room = mark.0 - x.at(0.0) - 6.0;
-        let (at, anchor) = if font::width(&load.clients.to_string(), NOTE) < room {
-            (Point(mark.0 - 4.5, mark.1 - 4.0), Anchor::End)
-        } else {
-            (Point(mark.0 + 5.0, mark.1 + 9.0), Anchor::Start)
-        };
-        if placed
-            .iter()
-            .all(|other| (other.0 - at.0).abs() > 16.0 || (other.1 - at.1).abs() > 9.0)
-        {
-            scene.text(
-                at,
-                load.clients.to_string(),
-                Style::new(NOTE, color, anchor),
-            );
-            placed.push(at);
+        if let Some(at) = places.into_iter().find(is_free) {
+            let style = Style::new(NOTE, ThemeColor::Muted, Anchor::Middle);
+            scene.text(Point(at.0, at.1 + 3.4), clients.to_string(), style);
+            taken.push(at);
         }
     }
 }

@@ -77,9 +77,7 @@ pub(crate) fn described(figure: &FigureData) -> Figure {
     } else {
         ""
     };
-    let caption = format!(
-        "{title}. Medians over the valid trials, with whiskers from the smallest to the largest.{ratios}{notes}"
-    );
+    let caption = format!("{title}. The values are medians of the valid trials.{ratios}{notes}");
     Figure {
         name: format!("figure-{}", spec.name),
         caption,

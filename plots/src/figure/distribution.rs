@@ -19,6 +19,9 @@ const GAP: f64 = 24.0;
 /// The labels of more nines would not fit beside the axis.
 const MAX_NINES: u32 = 6;
 
+/// On a plain axis, the slowest thousandth of the requests takes less than a pixel.
+const VISIBLE_NINES: u32 = 3;
+
 const CURVES: [Phase; 2] = [Phase::Baseline, Phase::Fault];
 
 /// The most panels in a figure.
@@ -78,6 +81,8 @@ struct Steps {
     steps: Vec<(f64, f64)>,
 }
 
+const TAIL_NOTE: &str = " Each step up the axis leaves a tenth as many slower requests, and a curve ends at its slowest request.";
+
 /// The note that explains a curve that does not reach the top.
 const UNSERVED_NOTE: &str =
     " Where a curve stays flat up to the right edge, the remaining requests were not served.";
@@ -92,13 +97,13 @@ impl LatencyDistribution {
     }
 }
 
-/// The distributions of latency, with a panel for each fault and a colour for each system. `drawn` has one entry for each cell.
+/// The tails of the latency, with a panel for each fault and a colour for each system. `drawn` has one entry for each cell.
 pub(crate) fn latency_cdf(
     analysis: &Analysis,
     lineups: &[Lineup],
     drawn: &[LatencyDistribution],
 ) -> Vec<Figure> {
-    let Some(axes) = Axes::of(analysis, drawn) else {
+    let Some(axes) = Axes::of(analysis, drawn, View::Tail) else {
         return Vec::new();
     };
     let parts = lineups.iter().flat_map(|lineup| {
@@ -130,7 +135,7 @@ pub(crate) fn latency_cdf(
             let labels = [index + columns >= panels.len(), index % columns == 0]
                 .map(|shown| if shown { Labels::Shown } else { Labels::Hidden });
             contest.draw_title(&mut scene, Point(left, top), width);
-            axes.draw(&mut scene, &panel, contest, labels);
+            axes.draw(&mut scene, &panel, (lineup, contest), labels);
             for (_, cell, phase, curve) in axes.curves(contest) {
                 for (ms, share) in &curve.steps {
                     scene.data.push([
@@ -151,6 +156,15 @@ pub(crate) fn latency_cdf(
     }))
 }
 
+/// How the shares of requests are spread along their axis.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum View {
+    /// They go evenly from 0 to 100 %, as in the papers.
+    Plain,
+    /// Each further nine takes the same space.
+    Tail,
+}
+
 /// The axes that all panels share, so that they can be compared.
 pub(super) struct Axes<'a> {
     cells: &'a [CellAnalysis],
@@ -158,11 +172,17 @@ pub(super) struct Axes<'a> {
     low_ms: f64,
     high_ms: f64,
     nines: u32,
+    last_share: f64,
+    view: View,
 }
 
 impl<'a> Axes<'a> {
     /// Returns axes that cover all curves, or `None` if there is no curve.
-    pub(super) fn of(analysis: &'a Analysis, drawn: &'a [LatencyDistribution]) -> Option<Axes<'a>> {
+    pub(super) fn of(
+        analysis: &'a Analysis,
+        drawn: &'a [LatencyDistribution],
+        view: View,
+    ) -> Option<Axes<'a>> {
         let all = || {
             drawn
                 .iter()
@@ -171,7 +191,10 @@ impl<'a> Axes<'a> {
         };
         let most = all().map(|curve| curve.count).max()?;
         // The axis reaches the slowest request: in a closed loop, even a long outage delays only one request of each client.
-        let nines = ((most as f64).log10().floor() as u32 + 1).clamp(2, MAX_NINES);
+        let nines = match view {
+            View::Tail => ((most as f64).log10().ceil() as u32).clamp(2, MAX_NINES),
+            View::Plain => VISIBLE_NINES,
+        };
         let top = 1.0 - 0.1f64.powi(nines as i32);
         let lowest = all().filter_map(|curve| curve.steps.first());
         let highest = all().filter_map(|curve| {
@@ -186,6 +209,8 @@ impl<'a> Axes<'a> {
             low_ms: lowest.map(|(ms, _)| *ms).fold(f64::INFINITY, f64::min),
             high_ms: highest.map(|(ms, _)| *ms).fold(0.0, f64::max),
             nines,
+            last_share: last_share(most),
+            view,
         })
     }
 
@@ -231,8 +256,12 @@ impl<'a> Axes<'a> {
                 .then(|| format!(" The cell {} has no latencies.", cell.id)),
         });
         format!(
-            "The curves show the share of requests at or below each latency, over all valid trials. Each step up the axis \
-             leaves a tenth as many slower requests, which makes the tail visible.{}{}",
+            "The curves show the share of requests at or below each latency, over all valid trials.{}{}{}",
+            if self.view == View::Tail {
+                TAIL_NOTE
+            } else {
+                ""
+            },
             if cells().any(|(_, drawn)| drawn.has_unserved()) {
                 UNSERVED_NOTE
             } else {
@@ -260,12 +289,15 @@ impl<'a> Axes<'a> {
         &self,
         scene: &mut Scene,
         panel: &Panel,
-        contest: &Contest,
+        (lineup, contest): (&Lineup, &Contest),
         [x_labels, y_labels]: [Labels; 2],
     ) {
         let room_for = ((panel.right - panel.left) / 35.0) as usize;
         let x = Scale::log(self.low_ms, self.high_ms, panel.across(), room_for);
-        let y = Scale::nines(self.nines, panel.upwards());
+        let y = match self.view {
+            View::Plain => Scale::shares(panel.upwards()),
+            View::Tail => Scale::nines(self.nines, panel.upwards()).ending_at(self.last_share),
+        };
         panel.x_axis(scene, &x, x_labels);
         panel.y_axis(scene, &y, y_labels);
         for (system, _, phase, curve) in self.curves(contest) {
@@ -274,7 +306,7 @@ impl<'a> Axes<'a> {
                 curve,
                 &x,
                 &y,
-                self.stroke(ThemeColor::Series(system), phase),
+                self.stroke(lineup.colors[system], phase),
             );
         }
         if self.curves(contest).next().is_none() {
@@ -308,9 +340,15 @@ impl<'a> Axes<'a> {
             panel.x_title(scene, "latency (ms)");
         }
         if y_labels == Labels::Shown {
-            panel.y_title(scene, panel.left - 60.0, "requests at or below");
+            let labels = if self.view == View::Tail { 60.0 } else { 44.0 };
+            panel.y_title(scene, panel.left - labels, "requests at or below");
         }
     }
+}
+
+/// The highest share that is drawn, because a thousand requests say nothing about the slowest of ten thousand.
+fn last_share(requests: u64) -> f64 {
+    1.0 - 1.0 / requests.max(100) as f64
 }
 
 fn draw_curve(scene: &mut Scene, drawn: &Steps, x: &Scale, y: &Scale, stroke: Stroke) {
@@ -322,13 +360,17 @@ fn draw_curve(scene: &mut Scene, drawn: &Steps, x: &Scale, y: &Scale, stroke: St
         }
     };
     let (top, mut height) = (y.at(1.0), y.at(0.0));
+    let mut previous = f64::NEG_INFINITY;
     for (milliseconds, share) in &drawn.steps {
         let at = x.at(*milliseconds);
-        add(Point(at, height));
+        // Steps that are narrower than the line would only make it ragged.
+        if at - std::mem::replace(&mut previous, at) > 2.0 {
+            add(Point(at, height));
+        }
         if height == top {
             break;
         }
-        height = y.at(*share);
+        height = y.at(share.min(last_share(drawn.count)));
         add(Point(at, height));
     }
     if drawn.not_served > 0 && height != top {
@@ -353,8 +395,22 @@ mod tests {
         (0..799).for_each(|_| pooled.0[1].served.record_micros(2000));
         pooled.0[1].served.record_micros(7_000_000);
         let (analysis, drawn) = (Analysis::default(), [pooled.distribution()]);
-        let axes = Axes::of(&analysis, &drawn).unwrap();
+        let axes = Axes::of(&analysis, &drawn, View::Tail).unwrap();
         assert!(axes.nines == 3 && axes.high_ms >= 7000.0);
+    }
+
+    #[test]
+    fn a_tail_ends_where_its_requests_do() {
+        let mut pooled = PooledLatency::default();
+        (1..=1000).for_each(|step| pooled.0[0].served.record_micros(10 * step));
+        let x = Scale::log(0.01, 100.0, (0.0, 100.0), 5);
+        let y = Scale::nines(6, (100.0, 0.0));
+        let (mut scene, stroke) = (Scene::new(100.0, ""), Stroke::solid(ThemeColor::Text, 1.0));
+        draw_curve(&mut scene, &pooled.distribution().0[0], &x, &y, stroke);
+        let Some(Item::Line { points, .. }) = scene.items.pop() else {
+            panic!("no curve was drawn");
+        };
+        assert_eq!(points[points.len() - 1].1.round(), 50.0);
     }
 
     #[test]

@@ -4,6 +4,7 @@ use results::Analysis;
 use vocab::ids::Phase;
 
 use super::cell_label::CellLabel;
+use super::palette::Palette;
 use super::per_figure;
 use crate::font;
 use crate::legend::LegendSymbol;
@@ -12,8 +13,10 @@ use crate::scene::{Anchor, Point, Scene, Style, ThemeColor};
 
 /// As many systems as have distinct colours, and their cells.
 pub(crate) struct Lineup {
-    /// The names of the systems. The position of each is its colour.
+    /// The names of the systems.
     pub(super) systems: Vec<String>,
+    /// The colour of each system.
+    pub(super) colors: Vec<ThemeColor>,
     pub(super) panels: Vec<Contest>,
 }
 
@@ -37,12 +40,12 @@ pub(super) fn distinct<T: PartialEq>(all: impl Iterator<Item = T>) -> Vec<T> {
 
 impl Lineup {
     pub(super) fn legend(&self) -> Vec<(LegendSymbol, String)> {
-        Vec::from_iter(self.systems.iter().enumerate().map(|(index, name)| {
-            (
-                LegendSymbol::Band(ThemeColor::Series(index), 1.0),
-                name.clone(),
-            )
-        }))
+        Vec::from_iter(
+            self.systems
+                .iter()
+                .enumerate()
+                .map(|(index, name)| (LegendSymbol::Band(self.colors[index], 1.0), name.clone())),
+        )
     }
 
     pub(crate) fn all_of(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Lineup> {
@@ -79,6 +82,7 @@ impl Lineup {
                     });
                     Lineup {
                         systems: systems.to_vec(),
+                        colors: Palette::of(systems),
                         panels: panels.collect(),
                     }
                 }),

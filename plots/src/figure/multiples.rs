@@ -5,6 +5,7 @@ use results::stats::{CellAnalysis, Ops, TrialAnalysis, TrialData};
 use results::{Analysis, Metric};
 use vocab::ids::Phase;
 
+use super::palette::Palette;
 use super::{CellLabel, Figure, cells_shown, field, file_name, per_figure};
 use crate::panel::{Labels, Panel};
 use crate::scale::Scale;
@@ -133,11 +134,12 @@ fn draw_trials(
     cell: &CellAnalysis,
     series: &RelativeThroughput,
 ) {
+    let color = Palette::default().add(&cell.target);
     for (number, points) in &series.0 {
         let line = points
             .iter()
             .map(|(at, ratio)| Point(x.at(*at), y.at(*ratio)));
-        scene.line(line.collect(), Stroke::solid(ThemeColor::Series(0), 1.1));
+        scene.line(line.collect(), Stroke::solid(color, 1.1));
         for (at, ratio) in points {
             scene.data.push([
                 cell.id.to_string(),

@@ -3,6 +3,7 @@
 use results::sheet::Sheet;
 use results::{Analysis, Search, SearchPoint};
 
+use super::sweep::quantity;
 use super::{Figure, WIDTH, field, file_name};
 use crate::font;
 use crate::legend::{self, LegendSymbol};
@@ -10,7 +11,7 @@ use crate::panel::{Labels, MEDIUM, Panel, SMALL};
 use crate::scale::{Scale, Tick};
 use crate::scene::{Anchor, Dash, Point, Scene, Shape, Stroke, Style, ThemeColor};
 
-const CURVE: Stroke = Stroke::solid(ThemeColor::Series(0), 1.4);
+const CURVE: Stroke = Stroke::solid(ThemeColor::Text, 1.4);
 const BAND: ThemeColor = ThemeColor::Series(1);
 const SHADE: f64 = 0.22;
 
@@ -210,20 +211,7 @@ fn draw_severity(
             ),
         ],
     );
-    // Label as many points as fit, in the order of the search, which begins with evenly spaced ones.
-    let mut ticks: Vec<Tick> = Vec::new();
-    for point in &search.points {
-        if ticks
-            .iter()
-            .all(|tick| (tick.value - point.at).abs() > 0.19)
-        {
-            ticks.push(Tick {
-                value: point.at,
-                label: font::fit(&point.setting, SMALL, 64.0),
-            });
-        }
-    }
-    let x = Scale::with_ticks((0.0, 1.0), panel.across(), ticks);
+    let x = Scale::with_ticks((0.0, 1.0), panel.across(), severity_ticks(&search.points));
     let lowest = points
         .iter()
         .filter_map(|point| point.degradation)
@@ -240,14 +228,12 @@ fn draw_severity(
     );
     panel.x_axis(scene, &x, Labels::Shown);
     panel.y_axis(scene, &y, Labels::Shown);
-    if let Some(first) = search.found(0) {
-        shade(
-            scene,
-            &panel,
-            x.at(first.at),
-            x.at(search.found(1).map_or(1.0, |point| point.at)),
-        );
-    }
+    scene.rectangle(
+        Point(panel.left, y.at(0.5)),
+        Point(panel.right, y.at(0.1)),
+        BAND,
+        SHADE,
+    );
     let measured = points
         .iter()
         .filter_map(|point| Some(Point(x.at(point.at), y.at(point.degradation?))));
@@ -273,4 +259,68 @@ fn draw_severity(
     panel.x_title(scene, fault);
     panel.y_title(scene, 14.0, "throughput lost (%)");
     panel
+}
+
+/// Labels as many points as fit, in the order of the search, which begins with evenly spaced ones.
+fn severity_ticks(points: &[SearchPoint]) -> Vec<Tick> {
+    let mut labelled: Vec<&SearchPoint> = Vec::new();
+    for point in points {
+        if labelled
+            .iter()
+            .all(|other| (other.at - point.at).abs() > 0.19)
+        {
+            labelled.push(point);
+        }
+    }
+    let ends = labelled.first().zip(labelled.last());
+    let growth = ends.and_then(|(first, last)| {
+        Some((quantity(&last.setting)? / quantity(&first.setting)?).ln() / (last.at - first.at))
+    });
+    Vec::from_iter(labelled.into_iter().map(|point| {
+        growth
+            .and_then(|growth| round_tick(point, growth))
+            .unwrap_or_else(|| Tick {
+                value: point.at,
+                label: font::fit(&point.setting, SMALL, 64.0),
+            })
+    }))
+}
+
+/// Returns a tick at a round severity close to a point. The logarithm of the severity rises by `growth` along the axis.
+fn round_tick(point: &SearchPoint, growth: f64) -> Option<Tick> {
+    let unit = point
+        .setting
+        .trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
+    let exact: f64 = point.setting.strip_suffix(unit)?.parse().ok()?;
+    (0..2).find_map(|decimals| {
+        let round: f64 = format!("{exact:.decimals$e}").parse().ok()?;
+        let value = point.at + (round / exact).ln() / growth;
+        ((value - point.at).abs() < 0.03 && (0.0..=1.0).contains(&value)).then(|| Tick {
+            value,
+            label: format!("{round}{unit}"),
+        })
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn severities_have_round_ticks_in_their_true_places() {
+        let points = [
+            (0.0, "200us"),
+            (0.2, "1.26ms"),
+            (0.4, "7.96ms"),
+            (1.0, "2s"),
+        ];
+        let ticks = severity_ticks(&points.map(|(at, setting)| SearchPoint {
+            at,
+            setting: setting.to_owned(),
+            ..SearchPoint::default()
+        }));
+        let labels = Vec::from_iter(ticks.iter().map(|tick| tick.label.as_str()));
+        assert_eq!(labels, ["200us", "1ms", "8ms", "2s"]);
+        assert!((ticks[1].value - 5f64.log10() / 4.0).abs() < 1e-3);
+    }
 }

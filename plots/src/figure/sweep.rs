@@ -9,6 +9,7 @@ use vocab::units::{Bytes, Span};
 
 use super::cell_label::CellLabel;
 use super::lineup::distinct;
+use super::palette::Palette;
 use super::{Figure, PAGE_WIDTH, field, file_name, per_figure};
 use crate::panel::{Labels, Panel, SMALL};
 use crate::scale::{Scale, Tick};
@@ -58,9 +59,10 @@ pub(crate) fn sweeps(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figure> {
                 let mut scene =
                     Scene::new(PAGE_WIDTH, format!("Throughput and p99 against {name}"));
                 scene.data = Sheet::new(["cell", "swept", "metric", "value", "low", "high"]);
-                let keys = curves.iter().enumerate().map(|(index, curve)| {
+                let colors = Palette::of(curves);
+                let keys = curves.iter().zip(&colors).map(|(curve, &color)| {
                     (
-                        legend::LegendSymbol::Line(stroke(index), Some(Shape::Circle)),
+                        legend::LegendSymbol::Line(stroke(color), Some(Shape::Circle)),
                         (*curve).clone(),
                     )
                 });
@@ -96,6 +98,7 @@ pub(crate) fn sweeps(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figure> {
                         &x_scale(&cells, &panel),
                         &metric,
                         &Vec::from_iter(points),
+                        &colors,
                     );
                     panel.x_title(&mut scene, name);
                     panel.y_title(
@@ -151,7 +154,7 @@ fn along<'a>(
     Some(cells)
 }
 
-fn quantity(text: &str) -> Option<f64> {
+pub(super) fn quantity(text: &str) -> Option<f64> {
     let text = text.trim_end_matches("/s");
     let plain = text
         .trim_end_matches("cpu")
@@ -177,8 +180,8 @@ fn x_scale(cells: &[SweptCell<'_>], panel: &Panel) -> Scale {
     Scale::with_ticks(range, ends, ticks)
 }
 
-fn stroke(curve: usize) -> Stroke {
-    Stroke::solid(ThemeColor::Series(curve), 1.6)
+fn stroke(color: ThemeColor) -> Stroke {
+    Stroke::solid(color, 1.6)
 }
 
 fn draw(
@@ -187,6 +190,7 @@ fn draw(
     x: &Scale,
     metric: &Metric,
     curves: &[Vec<(&SweptCell<'_>, Option<Ratio>)>],
+    colors: &[ThemeColor],
 ) {
     let values = curves
         .iter()
@@ -205,7 +209,7 @@ fn draw(
     panel.x_axis(scene, x, Labels::Shown);
     panel.y_axis(scene, &y, Labels::Shown);
     panel.edges(scene);
-    for (index, curve) in curves.iter().enumerate() {
+    for (curve, &color) in curves.iter().zip(colors) {
         for piece in curve
             .split(|(_, found)| found.is_none())
             .filter(|piece| !piece.is_empty())
@@ -226,9 +230,9 @@ fn draw(
                     .iter()
                     .rev(),
             );
-            scene.shade(band, stroke(index).color, 0.2);
+            scene.shade(band, color, 0.2);
             let middle = line(|found| found.estimate);
-            scene.line(middle.clone(), stroke(index));
+            scene.line(middle.clone(), stroke(color));
             for (at, (swept, found)) in middle.into_iter().zip(points()) {
                 let shape = if found.estimate.is_finite() {
                     Shape::Circle
@@ -243,7 +247,7 @@ fn draw(
                 scene.mark(
                     at,
                     shape,
-                    stroke(index).color,
+                    color,
                     Some(format!("{}: {words}", swept.cell.id)),
                 );
                 let (low, high) = found.interval.unzip();

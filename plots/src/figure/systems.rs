@@ -1,11 +1,11 @@
-//! Systems side by side: a row for each fault, with bars of throughput and distributions of latency.
+//! The standard figure, as in the papers: a row for each fault, with bars of relative throughput beside distributions of latency.
 
 use results::sheet::Sheet;
 use results::stats::CellAnalysis;
 use results::{Analysis, Metric, Ops};
 use vocab::ids::Phase;
 
-use super::distribution::{Axes, LatencyDistribution};
+use super::distribution::{Axes, LatencyDistribution, View};
 use super::lineup::{Contest, Lineup};
 use super::{Figure, PAGE_WIDTH, field, file_name, per_figure};
 use crate::legend;
@@ -13,20 +13,25 @@ use crate::panel::{Labels, NOTE, Panel};
 use crate::scale::Scale;
 use crate::scene::{Anchor, Dash, Point, Scene, Stroke, Style, ThemeColor};
 
-const CAPTION: &str = "A bar is the throughput with the fault, its outline is that without, and \
-                       its whisker is the 95 % interval of their ratio.";
+const CAPTION: &str = "A bar is the throughput with the fault divided by that without it, which is written below the bar.";
+const CAPTION_WITHOUT_FAULTS: &str = "A bar is the median throughput of the valid trials.";
 
 const LEFT: f64 = 66.0;
-const MAX_ROWS: usize = 6;
+const MAX_ROWS: usize = 4;
+const MAX_BAR_WIDTH: f64 = 56.0;
 
-/// Draws nothing for a single system, which has nobody to be compared with.
+/// Draws nothing for a single system without a fault, because there is nothing to compare.
 pub(crate) fn systems(
     analysis: &Analysis,
     lineups: &[Lineup],
     drawn: &[LatencyDistribution],
 ) -> Vec<Figure> {
-    let axes = Axes::of(analysis, drawn);
-    let compared = lineups.iter().filter(|lineup| lineup.systems.len() > 1);
+    let axes = Axes::of(analysis, drawn, View::Plain);
+    let has_fault = |cell: &CellAnalysis| cell.has_phase(Phase::Fault);
+    let has_faults = analysis.cells.iter().any(has_fault);
+    let compared = lineups
+        .iter()
+        .filter(|lineup| has_faults || lineup.systems.len() > 1);
     let parts = compared.flat_map(|lineup| {
         lineup
             .panels
@@ -35,10 +40,13 @@ pub(crate) fn systems(
     });
     Vec::from_iter(parts.enumerate().map(|(part, (lineup, rows))| {
         let mut scene = Scene::new(PAGE_WIDTH, "Throughput and latency by system and fault");
-        scene.data = Sheet::new(["cells", "phase", "rps", "p50_ms", "p99_ms"]);
+        scene.data = Sheet::new([
+            "cells", "phase", "rps", "p50_ms", "p99_ms", "ratio", "low", "high",
+        ]);
         let keys = [
             lineup.legend(),
             axes.as_ref().map(Axes::legend).unwrap_or_default(),
+            vec![legend::whisker_key()],
         ]
         .concat();
         let mut bottom = legend::draw(&mut scene, LEFT, 6.0, &keys);
@@ -46,9 +54,15 @@ pub(crate) fn systems(
             .iter()
             .flat_map(|row| &row.cells)
             .map(|(_, cell)| &analysis.cells[*cell]);
-        let highest = cells.flat_map(throughputs).flatten().fold(0.0, f64::max);
+        let highest = |is_relative: bool| {
+            let heights = cells.clone().filter_map(|cell| height(cell, is_relative));
+            // A very wide interval runs off the axis, rather than dwarf the bars.
+            let tops = heights
+                .map(|(value, interval)| interval.map_or(value, |(_, high)| high.min(1.5 * value)));
+            tops.fold(1.0, f64::max)
+        };
         for (index, row) in rows.iter().enumerate() {
-            let top = bottom + Contest::TITLE_HEIGHT;
+            let top = bottom + Contest::TITLE_HEIGHT + if index > 0 { 14.0 } else { 0.0 };
             bottom = top + if rows.len() > 2 { 115.0 } else { 190.0 };
             row.draw_title(&mut scene, Point(LEFT, top), PAGE_WIDTH - LEFT - 10.0);
             let bars = Panel {
@@ -57,29 +71,44 @@ pub(crate) fn systems(
                 right: 310.0,
                 bottom,
             };
-            let scale = Scale::from_zero(1.15 * highest, bars.upwards(), 5);
+            let is_relative = row
+                .cells
+                .iter()
+                .any(|(_, cell)| has_fault(&analysis.cells[*cell]));
+            let scale = Scale::up_to(1.15 * highest(is_relative), bars.upwards(), 7);
             bars.y_axis(&mut scene, &scale, Labels::Shown);
-            bars.y_title(&mut scene, 14.0, "operations/s");
+            if is_relative {
+                bars.y_title(&mut scene, 32.0, "relative throughput");
+                let normal = [bars.left, bars.right].map(|x| Point(x, scale.at(1.0)));
+                scene.line(
+                    normal.into(),
+                    Stroke::solid(ThemeColor::Text, 0.9).dashed(Dash::Dashed),
+                );
+            } else {
+                bars.y_title(&mut scene, 14.0, "operations/s");
+            }
             let each = (bars.right - bars.left) / lineup.systems.len() as f64;
             for &(system, cell) in &row.cells {
-                let left = bars.left + (system as f64 + 0.15) * each;
+                let width = MAX_BAR_WIDTH.min(0.7 * each);
+                let left = bars.left + (system as f64 + 0.5) * each - width / 2.0;
+                let slot = Panel {
+                    left,
+                    right: left + width,
+                    ..bars
+                };
+                let cell = &analysis.cells[cell];
+                add_data(&mut scene.data, cell);
                 draw_bar(
                     &mut scene,
-                    &Panel {
-                        left,
-                        right: left + 0.7 * each,
-                        ..bars
-                    },
+                    &slot,
                     &scale,
-                    ThemeColor::Series(system),
-                    &analysis.cells[cell],
+                    lineup.colors[system],
+                    cell,
+                    is_relative,
                 );
             }
             bars.edges(&mut scene);
             let is_last = index + 1 == rows.len();
-            if is_last {
-                bars.x_title(&mut scene, "throughput");
-            }
             if let Some(axes) = &axes {
                 let x_labels = if is_last {
                     Labels::Shown
@@ -89,11 +118,11 @@ pub(crate) fn systems(
                 axes.draw(
                     &mut scene,
                     &Panel {
-                        left: 400.0,
+                        left: 384.0,
                         right: PAGE_WIDTH - 20.0,
                         ..bars
                     },
-                    row,
+                    (lineup, row),
                     [x_labels, Labels::Shown],
                 );
             }
@@ -106,7 +135,14 @@ pub(crate) fn systems(
         Figure {
             name: file_name::of_part("systems", part),
             scene,
-            caption: format!("{CAPTION} {curves}"),
+            caption: format!(
+                "{} {curves}",
+                if has_faults {
+                    CAPTION
+                } else {
+                    CAPTION_WITHOUT_FAULTS
+                }
+            ),
         }
     }))
 }
@@ -120,79 +156,92 @@ fn throughputs(cell: &CellAnalysis) -> [Option<f64>; 2] {
     ]
 }
 
+/// The height of a cell's bar, and its interval.
+fn height(cell: &CellAnalysis, is_relative: bool) -> Option<(f64, Option<(f64, f64)>)> {
+    if is_relative {
+        let ratio = cell.ratio(&Metric::Throughput, Phase::Fault)?;
+        cell.crashes()
+            .is_none()
+            .then_some((ratio.estimate, ratio.interval))
+    } else {
+        let estimate = cell.estimate(&Metric::Throughput, Phase::Baseline)?;
+        Some((estimate.median, estimate.interval))
+    }
+}
+
+fn add_data(data: &mut Sheet, cell: &CellAnalysis) {
+    for (phase, rps) in [Phase::Baseline, Phase::Fault]
+        .into_iter()
+        .zip(throughputs(cell))
+    {
+        let [p50, p99] = [Metric::P50, Metric::P99]
+            .map(|metric| rps.and(cell.compared_value(&metric, Ops::All, phase)));
+        let (ratio, interval) = height(cell, true).filter(|_| phase == Phase::Fault).unzip();
+        let (low, high) = interval.flatten().unzip();
+        let numbers = [rps, p50, p99, ratio, low, high].map(field);
+        data.push(
+            [cell.id.to_string(), phase.to_string()]
+                .into_iter()
+                .chain(numbers),
+        );
+    }
+}
+
 fn draw_bar(
     scene: &mut Scene,
     slot: &Panel,
     scale: &Scale,
     color: ThemeColor,
     cell: &CellAnalysis,
+    is_relative: bool,
 ) {
-    let [without, with] = throughputs(cell);
-    for (phase, rps) in [(Phase::Baseline, without), (Phase::Fault, with)] {
-        let [p50, p99] = [Metric::P50, Metric::P99]
-            .map(|metric| rps.and(cell.compared_value(&metric, Ops::All, phase)));
-        scene.data.push([
-            cell.id.to_string(),
-            phase.to_string(),
-            field(rps),
-            field(p50),
-            field(p99),
-        ]);
-    }
     let middle = slot.left.midpoint(slot.right);
-    let Some(shown) = (if cell.has_phase(Phase::Fault) {
-        with
-    } else {
-        without
-    }) else {
-        let why = cell
-            .crashes()
-            .map_or("no valid trial".to_owned(), |crashes| crashes.to_string());
-        return scene.text(
-            Point(middle + 3.0, slot.bottom - 4.0),
-            why,
-            Style::new(NOTE, color, Anchor::Start).upwards(),
-        );
-    };
-    scene.rectangle(
-        Point(slot.left, scale.at(shown)),
-        Point(slot.right, slot.bottom),
-        color,
-        1.0,
-    );
-    let mut hint = format!("{}: {}", cell.id, Metric::Throughput.show(shown));
-    if let Some((ratio, normal)) = cell.ratio(&Metric::Throughput, Phase::Fault).zip(without) {
-        let top = scale.at(normal);
-        scene.line(
-            vec![
-                Point(slot.left, slot.bottom),
-                Point(slot.left, top),
-                Point(slot.right, top),
-                Point(slot.right, slot.bottom),
-            ],
-            Stroke::solid(ThemeColor::Text, 0.9).dashed(Dash::Dashed),
-        );
-        let ends = <[f64; 2]>::from(ratio.interval.unwrap_or(ratio.range))
-            .map(|end| Point(middle, scale.at(end * normal)));
-        scene.line(ends.into(), Stroke::solid(ThemeColor::Text, 1.0));
-        // The label stands on the bar, unless the outline would cross it there.
-        let end = ends[1].1.min(scale.at(shown));
-        let end = if end - top < 2.0 * NOTE {
-            end.min(top)
-        } else {
-            end
+    let Some((value, interval)) = height(cell, is_relative) else {
+        let why = match cell.crashes() {
+            Some(crashes) => crashes.to_string(),
+            None if cell.phases.is_empty() => "no valid trial".to_owned(),
+            None => "no ratio".to_owned(),
         };
-        let above = (end - 4.0).max(slot.top + NOTE);
-        scene.text(
-            Point(middle, above),
-            format!("{:.2}×", ratio.estimate),
-            Style::new(NOTE + 1.0, ThemeColor::Text, Anchor::Middle),
-        );
-        hint = format!("{hint}, {}", ratio.show(2));
+        let style = Style::new(NOTE, color, Anchor::Start).upwards();
+        return scene.text(Point(middle + 3.0, slot.bottom - 4.0), why, style);
+    };
+    let corner = Point(slot.right, slot.bottom);
+    scene.rectangle(Point(slot.left, scale.at(value)), corner, color, 1.0);
+    let mut top = scale.at(value);
+    if let Some((low, high)) = interval {
+        top = top.min(scale.at(high));
+        legend::draw_whisker(scene, Point(middle, scale.at(low)), Point(middle, top));
     }
+    let style = Style::new(NOTE, ThemeColor::Text, Anchor::Middle);
+    let [without, with] = throughputs(cell).map(|rps| {
+        rps.map(|rps| Metric::Throughput.show(rps))
+            .unwrap_or_default()
+    });
+    let (label, hint) = if is_relative {
+        scene.text(
+            Point(middle, slot.bottom + 13.0),
+            format!("of {without}"),
+            style,
+        );
+        // The dashed line must not run through the label.
+        if top - scale.at(1.0) < 2.0 * NOTE {
+            top = top.min(scale.at(1.0));
+        }
+        (
+            format!("{value:.2}×"),
+            format!("{with} instead of {without}"),
+        )
+    } else {
+        (without.clone(), without)
+    };
+    scene.text(
+        Point(middle, (top - 4.0).max(slot.top + NOTE)),
+        label,
+        style,
+    );
     scene.hint(
         Point(slot.left, slot.top),
-        Point(slot.right, slot.bottom),
-        &hint,
+        corner,
+        &format!("{}: {hint}", cell.id),
     );
 }

@@ -1,5 +1,5 @@
 use results::sheet::Sheet;
-use results::stats::{CellAnalysis, MedianRange};
+use results::stats::CellAnalysis;
 use results::table::thousands;
 use results::{Analysis, Metric};
 use vocab::ids::Phase;
@@ -12,7 +12,7 @@ use crate::font;
 use crate::legend::{self, Bar, Hatched, LegendSymbol};
 use crate::panel::{Labels, NOTE, Panel, SMALL};
 use crate::scale::Scale;
-use crate::scene::{Anchor, Point, Scene, Stroke, Style, ThemeColor};
+use crate::scene::{Anchor, Point, Scene, Style, ThemeColor};
 
 const BAR: f64 = 12.0;
 const BETWEEN_BARS: f64 = 2.0;
@@ -24,17 +24,16 @@ const MAX_LABEL_WIDTH: f64 = 165.0;
 const LABEL_LINE: f64 = 12.0;
 
 const PHASES: [(Phase, Bar); 3] = [
-    (Phase::Baseline, bar(0, Hatched::No)),
-    (Phase::Fault, bar(1, Hatched::Yes)),
-    (Phase::Recovery, bar(2, Hatched::No)),
+    (Phase::Baseline, bar(ThemeColor::Axis, Hatched::No)),
+    (Phase::Fault, bar(ThemeColor::Fault, Hatched::Yes)),
+    (Phase::Recovery, bar(ThemeColor::Grid, Hatched::No)),
 ];
 
-const fn bar(series: usize, hatched: Hatched) -> Bar {
-    let color = ThemeColor::Series(series);
+const fn bar(color: ThemeColor, hatched: Hatched) -> Bar {
     Bar { color, hatched }
 }
 
-/// Bars of throughput: for each cell its baseline, fault and recovery, with the spread of the trials. As many figures as
+/// Bars of throughput: for each cell its baseline, fault and recovery, with their intervals. As many figures as
 /// the cells need, all with the same axis.
 pub(crate) fn throughput(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figure> {
     let cells = &analysis.cells;
@@ -57,7 +56,12 @@ pub(crate) fn throughput(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figur
     let highest = cells
         .iter()
         .flat_map(|cell| PHASES.iter().filter_map(|(phase, _)| cell.compared(*phase)))
-        .map(|phase| phase.rps.max)
+        .map(|phase| phase.rps.median)
+        .chain(cells.iter().flat_map(|cell| {
+            PHASES
+                .iter()
+                .filter_map(|(phase, _)| Some(interval(cell, *phase)?.1))
+        }))
         .fold(0.0, f64::max);
     let chart = ThroughputChart {
         analysis,
@@ -99,6 +103,7 @@ impl ThroughputChart<'_> {
             .phases
             .iter()
             .map(|(phase, bar)| (LegendSymbol::Bar(*bar), super::phase_name(*phase, cells)))
+            .chain([legend::whisker_key()])
             .collect();
         let top = legend::draw(&mut scene, self.left, 6.0, &keys) + 2.0;
         let panel = Panel {
@@ -130,7 +135,14 @@ impl ThroughputChart<'_> {
                     let label =
                         ratio.filter(|_| cell.tolerance.is_none() || *phase == Phase::Fault);
                     let at = y + index as f64 * (BAR + BETWEEN_BARS);
-                    draw_bar(&mut scene, &scale, *bar, at, numbers.rps, label);
+                    draw_bar(
+                        &mut scene,
+                        &scale,
+                        *bar,
+                        at,
+                        (numbers.rps.median, interval(cell, *phase)),
+                        label,
+                    );
                     let rps = [numbers.rps.median, numbers.rps.min, numbers.rps.max];
                     let [median, min, max] = rps.map(thousands);
                     let hint = format!("{}, {phase}: {median}/s ({min} to {max})", cell.id);
@@ -155,13 +167,19 @@ impl ThroughputChart<'_> {
         Figure {
             name: file_name::of_part("throughput", index),
             caption: format!(
-                "Throughput of each cell by phase: median over the valid trials, whiskers from the smallest to the largest; \
-                 in brackets the ratio to the same trial without the fault.{}",
+                "Each bar is the median throughput of the valid trials, with its 95 % interval. The ratio to the time without the \
+                 fault is in brackets.{}",
                 cells_shown(first, cells.len(), self.analysis.cells.len())
             ),
             scene,
         }
     }
+}
+
+/// With paired windows, the bars show only the seconds that were compared, for which there is no such interval.
+fn interval(cell: &CellAnalysis, phase: Phase) -> Option<(f64, f64)> {
+    let interval = cell.estimate(&Metric::Throughput, phase)?.interval;
+    interval.filter(|(_, high)| cell.tolerance.is_none() && high.is_finite())
 }
 
 /// How much longer than its longest bar the axis must be for the numbers to fit.
@@ -203,23 +221,19 @@ fn draw_bar(
     scale: &Scale,
     bar: Bar,
     y: f64,
-    spread: MedianRange,
+    (median, interval): (f64, Option<(f64, f64)>),
     ratio: Option<f64>,
 ) {
-    let end = scale.at(spread.median);
+    let end = scale.at(median);
     bar.draw(scene, Point(scale.at(0.0), y), Point(end, y + BAR));
     let middle = y + BAR / 2.0;
     let mut text_from = end;
-    if spread.count > 1 {
-        let (low, high) = (scale.at(spread.min), scale.at(spread.max));
-        let pen = Stroke::solid(ThemeColor::Text, 0.9);
-        scene.line(vec![Point(low, middle), Point(high, middle)], pen);
-        for x in [low, high] {
-            scene.line(vec![Point(x, middle - 3.0), Point(x, middle + 3.0)], pen);
-        }
+    if let Some((low, high)) = interval {
+        let (low, high) = (scale.at(low), scale.at(high));
+        legend::draw_whisker(scene, Point(low, middle), Point(high, middle));
         text_from = high.max(end);
     }
-    let mut text = thousands(spread.median);
+    let mut text = thousands(median);
     if let Some(ratio) = ratio {
         text = format!("{text} ({ratio:.2}×)");
     }

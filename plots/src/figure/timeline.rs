@@ -160,8 +160,8 @@ pub(crate) fn timeline(
     Some(Figure {
         name,
         caption: format!(
-            "{title}, second by second. Shaded: from the moment a fault was in place until it was cleared.{} Latencies are of \
-             the requests that were served.",
+            "{title}, second by second.{}{} Latencies are of the requests that were served.",
+            onset.map_or("", |_| " The time in which a fault was in place is shaded."),
             turns.unwrap_or_default()
         ),
         scene,

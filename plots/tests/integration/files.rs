@@ -70,8 +70,9 @@ fn figure_files_have_unique_names_that_are_safe_for_latex() {
     let drawn = report(&run, &Analysis::of(&run).unwrap()).unwrap();
     let mut expected = Vec::new();
     for end in ["csv", "pdf", "png", "svg"] {
-        expected
-            .extend(["faults", "latency-cdf", "throughput"].map(|name| format!("{name}.{end}")));
+        expected.extend(
+            ["faults", "latency-cdf", "systems", "throughput"].map(|name| format!("{name}.{end}")),
+        );
         let cells = ["5pct-2", "5pct", "0.5", "0_5"];
         expected.extend(cells.map(|value| format!("timeline-etcd,value={value}-1.{end}")));
     }

@@ -50,9 +50,11 @@ fn many_cells_are_spread_over_figures_that_fit_on_a_page() {
     assert_eq!(bars.matches("×)</text>").count(), 110);
 
     let page = fs::read_to_string(drawn.html).unwrap();
-    // Three sweeps, six figures of small multiples, six of throughput, eight of fourteen of latency,
+    // Three sweeps, eight standard figures, six figures of small multiples, six of throughput, eight of fourteen of latency,
     // two with the curves of ten pairs, and a hundred timelines.
-    assert_eq!(page.matches("<svg").count(), 3 + 6 + 6 + 8 + 2 + 100);
-    assert!(page.contains("6 more figures, as files") && page.contains("10 more trials, as files"));
+    assert_eq!(page.matches("<svg").count(), 3 + 8 + 6 + 6 + 8 + 2 + 100);
+    assert!(
+        page.contains("26 more figures, as files") && page.contains("10 more trials, as files")
+    );
     assert!(page.contains("Cells 1 to 19 of 110."));
 }

@@ -178,7 +178,17 @@ fn a_sweep_of_clients_gives_the_curve() {
     let run = client_sweep(&dir.path().join("run")).unwrap();
     draw(&run).unwrap();
     let curve = svg(&run, "latency-throughput.svg");
-    assert_texts(&curve, &["depfast-raft p50", "etcd p99", "1", "256"]);
+    assert_texts(
+        &curve,
+        &[
+            "depfast-raft",
+            "etcd",
+            "median latency (ms)",
+            "p99 latency (ms)",
+            "1",
+            "256",
+        ],
+    );
     assert_texts(&curve, &["throughput (operations/s)"]);
     assert!(curve.contains("<title>64 clients: "));
 }

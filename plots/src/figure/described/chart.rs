@@ -5,7 +5,7 @@ use results::figure::{Axis, Chart, Gap, Mark, PanelKind, PanelSpec, Series};
 
 use super::legend::{Look, SharedLegend};
 use crate::font;
-use crate::legend::{Bar, LegendSymbol};
+use crate::legend::{Bar, LegendSymbol, draw_whisker, whisker_key};
 use crate::panel::{Labels, NOTE, Panel, SMALL};
 use crate::scale::Scale;
 use crate::scene::{Anchor, Dash, Point, Scene, Shape, Stroke, Style, ThemeColor};
@@ -13,6 +13,7 @@ use crate::scene::{Anchor, Dash, Point, Scene, Shape, Stroke, Style, ThemeColor}
 const HEIGHT: f64 = 150.0;
 /// The part of a group's width that its bars take.
 const BARS: f64 = 0.84;
+const RANGE_OPACITY: f64 = 0.4;
 
 struct Plot<'a> {
     spec: &'a PanelSpec,
@@ -99,6 +100,15 @@ pub(super) fn draw(
         .iter()
         .flat_map(|series| &series.marks)
         .flatten();
+    if marks.clone().any(|mark| mark.y.min < mark.y.max) {
+        let range = LegendSymbol::Band(ThemeColor::Text, RANGE_OPACITY);
+        let (symbol, meaning) = if spec.relative {
+            whisker_key()
+        } else {
+            (range, "range of the trials".to_owned())
+        };
+        legend.explain(symbol, &meaning);
+    }
     if marks.any(|mark| mark.claimed.is_some()) {
         legend.explain(LegendSymbol::Line(claim_stroke(), None), "published bound");
     }
@@ -294,7 +304,7 @@ impl<'a> Plot<'a> {
                     );
                     // The published value stands beside the whisker.
                     let x = self.published.map_or(middle, |_| left.midpoint(middle));
-                    self.draw_whisker(scene, x, mark, ThemeColor::Text);
+                    self.draw_spread(scene, x, mark, ThemeColor::Text);
                     if let Some(bound) = mark.claimed {
                         let ends = [left, right].map(|x| Point(x, self.y.at(bound)));
                         scene.line(ends.into(), claim_stroke());
@@ -348,19 +358,24 @@ impl<'a> Plot<'a> {
                 false if has_marks || [0.5, 0.99].contains(&mark.y.median) => Shape::Cross,
                 _ => continue,
             };
-            self.draw_whisker(scene, self.at(mark).0, mark, color);
+            self.draw_spread(scene, self.at(mark).0, mark, color);
             scene.mark(self.at(mark), shape, color, Some(self.words(series, mark)));
         }
         LegendSymbol::Line(stroke, has_marks.then_some(look.shape))
     }
 
-    fn draw_whisker(&self, scene: &mut Scene, x: f64, mark: &Mark, color: ThemeColor) {
-        if mark.y.min < mark.y.max {
-            let ends = [mark.y.min, mark.y.max].map(|end| self.y.at(end));
-            let points = ends
-                .into_iter()
-                .flat_map(|y| [0.0, -2.0, 2.0, 0.0].map(|aside| Point(x + aside, y)));
-            scene.line(points.collect(), Stroke::solid(color, 0.8));
+    /// A ratio has an interval. An absolute value has only the range of its trials, which must not look like one.
+    fn draw_spread(&self, scene: &mut Scene, x: f64, mark: &Mark, color: ThemeColor) {
+        let [low, high] = [mark.y.min, mark.y.max].map(|end| self.y.at(end));
+        if low != high && self.spec.relative {
+            draw_whisker(scene, Point(x, low), Point(x, high));
+        } else if low != high {
+            scene.rectangle(
+                Point(x - 1.5, high),
+                Point(x + 1.5, low),
+                color,
+                RANGE_OPACITY,
+            );
         }
     }
 

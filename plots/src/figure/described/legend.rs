@@ -2,6 +2,7 @@
 
 use results::figure::Series;
 
+use crate::figure::palette::Palette;
 use crate::legend::{Bar, Hatched, LegendSymbol};
 use crate::scene::{Shape, ThemeColor};
 
@@ -17,8 +18,9 @@ pub(super) struct Look {
 
 #[derive(Default)]
 pub(super) struct SharedLegend {
-    /// Each colour's family, and the names of its series.
-    families: Vec<(String, Vec<String>)>,
+    /// Each family, with the names of its series and its colour.
+    families: Vec<(String, Vec<String>, ThemeColor)>,
+    palette: Palette,
     /// The keys of the series, and those that explain other symbols.
     keys: [Vec<(LegendSymbol, String)>; 2],
 }
@@ -36,10 +38,12 @@ impl SharedLegend {
         }
         let mut known = self.families.iter();
         let index = known
-            .position(|(family, _)| *family == series.family)
+            .position(|(family, ..)| *family == series.family)
             .unwrap_or(self.families.len());
         if index == self.families.len() {
-            self.families.push((series.family.clone(), Vec::new()));
+            let color = self.palette.add(&series.family);
+            self.families
+                .push((series.family.clone(), Vec::new(), color));
         }
         let members = &mut self.families[index].1;
         if !members.contains(&series.name) {
@@ -55,7 +59,7 @@ impl SharedLegend {
             };
         Look {
             bar: Bar {
-                color: ThemeColor::Series(index),
+                color: self.families[index].2,
                 hatched: [Hatched::No, Hatched::Yes][index % 2],
             },
             shape: SHAPES[shape % SHAPES.len()],
