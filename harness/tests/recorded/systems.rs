@@ -61,7 +61,7 @@ fn unequal_systems_are_named_as_such_in_the_headline_and_the_legend() {
                 .eq(words.iter().copied())
         })
     };
-    assert!(has_row(&["throughput", "etcd", "depfast-raft"]), "{said}");
+    assert!(has_row(&["etcd", "depfast-raft"]), "{said}");
     assert!(
         has_row(&["no", "fault"]) && has_row(&["net.delay=40ms"]),
         "{said}"

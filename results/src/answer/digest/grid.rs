@@ -23,16 +23,16 @@ type Row<'a> = (String, Vec<(String, &'a CellAnalysis)>);
 /// Returns a block of rows for each metric, or `None` if the cells form no small and complete grid.
 pub(super) fn of(analysis: &Analysis) -> Option<Sheet> {
     let rows = rows(&analysis.cells)?;
-    let mut lines = Vec::new();
-    let mut add =
-        |name: &str, entries: Vec<String>| lines.push([vec![name.to_owned()], entries].concat());
-    let systems = Vec::from_iter(rows[0].1.iter().map(|(name, _)| name.clone()));
+    let systems = rows[0].1.iter().map(|(name, _)| name.as_str());
+    let blanks = vec![String::new(); systems.len()];
+    let mut sheet = Sheet::new([""].into_iter().chain(systems));
+    let mut add = |name: &str, entries| sheet.push([vec![name.to_owned()], entries].concat());
     let mut varied = field_names(&analysis.cells).into_keys();
     let has_one_load = varied.all(|path| is_of_system(path) || path.starts_with("faults."));
     for (metric, phase) in columns(analysis) {
-        add(&title(metric, phase), systems.clone());
+        add(&title(metric, phase), blanks.clone());
         if has_one_load && !metric.is_always_absolute() {
-            let normal = (0..systems.len()).map(|system| normal(&rows, system, metric));
+            let normal = (0..blanks.len()).map(|system| normal(&rows, system, metric));
             add("  no fault", normal.collect());
         }
         for (conditions, cells) in &rows {
@@ -45,14 +45,12 @@ pub(super) fn of(analysis: &Analysis) -> Option<Sheet> {
         }
     }
     if analysis.cells.iter().any(|cell| !outcome(cell).is_empty()) {
-        add("verdict", systems);
+        add("verdict", blanks);
         for (conditions, cells) in &rows {
             let entries = cells.iter().map(|(_, cell)| outcome(cell).to_owned());
             add(&format!("  {conditions}"), entries.collect());
         }
     }
-    let mut sheet = Sheet::new(lines.remove(0));
-    sheet.rows = lines;
     Some(sheet)
 }
 
