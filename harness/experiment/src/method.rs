@@ -35,8 +35,8 @@ pub(super) fn with_default(
     // A symptom shows only in a single trial, and a failover only after a timeout. Short trials give a ratio sooner.
     let is_long = has_symptoms
         || expected().any(|entry| entry.phase() == Phase::Recovery)
-        || faults().any(|fault| fault.kind.stops_member())
-        || faults().any(|fault| !fault.is_plain() || fault.takes_turns());
+        || faults()
+            .any(|fault| fault.kind.stops_member() || !fault.is_plain() || fault.takes_turns());
     let [warmup, baseline, fault] =
         if is_long { [3, 10, 20] } else { [1, 3, 5] }.map(Span::seconds);
     let mut lengths = vec![
@@ -47,7 +47,10 @@ pub(super) fn with_default(
     let mut phases = faults()
         .map(|fault| fault.during)
         .chain(expected().map(results::ExpectEntry::phase));
-    if faults().any(|fault| stops_until_the_end(&fault.kind))
+    // A recovery that nobody asked about must not make a trial too long for its target.
+    let mut targets = cells.iter().flat_map(|cell| &cell.targets);
+    let has_time = targets.all(|spec| spec.target().longest_load().is_none());
+    if (has_time && faults().any(|fault| stops_until_the_end(&fault.kind)))
         || phases.any(|phase| phase == Phase::Recovery)
     {
         let needed = expected().filter_map(results::ExpectEntry::min_recovery);

@@ -361,3 +361,13 @@ fn a_file_keeps_its_clients() {
         asked("targets: [etcd, depfast-raft]\nworkload: {rate: 1000/s}\nfaults: [net.loss=1%]");
     assert_has(&file.resolved(), &["endpoints: all", "clients: 64"]);
 }
+
+#[test]
+fn an_unasked_recovery_does_not_exceed_the_time_limit_of_a_target() {
+    let found = asked(
+        "targets: [{reference-copilot: {path: /opt/copilot, fast_takeover: never}}]
+faults: [process.pause]
+phases: {baseline: 3s}",
+    );
+    assert_eq!(found.spec.phases.length(vocab::ids::Phase::Recovery), None);
+}
