@@ -25,8 +25,9 @@ BEGIN { OFS = "\t" }
 }
 line ~ /^skipped: / && outcome != "failed" { outcome = ""; print "skipped", test, unescape(substr(line, 10)) }
 line ~ /^repeated: / { print "repeated", test, unescape(substr(line, 11)) }
-# The summary quotes the first panic, because a log may keep only the end of the output.
+# The summary quotes the first panic, because a log may keep only the end of the output. The report's own excerpt has the last.
+/<system-err>/ { quoted = 0 }
 outcome == "failed" && quoted < 3 && (quoted || sub(/.*panicked at /, "", line)) {
-    reason = reason (quoted++ ? " " : "") substr(unescape(line), 1, 300)
+    reason = (quoted++ ? reason " " : "") substr(unescape(line), 1, 300)
 }
 /<\/testcase>|<testcase .*\/>/ && outcome != "" { print outcome, test, reason }

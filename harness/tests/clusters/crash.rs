@@ -1,4 +1,4 @@
-//! Tests that everything is cleaned up within the lease, whichever processes are killed.
+//! Tests that everything is cleaned up, whichever processes are killed.
 
 use std::process::Command;
 use std::time::Duration;
@@ -17,8 +17,11 @@ use crate::support::{
     WAIT_TIMEOUT, calls, helper, in_every_mode, node, order, small, spawn, wait_until,
 };
 
-/// A short lease keeps the tests fast.
-const LEASE: Span = Span::seconds(6);
+/// For the tests that wait for the lease to end.
+const SHORT_LEASE: Span = Span::seconds(10);
+
+/// For the others. A busy disk can stall a controller or an agent for longer than the short one, which ends their cluster.
+const LONG_LEASE: Span = Span::seconds(120);
 
 /// Starts a busy server on `s1` and makes it slow.
 async fn make_slow(cluster: &Cluster, lease: Span) {
@@ -36,7 +39,8 @@ async fn hold_a_cluster() {
     let variable = |name: &str| std::env::var(name).unwrap();
     let state = TestState::existing(variable("GROUND").as_ref(), &variable("RUN"));
     let mode = serde_json::from_str(&variable("MODE")).unwrap();
-    let cluster = state.up_with_lease(small(2, 1, mode), LEASE).await;
+    let lease = variable("LEASE").parse().unwrap();
+    let cluster = state.up_with_lease(small(2, 1, mode), lease).await;
     make_slow(&cluster, Span::seconds(600)).await;
     println!("HOLDING");
     std::future::pending::<()>().await;
@@ -49,13 +53,14 @@ struct Held {
 }
 
 impl Held {
-    fn start(state: &TestState, mode: ModeSpec) -> Held {
+    fn start(state: &TestState, mode: ModeSpec, lease: Span) -> Held {
         let helper = helper(concat!(module_path!(), "::hold_a_cluster"));
         let mut command = Command::new(&helper[0]);
         command
             .args(&helper[1..])
             .env("GROUND", state.path())
             .env("RUN", state.run().as_str())
+            .env("LEASE", lease.to_string())
             .env("MODE", serde_json::to_string(&mode).unwrap());
         let mut controller = Program::start(command, state.path());
         controller.until_printed("HOLDING", 1);
@@ -81,7 +86,7 @@ fn send(signal: Signal, pid: i32) {
 fn is_undone_after_killing(test: &str, victims: impl Fn(&Held) -> Vec<i32> + Sync) {
     in_every_mode(test, async |mode| {
         let state = TestState::new(test);
-        let held = Held::start(&state, mode);
+        let held = Held::start(&state, mode, LONG_LEASE);
         assert!(!state.leftovers().is_empty(), "the test sees what is there");
         kill_at_once(&victims(&held));
         held.assert_gone(&state);
@@ -111,7 +116,7 @@ fn controller_and_guardians_are_killed_at_once() {
 fn the_controller_falls_silent() {
     in_every_mode("silent", async |mode| {
         let state = TestState::new("silent");
-        let held = Held::start(&state, mode);
+        let held = Held::start(&state, mode, SHORT_LEASE);
         held.controller.signal(Signal::SIGSTOP);
         state.assert_clean_soon();
         held.assert_gone(&state);
@@ -123,8 +128,8 @@ fn heal_cleans_up_a_fully_killed_run_and_spares_a_live_one() {
     in_every_mode("all", async |mode| {
         let state = TestState::new("all");
         let neighbour = state.neighbour("live");
-        let dead = Held::start(&state, mode);
-        let live = Held::start(&neighbour, mode);
+        let dead = Held::start(&state, mode, LONG_LEASE);
+        let live = Held::start(&neighbour, mode, LONG_LEASE);
         let (agents, guardians) = (dead.cluster.agents(), dead.cluster.guardians());
         kill_at_once(&[agents, guardians, vec![dead.controller.pid()]].concat());
         drop(dead.controller);
@@ -133,7 +138,11 @@ fn heal_cleans_up_a_fully_killed_run_and_spares_a_live_one() {
         dead.cluster.assert_all_gone();
         let report = ::node::journal::heal(&state.state_dir().journal()).unwrap();
         assert!(report.is_complete(), "{report}");
-        state.assert_clean();
+        // Only the kernel releases a loop device, once it has written out the file system of the dead node.
+        let mut left = state.leftovers();
+        left.retain(|leftover| !leftover.starts_with("/sys/block/loop"));
+        assert!(left.is_empty(), "{left:#?}");
+        state.assert_clean_soon();
         let is_alive = |pid: &i32| kill(Pid::from_raw(*pid), None).is_ok();
         let untouched = live.cluster.agents().iter().all(is_alive);
         assert!(untouched, "a live run is not touched");
@@ -146,7 +155,7 @@ fn heal_cleans_up_a_fully_killed_run_and_spares_a_live_one() {
 fn an_agent_is_killed_and_its_node_rebuilt() {
     in_every_mode("agent", async |mode| {
         let state = TestState::new("agent");
-        let mut cluster = state.up_with_lease(small(2, 1, mode), LEASE).await;
+        let mut cluster = state.up_with_lease(small(2, 1, mode), LONG_LEASE).await;
         make_slow(&cluster, Span::seconds(600)).await;
         let mut events = cluster.events();
         let s1 = cluster.node(&node("s1")).unwrap().clone();
@@ -184,7 +193,7 @@ async fn rebuild(cluster: &mut Cluster, name: &str) {
 async fn the_hub_is_killed_and_all_nodes_rebuilt() {
     let state = TestState::new("hub");
     let spec = small(2, 1, ModeSpec::Auto);
-    let mut cluster = state.up_with_lease(spec, LEASE).await;
+    let mut cluster = state.up_with_lease(spec, LONG_LEASE).await;
     let hub = cluster.hub().expect("namespaces work here").clone();
     send(Signal::SIGKILL, hub.agent_pid().unwrap());
     hub.until_lost().await;
@@ -198,7 +207,7 @@ async fn the_hub_is_killed_and_all_nodes_rebuilt() {
 async fn an_agent_that_hangs_is_lost() {
     let state = TestState::new("hang");
     let spec = small(1, 1, ModeSpec::Auto);
-    let mut cluster = state.up_with_lease(spec, LEASE).await;
+    let mut cluster = state.up_with_lease(spec, SHORT_LEASE).await;
     let s1 = cluster.node(&node("s1")).unwrap().clone();
     send(Signal::SIGSTOP, s1.agent_pid().unwrap());
     let reason = timeout(WAIT_TIMEOUT, s1.until_lost()).await.unwrap();
