@@ -10,11 +10,14 @@ use crate::kinds::{CatalogEntry, FaultType, list};
 use crate::presets::Preset;
 
 /// Other names for the types. A bare `latency` or `delay` is not among them, because it could mean the disk or the network.
-const ALIASES: [(&str, &str); 6] = [
+const ALIASES: [(&str, &str); 9] = [
     ("pause", "process.pause"),
+    ("freeze", "process.pause"),
+    ("partition", "net.partition"),
     ("kill", "process.kill"),
     ("cpu.limit", "cpu.quota"),
     ("disk.delay", "disk.latency"),
+    ("disk.bandwidth", "disk.throughput"),
     ("net.latency", "net.delay"),
     ("net.bandwidth", "net.rate"),
 ];
@@ -38,7 +41,14 @@ impl FromStr for FaultType {
             true => spelt(&from_file(text)?)?,
             false => spelt(text)?,
         };
-        let kind: FaultType = serde_json::from_value(json).map_err(|error| wrong(text, &error))?;
+        let kind: FaultType =
+            serde_json::from_value(json).map_err(|error| match find(text.trim()) {
+                Ok(bare) => SpellingError(format!(
+                    "`{text}` needs a severity, as in `{}`",
+                    bare.about.examples[0]
+                )),
+                Err(_) => wrong(text, &error),
+            })?;
         let mut problems = Problems::default();
         kind.validate(&FieldPath::root(), &mut problems);
         match problems.into_vec().first() {
@@ -299,6 +309,10 @@ mod tests {
             ("cpu.quota", "either `share` or `cpus`"),
             ("cpu.quota=5%,cpus=1cpu", "exactly one size"),
             ("cpu.quota=1cpu,of=usage", "cannot be combined"),
+            (
+                "cpu.contention",
+                "needs a severity, as in `cpu.contention=15x",
+            ),
             ("cpu.quota=5", "5"),
             ("cpu.quota=0%", "process.pause"),
             ("cpu.quota=5%,6%", "not a parameter of cpu.quota"),

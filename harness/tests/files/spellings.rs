@@ -54,6 +54,7 @@ fn other_spellings_of_an_option_give_the_same_plan() {
         ("--for|1min", "--for|60s"),
         ("--expect|p999 <= 100ms", "--expect|p99.9 <= 100ms"),
         ("--expect|availability >= 99.9%", "--expect|errors <= 0.1%"),
+        ("--expect|errors == 0", "--expect|errors <= 0%"),
     ] {
         let with_fault = |options| format!("--fault|net.delay=40ms|{options}");
         assert_same(&with_fault(spelt), &with_fault(usual));

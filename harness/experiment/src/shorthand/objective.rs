@@ -33,6 +33,11 @@ pub(super) fn parse(text: &str) -> Result<Value, String> {
         return Ok(json!({"never": symptom.trim()}));
     }
     let (bound, phase) = text.split_once(" during ").unwrap_or((text, "fault"));
+    // Nothing is below zero, so that is the only value which a measurement can be asked to equal.
+    let zero = bound.split_once('=').filter(|(subject, limit)| {
+        !subject.ends_with(['<', '>', '!']) && limit.trim_matches(['=', '%', ' ']) == "0"
+    });
+    let bound = zero.map_or(bound.to_owned(), |(subject, _)| format!("{subject} <= 0%"));
     let parts = SIGNS
         .iter()
         .find_map(|(sign, field)| Some((bound.split_once(sign)?, *field)));
