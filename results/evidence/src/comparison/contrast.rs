@@ -48,7 +48,12 @@ impl<'a> Contrast<'a> {
         };
         let healthy = cell.without_faults();
         let healthy = healthy.map(|(trial, phase)| contrast.slots(trial, phase));
-        contrast.exponent = gauge::exponent(healthy, metric);
+        // The load sets a fixed rate, whatever the speed of the CPUs. A fit would only follow the bursts after stalls.
+        let is_fixed = *metric == Metric::Throughput
+            && cell.valid_trials().any(|trial| trial.record.fixed_rate);
+        if !is_fixed {
+            contrast.exponent = gauge::exponent(healthy, metric);
+        }
         contrast.with_controls(true)
     }
 

@@ -10,7 +10,7 @@ use verdict::{Analysis, Bound, BoundVerdict, Check, Reason, judge};
 use vocab::ids::Phase;
 use vocab::units::Span;
 
-use crate::measure::{Method, judged, trial_at_speeds};
+use crate::measure::{Method, judged, plain_trial, trial_at_speeds};
 use crate::verdicts::allowing;
 
 fn analysis(store: Store) -> Analysis {
@@ -133,4 +133,21 @@ fn differences_between_starts_are_divided_out() {
         coverage >= 0.97 && deviation < 0.03,
         "{coverage}, {deviation}"
     );
+}
+
+#[test]
+fn only_a_throughput_that_the_load_does_not_fix_is_corrected_by_the_gauge() {
+    for is_fixed in [false, true] {
+        let random = StdRng::seed_from_u64(1);
+        let mut simulation = Simulation::new(Store::sound(2000.0), Machine::Shared, random);
+        simulation.replay(Machine::Shared);
+        let trials = (1..=5).map(|number| {
+            let mut trial = plain_trial(&mut simulation, "model", number, Method::Plain.lengths());
+            trial.record.fixed_rate = is_fixed;
+            trial
+        });
+        let cell = judged(trials.collect(), &allowing(&Metric::Throughput, 2.0));
+        let ratio = cell.ratio(&Metric::Throughput, Phase::Fault).unwrap();
+        assert_eq!(ratio.measured.is_none(), is_fixed, "{ratio:?}");
+    }
 }
