@@ -4,11 +4,15 @@
 //! therefore not independent, and more of them do not make a small difference certain. A period counts as harmed only if the harm
 //! lasts to its end, and is large beside the variation of single seconds. A simulation measures how often noise passes this test.
 
+use vocab::numbers::MedianRange;
+
 use super::period::Period;
 use super::scene::Scene;
 use crate::metric::Metric;
 use crate::ratio::student::moments;
-use crate::scale::{MIN_DUE_REQUESTS, NOTICEABLE_SPEED, SEVERE_LATENCY, SEVERE_THROUGHPUT};
+use crate::scale::{
+    MIN_DUE_REQUESTS, NOTICEABLE_SPEED, SEVERE_LATENCY, SEVERE_THROUGHPUT, SLOW_THROUGHPUT,
+};
 use crate::timeline::TimeSlot;
 use crate::timeline::{Series, seconds};
 
@@ -22,6 +26,9 @@ const SUSTAINED_SHARE: f64 = 0.75;
 
 /// Harm is over if this many seconds at the end are free of it. A single good second may lie between two stalls.
 const FINAL_SECONDS: usize = 2;
+
+/// A harm has let up only if the speed rises by this factor. A shared machine explains a smaller rise.
+const MIN_REBOUND: f64 = 2.0;
 
 /// How a period compares with the baseline. The variants are ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -131,6 +138,14 @@ impl Speeds {
             .any(|speed| *speed >= worst && *speed > self.severe)
     }
 
+    /// Whether a second as slow as those of `late` was followed by a normal one. The stalls of a machine come and go like that, whereas
+    /// the harm of a steady fault stays once it has begun.
+    fn recovers_from(&self, late: &Speeds) -> bool {
+        let harmed = MedianRange::of(late.values.iter().copied()).map_or(0.0, |all| all.median);
+        let mut since = self.values.iter().skip_while(|speed| **speed > harmed);
+        since.any(|speed| *speed >= SLOW_THROUGHPUT.max(MIN_REBOUND * harmed))
+    }
+
     pub(super) fn harm(&self) -> Harm {
         let speed = self.sustained();
         let stands_out = |seconds: &[f64]| {
@@ -150,19 +165,25 @@ impl Speeds {
 
 /// The metrics that the fault made worse by more than the noise of this trial, for some kind of operation.
 pub(super) fn beyond_noise(scene: &Scene<'_>) -> Vec<Metric> {
-    let is_harmed =
-        |speeds: Option<Speeds>| speeds.is_some_and(|speeds| speeds.harm() > Harm::WithinNoise);
     let kinds = || scene.operations.iter();
     let whole = Period::within(scene.trial, scene.faults.clone());
+    let episode = Period::within(scene.trial, scene.episode.clone());
+    let is_harmed = |measure: &dyn Fn(&Period<'_>) -> Option<Speeds>| {
+        measure(&scene.faulty).is_some_and(|late| {
+            late.harm() > Harm::WithinNoise
+                && !measure(&episode).is_some_and(|all| all.recovers_from(&late))
+        })
+    };
     // Elections and periodic pauses do harm that does not last, but they are seen directly.
     let is_interrupted = scene.elections().next().is_some()
         || kinds().any(|series| Series::outages(&whole.rows(series)).count() > 1);
-    let rate = kinds().any(|series| is_harmed(Speeds::throughput(scene, series, &scene.faulty)));
-    let median = kinds().any(|series| is_harmed(Speeds::latency(scene, series, &scene.faulty)));
+    let rate = kinds().any(|series| is_harmed(&|period| Speeds::throughput(scene, series, period)));
+    let median = kinds().any(|series| is_harmed(&|period| Speeds::latency(scene, series, period)));
     // A single stall sets the p99 of its second, so even a tenfold rise is noise if the baseline had stalls as long.
     let exceeds_stalls =
         |tail: &Speeds| tail.baseline.iter().all(|speed| tail.sustained() <= *speed);
-    let tail = is_harmed(Speeds::tail(scene, &scene.faulty).filter(exceeds_stalls));
+    let tail = Speeds::tail(scene, &scene.faulty).is_some_and(|tail| exceeds_stalls(&tail))
+        && is_harmed(&|period| Speeds::tail(scene, period));
     let all = [
         (Metric::Throughput, rate),
         (Metric::Mean, rate || median || tail),
