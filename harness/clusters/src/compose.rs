@@ -5,9 +5,12 @@
 //! the hub, which has no way out.
 
 mod addresses;
+mod client_hosts;
 mod data_folders;
 mod discovery;
+mod files;
 mod images;
+mod keys;
 mod login;
 mod plan;
 mod project;

@@ -5,8 +5,11 @@
 
 mod copy;
 mod credentials;
+mod kernel_files;
 mod limits;
+mod mount_calls;
 mod root;
+mod seccomp;
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -23,6 +26,7 @@ use nix::sched::{CloneFlags, clone, setns, unshare};
 use nix::sys::signal::{SigHandler, SigSet, Signal, raise, signal};
 use nix::sys::stat::{Mode, fchmod, umask};
 use nix::sys::wait::{WaitStatus, waitpid};
+use nix::unistd::Pid;
 use nix::unistd::sethostname;
 use node::links::Links;
 use node::netns::NetNs;
@@ -47,6 +51,8 @@ pub(crate) struct Container {
     pub(crate) image: PathBuf,
     pub(crate) is_read_only: bool,
     pub(crate) mounts: Vec<Mount>,
+    /// The size of `/dev/shm`.
+    pub(crate) shm_bytes: u64,
     pub(crate) argv: Vec<String>,
     pub(crate) env: BTreeMap<String, String>,
     /// The names of variables that are passed on from the launcher, because the experiment sets them.
@@ -59,6 +65,7 @@ pub(crate) struct Container {
     /// A bit for each capability that it may have.
     pub(crate) capabilities: u64,
     pub(crate) no_new_privileges: bool,
+    pub(crate) has_seccomp: bool,
     /// The soft and the hard value of each limit.
     pub(crate) ulimits: BTreeMap<String, [u64; 2]>,
     pub(crate) sysctls: BTreeMap<String, String>,
@@ -75,6 +82,11 @@ pub(crate) struct ContainerDir(pub(crate) PathBuf);
 impl ContainerDir {
     pub(crate) fn plan(&self) -> PathBuf {
         self.0.join("plan.json")
+    }
+
+    /// Exists once its volumes are filled. Until then, the launcher only fills them.
+    pub(crate) fn filled(&self) -> PathBuf {
+        self.0.join("filled")
     }
 
     /// Exists once the services that it depends on are there.
@@ -107,7 +119,11 @@ pub(crate) fn cannot<E: Display>(action: impl Display) -> impl FnOnce(E) -> Stri
 /// single thread.
 pub fn main(dir: &Path, argv: &[String]) -> ExitCode {
     let dir = ContainerDir(dir.to_owned());
-    let status = Container::read(&dir).and_then(|container| match argv {
+    let container = shed_inheritance().and_then(|()| Container::read(&dir));
+    let status = container.and_then(|container| match argv {
+        [] if !dir.filled().exists() => {
+            root::fill_volumes(&container, &dir).map(|()| WaitStatus::Exited(Pid::this(), 0))
+        }
         [] => container.supervise(&dir),
         argv => container.enter(&dir, argv),
     });
@@ -123,6 +139,30 @@ pub fn main(dir: &Path, argv: &[String]) -> ExitCode {
         Ok(_) => NOT_STARTED,
         Err(reason) => report(&reason),
     })
+}
+
+/// Drops what the user's shell has passed on through depbench. A descriptor of a folder would lead out of the container.
+fn shed_inheritance() -> Result<(), String> {
+    umask(Mode::from_bits_truncate(0o022));
+    // The C library ignores two signals in the programs that it spawns, and refuses to reset them.
+    let default = [0_u64; 4];
+    for number in 1..=libc::SIGRTMAX() {
+        // SAFETY: all zeros is the default action, which runs no code of this program. Only SIGKILL and SIGSTOP refuse it.
+        unsafe {
+            libc::syscall(
+                libc::SYS_rt_sigaction,
+                number,
+                &raw const default,
+                0_usize,
+                size_of::<u64>(),
+            )
+        };
+    }
+    // SAFETY: this process has not opened anything yet.
+    let closed = unsafe { libc::syscall(libc::SYS_close_range, 3, u32::MAX, 0) };
+    nix::errno::Errno::result(closed).map(drop).map_err(cannot(
+        "close inherited files (containers need Linux 5.12 or newer)",
+    ))
 }
 
 fn report(reason: &str) -> u8 {
@@ -178,6 +218,7 @@ impl Container {
             .map_err(cannot("share the logs"))?;
         let namespaces = CloneFlags::CLONE_NEWNS
             | CloneFlags::CLONE_NEWPID
+            | CloneFlags::CLONE_NEWCGROUP
             | CloneFlags::CLONE_NEWUTS
             | CloneFlags::CLONE_NEWIPC;
         loop {
@@ -191,7 +232,6 @@ impl Container {
     }
 
     fn start(&self, dir: &ContainerDir) -> Result<Infallible, String> {
-        umask(Mode::from_bits_truncate(0o022));
         // This procfs is still the node's.
         let pid = fs::read_link("/proc/self").map_err(cannot("find the container's process"))?;
         let note = File::create(dir.0.join("pid")).map_err(cannot("note the process"))?;
@@ -212,7 +252,7 @@ impl Container {
             return Err("the container is not running".to_owned());
         }
         // The mount namespace is the last, because it has another procfs.
-        for kind in ["net", "uts", "ipc", "pid", "mnt"] {
+        for kind in ["net", "uts", "ipc", "cgroup", "pid", "mnt"] {
             let namespace = File::open(format!("/proc/{pid}/ns/{kind}"))
                 .map_err(|_| "the container is not running")?;
             setns(namespace, CloneFlags::empty()).map_err(cannot("enter the container"))?;
@@ -227,6 +267,9 @@ impl Container {
         std::env::set_current_dir(&self.working_dir)
             .map_err(cannot("enter the working directory"))?;
         limits::set_ulimits(&self.ulimits)?;
+        if self.has_seccomp {
+            seccomp::install(self.capabilities).map_err(cannot("filter the system calls"))?;
+        }
         let home = credentials::assume(self)?;
         let inherited = self
             .inherited

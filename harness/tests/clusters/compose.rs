@@ -1,5 +1,7 @@
 //! Compose projects, whose images are imported from the programs of this machine.
 
+mod like_docker;
+
 use std::fs;
 use std::process::Command;
 

@@ -122,10 +122,14 @@ impl NodeCgroup {
     /// # Errors
     /// Fails if there is no memory controller.
     pub fn set_memory_size(&self, size: Bytes) -> Result<(), CgroupError> {
-        let dir = self.dir(CgroupController::Memory, Scope::Node)?;
         let (name, bytes) = memory_file(self.mode(), MemoryPolicy::Hard(size))
             .ok_or_else(|| missing(CgroupController::Memory, &self.inner.hierarchies))?;
-        write_all(&[file(&dir, name, &bytes.0.to_string())])
+        // Servers size their caches by the limit of their own group, and most do not look at its parent.
+        for scope in [Scope::Node, Scope::Child(super::Child::Server)] {
+            let dir = self.dir(CgroupController::Memory, scope)?;
+            write_all(&[file(&dir, name, &bytes.0.to_string())])?;
+        }
+        Ok(())
     }
 
     /// Keeps the memory of a group from being swapped. The former setting is restored by undoing the entry.

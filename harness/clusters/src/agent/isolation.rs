@@ -17,8 +17,8 @@ use super::interfaces::NODE_LINK;
 use super::log;
 use super::options::{AgentOptions, Isolation, Privilege, Uplink, hub_link};
 
-/// The prefix length of a node's own network.
-const PREFIX: u8 = 24;
+/// The prefix length by which the hub tells its links apart.
+const HUB_PREFIX: u8 = 24;
 
 /// Starts the guardian, enters the node's namespaces, and links them to the hub.
 ///
@@ -101,16 +101,23 @@ fn pair(near: &LinkName, far: &LinkName, uplink: &Uplink, hub: &NetNs) -> Result
     // The link of a node that died is removed with its namespace, but the kernel may take a moment.
     there.delete(far)?;
     here.create_veth(near, far, hub.as_fd())?;
-    for (links, link, address) in [
-        (&there, far, uplink.hub_address()),
-        (&here, near, uplink.node_address()),
+    for (links, link, address, prefix) in [
+        (&there, far, uplink.hub_address(), HUB_PREFIX),
+        (&here, near, uplink.node_address(), Uplink::PREFIX),
     ] {
-        links.add_address(link, IpAddr::V4(address), PREFIX)?;
+        links.add_address(link, IpAddr::V4(address), prefix)?;
         links.set_up(link)?;
     }
-    here.add_route(
-        IpAddr::V4(Ipv4Addr::UNSPECIFIED),
-        0,
-        IpAddr::V4(uplink.hub_address()),
-    )
+    // The peers are not on this link, so routes to the two halves of the subnet override the one that came with the address.
+    let half = Uplink::PREFIX + 1;
+    let upper = Ipv4Addr::from_bits(Uplink::NETWORK.to_bits() | 1 << (32 - half));
+    [
+        (Ipv4Addr::UNSPECIFIED, 0),
+        (Uplink::NETWORK, half),
+        (upper, half),
+    ]
+    .into_iter()
+    .try_for_each(|(network, prefix)| {
+        here.add_route(network.into(), prefix, uplink.hub_address().into())
+    })
 }

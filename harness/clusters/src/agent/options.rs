@@ -83,7 +83,7 @@ pub enum Privilege {
 pub struct Uplink {
     /// The PID of the hub's agent, in the namespace in which the node's agent starts.
     pub hub: i32,
-    /// The third octet of the node's own network `10.77.N.0/24`, different for every node of a hub.
+    /// The third octet of the node's address `10.77.N.2`, different for every node of a hub.
     pub subnet: u8,
 }
 
@@ -102,6 +102,10 @@ impl Isolation {
 }
 
 impl Uplink {
+    /// The subnet of all nodes. Some servers admit only peers from their own subnet.
+    pub(crate) const NETWORK: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 0);
+    pub(crate) const PREFIX: u8 = 16;
+
     /// The node's address.
     pub fn node_address(&self) -> Ipv4Addr {
         Ipv4Addr::new(10, 77, self.subnet, 2)

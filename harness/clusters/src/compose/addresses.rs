@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use super::Project;
+use crate::agent::Uplink;
 
 pub(super) struct Addresses<'a> {
     project: &'a Project,
@@ -32,20 +33,27 @@ impl<'a> Addresses<'a> {
     }
 
     pub(super) fn has_fixed(&self) -> bool {
-        !self.replacements.is_empty()
+        !self.replacements.is_empty() || self.subnets().next().is_some()
     }
 
-    /// Replaces the fixed addresses in a text.
+    fn subnets(&self) -> impl Iterator<Item = &str> {
+        let pools = self
+            .project
+            .networks
+            .values()
+            .filter_map(|network| network["ipam"]["config"].as_array());
+        pools.flatten().filter_map(|pool| pool["subnet"].as_str())
+    }
+
+    /// Replaces the fixed addresses and subnets in a text.
     pub(super) fn translate(&self, text: &str) -> String {
-        let is_other = |c: char| !c.is_ascii_digit() && c != '.';
-        let pieces = text.split_inclusive(is_other).flat_map(|piece| {
-            let (number, rest) = piece.split_at(piece.trim_end_matches(is_other).len());
-            [
-                self.replacements.get(number).map_or(number, String::as_str),
-                rest,
-            ]
+        let ours = format!("{}/{}", Uplink::NETWORK, Uplink::PREFIX);
+        let text = replace_numbers(text, "./", |number| {
+            self.subnets()
+                .any(|subnet| subnet == number)
+                .then_some(&ours)
         });
-        pieces.collect()
+        replace_numbers(&text, ".", |number| self.replacements.get(number))
     }
 
     /// The content of a service's `/etc/hosts`.
@@ -74,7 +82,7 @@ impl<'a> Addresses<'a> {
     }
 
     /// The names under which Docker would resolve a service. A reverse lookup gives the first.
-    fn names(&self, name: &str) -> Vec<String> {
+    pub(super) fn names(&self, name: &str) -> Vec<String> {
         let service = &self.project.services[name];
         let host = service.hostname.as_deref().unwrap_or(name);
         let mut names = Vec::from_iter(
@@ -109,6 +117,20 @@ impl<'a> Addresses<'a> {
     }
 }
 
+/// Replaces whole runs of digits and `signs`.
+fn replace_numbers<'a>(
+    text: &'a str,
+    signs: &str,
+    replacement: impl Fn(&str) -> Option<&'a String>,
+) -> String {
+    let is_other = |c: char| !c.is_ascii_digit() && !signs.contains(c);
+    let pieces = text.split_inclusive(is_other).flat_map(|piece| {
+        let (number, rest) = piece.split_at(piece.trim_end_matches(is_other).len());
+        [replacement(number).map_or(number, String::as_str), rest]
+    });
+    pieces.collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -116,7 +138,8 @@ mod tests {
     #[test]
     fn names_and_fixed_addresses_lead_to_the_nodes() {
         let project = Project::parse(
-            r#"{"name": "p", "services": {"a": {"links": ["b:db"], "extra_hosts": ["old=172.20.0.1"]},
+            r#"{"name": "p", "networks": {"n": {"ipam": {"config": [{"subnet": "172.20.0.0/24"}]}}},
+                "services": {"a": {"links": ["b:db"], "extra_hosts": ["old=172.20.0.1"]},
                 "b": {"container_name": "second", "networks": {"n": {"ipv4_address": "172.20.0.1"}}}}}"#,
         ).unwrap();
         let addresses = Addresses::new(
@@ -126,6 +149,10 @@ mod tests {
         assert_eq!(
             addresses.translate("é=172.20.0.1:80,172.20.0.11,172.20.0.1"),
             "é=10.0.0.2:80,172.20.0.11,10.0.0.2"
+        );
+        assert_eq!(
+            addresses.translate("172.20.0.0/24 172.20.0.1/32"),
+            "10.77.0.0/16 10.0.0.2/32"
         );
         assert!(
             addresses

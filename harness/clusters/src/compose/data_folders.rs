@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::ContainerView;
 use super::plan::Planned;
 use crate::Node;
-use crate::container::Source;
+use crate::container::{Mount, Source, walk};
 
 /// Directories whose files belong to the operating system.
 const SYSTEM_FOLDERS: [&str; 7] = [
@@ -29,7 +29,9 @@ pub(super) fn add(node: &Node, service: &Planned, found: &mut BTreeSet<PathBuf>)
             .iter()
             .filter(|mount| file.starts_with(&mount.target));
         let folder = match around.max_by_key(|mount| &mount.target) {
-            Some(mount) if mount.target == file || matches!(mount.source, Source::Memory) => None,
+            Some(mount) if mount.target == file || matches!(mount.source, Source::Memory(_)) => {
+                None
+            }
             Some(mount) => Some(mount.target.as_path()),
             None if found.iter().any(|folder| file.starts_with(folder)) => None,
             None => file
@@ -38,6 +40,41 @@ pub(super) fn add(node: &Node, service: &Planned, found: &mut BTreeSet<PathBuf>)
         };
         found.extend(folder.map(Path::to_owned));
     }
+}
+
+/// Where to mount the node's disk so that it holds these folders. An entry point may have to create its folder itself, or rename
+/// it, so the disk goes to the nearest folder that Docker would show it too.
+pub(super) fn mount_points<'a>(
+    folders: &BTreeSet<&'a Path>,
+    mounts: &[Mount],
+    image: &Path,
+) -> BTreeSet<&'a Path> {
+    let in_image = |path: &Path| image.join(path.strip_prefix("/").unwrap_or(path));
+    let place = |&folder: &&'a Path| {
+        let is_mounted = |path: &&Path| mounts.iter().any(|mount| mount.target == *path);
+        let parent = match folder.ancestors().find(is_mounted) {
+            Some(volume) => Some(volume).filter(|volume| folders.contains(volume)),
+            None => folder
+                .ancestors()
+                .find(|path| in_image(path).symlink_metadata().is_ok())
+                .filter(|path| path.parent().is_some() && is_small_folder(&in_image(path))),
+        };
+        parent.unwrap_or(folder)
+    };
+    folders.iter().map(place).collect()
+}
+
+/// Whether a folder of an image can be copied to a node's disk for every trial.
+fn is_small_folder(path: &Path) -> bool {
+    const MAX_BYTES: u64 = 64 << 20;
+    let mut left = MAX_BYTES;
+    let count = |_: &Path, found: &fs::Metadata| {
+        left = left
+            .checked_sub(found.len().max(4096))
+            .ok_or(std::io::ErrorKind::FileTooLarge)?;
+        Ok(())
+    };
+    !path.is_symlink() && walk(path, count).is_ok()
 }
 
 fn entries(dir: PathBuf) -> impl Iterator<Item = DirEntry> {

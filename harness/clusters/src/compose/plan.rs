@@ -30,6 +30,8 @@ pub(super) struct Seat {
 pub(super) struct Planned {
     pub(super) name: String,
     pub(super) address: IpAddr,
+    /// The names under which the other services know it.
+    pub(super) host_names: Vec<String>,
     pub(super) dir: ContainerDir,
     pub(super) image: Arc<Image>,
     pub(super) mounts: Vec<Mount>,
@@ -86,12 +88,11 @@ pub(super) fn write(
         let own = ContainerDir(dir.join(format!("service-{name}")));
         let failed = || cannot::<std::io::Error>(format!("prepare the service `{name}`"));
         fs::create_dir(&own.0).map_err(failed())?;
-        let of_image = image.volumes.iter().flat_map(BTreeMap::keys);
         let container = Container {
             mounts: planner
                 .mounts(
                     name,
-                    of_image,
+                    &image,
                     &copies,
                     &own.0,
                     seat.map(|seat| seat.disk.as_path()),
@@ -108,11 +109,15 @@ pub(super) fn write(
             user: service.user.as_ref().unwrap_or(&image.user).clone(),
             groups: service.group_add.clone(),
             capabilities: service.capabilities()?,
-            no_new_privileges: service.security_opt.iter().any(|option| {
-                option.starts_with("no-new-privileges") && !option.ends_with("false")
-            }),
+            no_new_privileges: service
+                .security_options()
+                .any(|(name, value)| name == "no-new-privileges" && value != "false"),
+            has_seccomp: !service
+                .security_options()
+                .any(|option| option == ("seccomp", "unconfined")),
+            shm_bytes: service.shm_bytes(),
             ulimits: service.ulimits(),
-            sysctls: service.sysctls.clone(),
+            sysctls: service.all_sysctls(),
             restarts: service.restarts(),
             uplink: seat.is_none().then(|| uplink(index)),
         };
@@ -124,6 +129,7 @@ pub(super) fn write(
         Ok(Planned {
             name: name.to_owned(),
             address: address(index),
+            host_names: planner.addresses.names(name),
             dir: own,
             mounts: container.mounts,
             healthcheck: healthcheck(service, &image).map(|argv| planner.translate(&argv)),
@@ -166,12 +172,13 @@ impl Planner<'_> {
     }
 }
 
-/// A service that sets its own entry point does not get the image's command.
+/// A service that sets its own entry point does not get the image's command. Docker takes an empty command for none.
 fn command(service: &Service, image: &Image) -> Vec<String> {
     let entrypoint = service.entrypoint.as_ref().or(image.entrypoint.as_ref());
     let command = service
         .command
         .as_ref()
+        .filter(|words| !words.is_empty())
         .or(image.cmd.as_ref().filter(|_| service.entrypoint.is_none()));
     entrypoint
         .into_iter()

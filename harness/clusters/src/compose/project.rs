@@ -11,6 +11,7 @@ use targets::ComposeSpec;
 use vocab::problem::FieldPath;
 use vocab::terminal::not_one_of;
 
+use super::keys::{self, Keys};
 use super::service::Service;
 use crate::container::cannot;
 use crate::secrets;
@@ -34,22 +35,18 @@ pub struct Project {
     pub(super) networks: BTreeMap<String, Value>,
     pub(super) secrets: BTreeMap<String, Content>,
     pub(super) configs: BTreeMap<String, Content>,
+    /// The whole file, with the keys that the other fields leave out.
+    #[serde(skip)]
+    document: Value,
 }
 
 /// Where a secret or a config comes from.
 #[derive(Debug, Deserialize)]
 pub(super) struct Content {
     pub(super) file: Option<PathBuf>,
-    content: Option<String>,
-    environment: Option<String>,
-}
-
-impl Content {
-    pub(super) fn text(&self) -> Option<String> {
-        self.content
-            .clone()
-            .or_else(|| std::env::var(self.environment.as_ref()?).ok())
-    }
+    /// The text, which may be the value of the variable.
+    pub(super) content: Option<String>,
+    pub(super) environment: Option<String>,
 }
 
 impl Project {
@@ -62,24 +59,112 @@ impl Project {
         if let Some(project) = read.get(file) {
             return Ok(Arc::clone(project));
         }
-        let mut call = compose()?;
-        for file in [Some(file.to_owned()), override_of(file)].iter().flatten() {
-            call = call.args(["--file", &file.to_string_lossy()]);
-        }
-        let printed = call.args(["config", "--format", "json"]).run();
-        let printed = printed.map_err(|error| {
-            format!("Compose cannot read {}: {}", file.display(), error.stderr())
-        })?;
-        let project = Arc::new(Project::parse(&printed)?);
+        let mut project = Project::resolve(file, None)?;
+        project.read_variables(file)?;
+        let project = Arc::new(project);
         project.register_secrets();
         read.insert(file.to_owned(), Arc::clone(&project));
         Ok(project)
     }
 
+    /// Lets Compose merge the files and replace their variables.
+    fn resolve(file: &Path, extra: Option<&Path>) -> Result<Project, String> {
+        let mut call = compose()?;
+        for file in [Some(file), override_of(file).as_deref(), extra]
+            .into_iter()
+            .flatten()
+        {
+            call = call.args(["--file", &file.to_string_lossy()]);
+        }
+        let printed = call.args(["config", "--format", "json"]).run();
+        Project::parse(&printed.map_err(|error| {
+            format!("Compose cannot read {}: {}", file.display(), error.stderr())
+        })?)
+    }
+
+    /// Fills in the secrets and configs that come from variables. Only Compose knows those in `.env`, so it gets a file that asks for them.
+    fn read_variables(&mut self, file: &Path) -> Result<(), String> {
+        const KEY: &str = "x-depbench-variables";
+        let contents = self.secrets.values_mut().chain(self.configs.values_mut());
+        let wanted = Vec::from_iter(contents.filter(|content| content.environment.is_some()));
+        if wanted.is_empty() {
+            return Ok(());
+        }
+        let names = wanted.iter().flat_map(|content| &content.environment);
+        let questions = Vec::from_iter(names.map(|name| format!("${{{name}+=}}${{{name}-}}")));
+        let extra = tempfile::NamedTempFile::new().map_err(cannot("create a temporary file"))?;
+        std::fs::write(&extra, json!({KEY: questions}).to_string())
+            .map_err(cannot("write a temporary file"))?;
+        let answers = Project::resolve(file, Some(extra.path()))?.document;
+        for (index, content) in wanted.into_iter().enumerate() {
+            let answer = answers[KEY][index].as_str().unwrap_or_default();
+            content.content = answer.strip_prefix('=').map(str::to_owned);
+        }
+        Ok(())
+    }
+
     pub(super) fn parse(printed: &str) -> Result<Project, String> {
         // The output is a Compose file again, so each dollar sign is doubled.
-        serde_json::from_slice(printed.replace("$$", "$").as_bytes())
-            .map_err(cannot("understand what Compose printed"))
+        let printed = printed.replace("$$", "$");
+        let failed = || cannot::<serde_json::Error>("understand what Compose printed");
+        let mut project: Project = serde_json::from_slice(printed.as_bytes()).map_err(failed())?;
+        project.document = serde_json::from_slice(printed.as_bytes()).map_err(failed())?;
+        let volumes = project
+            .services
+            .values_mut()
+            .flat_map(|service| &mut service.volumes);
+        for volume in volumes.filter(|volume| volume.kind == "volume") {
+            let options = &project.document["volumes"]
+                [volume.source.as_deref().unwrap_or_default()]["driver_opts"];
+            let has = |word| {
+                options["o"]
+                    .as_str()
+                    .is_some_and(|all| all.split(',').any(|option| option == word))
+            };
+            if let Some(folder) = options["device"]
+                .as_str()
+                .filter(|_| has("bind") || has("rbind"))
+            {
+                (volume.kind, volume.source) = ("bind".to_owned(), Some(folder.to_owned()));
+                volume.is_backed = true;
+                volume.read_only |= has("ro");
+            }
+        }
+        Ok(project)
+    }
+
+    /// The first key of a service, or of anything that it uses, which would be dropped unnoticed.
+    fn unknown_key(&self, name: &str) -> Option<String> {
+        let (service, written) = (&self.services[name], &self.document["services"][name]);
+        let of = |section: &str, keys: &Keys, name: &str| {
+            let key = keys.first_unknown(&self.document[section][name])?;
+            Some(format!("{section}.{name}.{key}"))
+        };
+        let sections = [
+            ("volumes", keys::VOLUME),
+            ("configs", keys::CONTENT),
+            ("secrets", keys::CONTENT),
+        ];
+        let of_sources = sections.iter().find_map(|(section, keys)| {
+            let mut uses = written[section].as_array()?.iter();
+            uses.find_map(|used| of(section, keys, used["source"].as_str()?))
+        });
+        // Those that bind a folder no longer have the name of a volume.
+        let mut volumes = service
+            .volumes
+            .iter()
+            .filter_map(|volume| volume.source.as_ref());
+        let foreign = volumes.find(|name| !self.document["volumes"][name]["driver_opts"].is_null());
+        keys::SERVICE
+            .first_unknown(written)
+            .or(of_sources)
+            .or(foreign.map(|name| format!("volumes.{name}.driver_opts")))
+            .or_else(|| {
+                service
+                    .networks
+                    .keys()
+                    .find_map(|name| of("networks", &keys::NETWORK, name))
+            })
     }
 
     /// Servers print their settings, and their logs become part of the results.
@@ -100,7 +185,7 @@ impl Project {
                 Some(file) if file.is_file() && file.metadata().ok()?.len() <= MAX_SECRET_BYTES => {
                     std::fs::read_to_string(file).ok()
                 }
-                _ => secret.text(),
+                _ => secret.content.clone(),
             });
         let public = format!("{settings} {:?}", self.services.keys());
         for value in found.into_values().chain(declared) {
@@ -142,8 +227,10 @@ impl Project {
         }
         for name in &names {
             let service = &self.services[*name];
-            if let Some(setting) = service
-                .unsupported()
+            if let Some(setting) = self
+                .unknown_key(name)
+                .map(|key| format!("`{key}`"))
+                .or_else(|| service.unsupported())
                 .or_else(|| super::volumes::uncopyable(service))
             {
                 return Err(format!(
@@ -207,6 +294,35 @@ mod tests {
             (json!({"privileged": true}), "`privileged`"),
             (json!({"volumes_from": ["container:x"]}), "`volumes_from`"),
             (json!({"invented_later": 1}), "`invented_later`"),
+            (
+                json!({"healthcheck": {"invented": 1}}),
+                "`healthcheck.invented`",
+            ),
+            (
+                json!({"networks": {"a.b": {"ipv6_address": "::2"}}}),
+                "`networks.a.b.ipv6_address`",
+            ),
+            (
+                json!({"volumes": [{"type": "image"}]}),
+                "`volumes.type: image`",
+            ),
+            (json!({"post_start": [{"command": "a"}]}), "`post_start`"),
+            (
+                json!({"volumes": [{"volume": {"subpath": "a"}}]}),
+                "`volumes.volume.subpath`",
+            ),
+            (
+                json!({"volumes": [{"type": "volume", "source": "far"}]}),
+                "`volumes.far.driver_opts`",
+            ),
+            (
+                json!({"secrets": [{"source": "kept"}]}),
+                "`secrets.kept.external`",
+            ),
+            (
+                json!({"security_opt": ["seccomp:own.json"]}),
+                "`security_opt: seccomp=own.json`",
+            ),
             (json!({"cap_add": ["SYS_ADMIN"]}), "`cap_add: SYS_ADMIN`"),
             (json!({"deploy": {"replicas": 3}}), "several `replicas`"),
             (
@@ -218,8 +334,11 @@ mod tests {
                 "the machine's /",
             ),
         ] {
-            let file =
-                json!({"services": {"db": {"ports": [], "privileged": false}, "odd": service}});
+            let file = json!({
+                "services": {"db": {"ports": [], "privileged": false}, "odd": service},
+                "volumes": {"far": {"driver_opts": {"type": "nfs"}}},
+                "secrets": {"kept": {"external": true}},
+            });
             let (project, mut spec) = (
                 Project::parse(&file.to_string()).unwrap(),
                 ComposeSpec::default(),

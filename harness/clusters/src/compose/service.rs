@@ -8,46 +8,8 @@ use serde_json::Value;
 
 use crate::container::capabilities;
 
-/// Keys that only concern the engine, the way to the outside, or limits that the node's budgets replace.
-const IGNORED: [&str; 37] = [
-    "annotations",
-    "attach",
-    "blkio_config",
-    "build",
-    "cgroup_parent",
-    "cpu_count",
-    "cpu_period",
-    "cpu_quota",
-    "cpu_shares",
-    "cpus",
-    "cpuset",
-    "develop",
-    "dns",
-    "dns_opt",
-    "dns_search",
-    "expose",
-    "init",
-    "label_file",
-    "labels",
-    "logging",
-    "mac_address",
-    "mem_reservation",
-    "mem_swappiness",
-    "memswap_limit",
-    "oom_kill_disable",
-    "oom_score_adj",
-    "pids_limit",
-    "platform",
-    "ports",
-    "pre_stop",
-    "profiles",
-    "pull_policy",
-    "shm_size",
-    "stdin_open",
-    "stop_grace_period",
-    "stop_signal",
-    "tty",
-];
+/// Docker's default size of `/dev/shm`.
+const SHM_BYTES: u64 = 64 << 20;
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -62,8 +24,8 @@ pub(super) struct Service {
     pub(super) read_only: bool,
     cap_add: Vec<String>,
     cap_drop: Vec<String>,
-    pub(super) security_opt: Vec<String>,
-    pub(super) sysctls: BTreeMap<String, String>,
+    security_opt: Vec<String>,
+    sysctls: BTreeMap<String, String>,
     ulimits: BTreeMap<String, Value>,
     pub(super) hostname: Option<String>,
     pub(super) domainname: Option<String>,
@@ -81,8 +43,7 @@ pub(super) struct Service {
     mem_limit: Value,
     scale: Option<u64>,
     deploy: Value,
-    #[serde(flatten)]
-    others: BTreeMap<String, Value>,
+    shm_size: Value,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -101,6 +62,36 @@ pub(super) struct Volume {
     pub(super) target: PathBuf,
     pub(super) read_only: bool,
     pub(super) volume: Value,
+    tmpfs: Value,
+    /// Whether it is a named volume that a bound folder backs.
+    #[serde(skip)]
+    pub(super) is_backed: bool,
+}
+
+impl Volume {
+    /// An anonymous volume.
+    pub(super) fn at(target: PathBuf) -> Volume {
+        Volume {
+            target,
+            ..Volume::default()
+        }
+    }
+
+    pub(super) fn tmpfs_options(&self) -> String {
+        let size = bytes(&self.tmpfs["size"]).map(|size| format!("size={size}"));
+        let mode = file_mode(&self.tmpfs["mode"]).map(|mode| format!("mode={mode:o}"));
+        Vec::from_iter(size.into_iter().chain(mode)).join(",")
+    }
+}
+
+/// Versions of Compose differ in whether they print sizes and modes as numbers or as texts.
+fn bytes(value: &Value) -> Option<u64> {
+    value.as_u64().or_else(|| value.as_str()?.parse().ok())
+}
+
+pub(super) fn file_mode(value: &Value) -> Option<u32> {
+    let number = value.as_u64().and_then(|mode| mode.try_into().ok());
+    number.or_else(|| u32::from_str_radix(value.as_str()?, 8).ok())
 }
 
 /// A service's use of a secret or a config.
@@ -108,6 +99,10 @@ pub(super) struct Volume {
 pub(super) struct Grant {
     pub(super) source: String,
     pub(super) target: Option<String>,
+    pub(super) uid: Option<String>,
+    pub(super) gid: Option<String>,
+    #[serde(default)]
+    pub(super) mode: Value,
 }
 
 #[derive(Debug, Deserialize)]
@@ -134,26 +129,38 @@ pub(super) struct Healthcheck {
 }
 
 impl Service {
-    /// The first setting that a private copy cannot have. Unknown keys count, because they might reach outside.
+    /// The first value of a known key that a private copy cannot have.
     pub(super) fn unsupported(&self) -> Option<String> {
-        let mut others = self.others.iter();
-        let unknown = others.find(|(key, value)| {
-            let is_default = **value == false || (*key == "network_mode" && **value == "bridge");
-            !is_default && !key.starts_with("x-") && !IGNORED.contains(&key.as_str())
+        let odd_option = self.security_options().find(|option| {
+            !matches!(
+                option,
+                ("no-new-privileges" | "apparmor" | "label", _)
+                    | ("seccomp", "unconfined" | "builtin")
+            )
         });
-        let odd_volume = self.volumes.iter().find(|volume| {
-            !["bind", "volume", "tmpfs"].contains(&volume.kind.as_str())
-                || !volume.volume["subpath"].is_null()
-        });
-        if let Some((key, _)) = unknown {
-            Some(format!("`{key}`"))
-        } else if let Err(name) = self.capabilities() {
+        if let Err(name) = self.capabilities() {
             Some(format!("`cap_add: {name}`"))
         } else if self.replicas() > 1 {
             Some("several `replicas`".to_owned())
         } else {
-            odd_volume.map(|volume| format!("the kind of volume at {}", volume.target.display()))
+            odd_option.map(|(name, value)| format!("`security_opt: {name}={value}`"))
         }
+    }
+
+    pub(super) fn security_options(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.security_opt
+            .iter()
+            .map(|option| option.split_once(['=', ':']).unwrap_or((option, "true")))
+    }
+
+    pub(super) fn all_sysctls(&self) -> BTreeMap<String, String> {
+        let domain = self.domainname.clone();
+        let domain = domain.map(|name| ("kernel.domainname".to_owned(), name));
+        domain.into_iter().chain(self.sysctls.clone()).collect()
+    }
+
+    pub(super) fn shm_bytes(&self) -> u64 {
+        bytes(&self.shm_size).unwrap_or(SHM_BYTES)
     }
 
     pub(super) fn replicas(&self) -> u64 {
@@ -171,7 +178,6 @@ impl Service {
     }
 
     pub(super) fn memory_limit(&self) -> Option<u64> {
-        let bytes = |value: &Value| value.as_u64().or_else(|| value.as_str()?.parse().ok());
         bytes(&self.mem_limit).or(bytes(&self.deploy["resources"]["limits"]["memory"]))
     }
 

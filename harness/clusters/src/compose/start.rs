@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use targets::{ComposeSpec, MemberCommand};
-use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
 use vocab::terminal::escape_control;
 
@@ -16,7 +15,7 @@ use super::ContainerView;
 use super::plan::{self, Planned, Seat};
 use super::service::Condition;
 use crate::agent::wire::{ExitCause, ProcessGroup, Spawn};
-use crate::container::cannot;
+use crate::container::{Mount, cannot};
 use crate::secrets::mask;
 use crate::{Cluster, ClusterMode, Node, NodeError, Process};
 
@@ -25,6 +24,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const HEALTH_INTERVAL: Duration = Duration::from_millis(500);
 /// Docker's default timeout of a health check.
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(30);
+/// Copying the folder of an image takes seconds at most, so this only ends a launcher that hangs.
+const FILL_TIMEOUT: Duration = Duration::from_secs(300);
 const QUOTED_LINES: usize = 3;
 
 /// Why a copy is not up.
@@ -131,6 +132,11 @@ impl ProjectCopy {
         // The leases of the agents must be renewed meanwhile.
         let services = tokio::task::spawn_blocking(move || plan::write(&spec, &seats, &dir));
         let services = services.await.map_err(cannot("copy the project"))??;
+        for client in cluster.clients() {
+            super::client_hosts::publish(client, &services)
+                .map_err(cannot("give the clients the names of the services"))?;
+        }
+        fill_volumes(&hub, &services).await?;
         let mut others = Vec::new();
         for service in &services[members.len()..] {
             let name = format!("service-{}", service.name);
@@ -180,14 +186,11 @@ impl ProjectCopy {
         within: Duration,
     ) -> Result<(), StartFailure> {
         let launchers = Vec::from_iter(members.into_iter().chain(&self.others));
-        let (stages, turn) = (
-            RefCell::new(vec![Stage::Waiting; launchers.len()]),
-            Mutex::new(()),
-        );
+        let stages = RefCell::new(vec![Stage::Waiting; launchers.len()]);
         let all = launchers
             .iter()
             .enumerate()
-            .map(|(index, launcher)| self.bring_up(index, launcher, &stages, &turn));
+            .map(|(index, launcher)| self.bring_up(index, launcher, &stages));
         if let Ok(outcome) = timeout(within, try_join_all(all)).await {
             outcome?;
             let mut services = self.services.iter();
@@ -217,7 +220,6 @@ impl ProjectCopy {
         index: usize,
         launcher: &Process,
         stages: &RefCell<Vec<Stage>>,
-        turn: &Mutex<()>,
     ) -> Result<(), StartFailure> {
         let service = &self.services[index];
         let is_met =
@@ -230,13 +232,10 @@ impl ProjectCopy {
         while !service.needs.iter().all(is_met) {
             sleep(POLL_INTERVAL).await;
         }
-        // Two containers must not fill the same volume at once.
-        let alone = turn.lock().await;
         fs::write(service.dir.released(), "").map_err(cannot("start a service"))?;
         while service.dir.pid().is_none() && launcher.exit().is_none() {
             sleep(POLL_INTERVAL).await;
         }
-        drop(alone);
         stages.borrow_mut()[index] = Stage::Started("has not answered its health check".to_owned());
         // A service that is up may still fail while the others start.
         loop {
@@ -314,6 +313,30 @@ impl ProjectCopy {
         // The next trial tries again, and reports a failure.
         let _survivors = self.hub.end_leftovers(Duration::ZERO).await;
     }
+}
+
+/// Fills all volumes before any service starts, as Compose does. A service comes after those that it depends on.
+async fn fill_volumes(hub: &Node, services: &[Planned]) -> Result<(), StartFailure> {
+    let mut depths = vec![0; services.len()];
+    for _ in services {
+        for (index, service) in services.iter().enumerate() {
+            let needed = service.needs.iter().map(|(other, _)| depths[*other] + 1);
+            depths[index] = needed.max().unwrap_or(0);
+        }
+    }
+    let mut ordered = Vec::from_iter(depths.into_iter().zip(services));
+    ordered.sort_by_key(|(depth, _)| *depth);
+    for (_, service) in ordered {
+        let failed = format!("fill the volumes of the service `{}`", service.name);
+        if service.mounts.iter().any(Mount::is_filled_from_image) {
+            let argv = launcher(hub, service);
+            hub.run_program("volumes", &argv, &BTreeMap::new(), None, FILL_TIMEOUT)
+                .await?
+                .map_err(cannot(&failed))?;
+        }
+        fs::write(service.dir.filled(), "").map_err(cannot(failed))?;
+    }
+    Ok(())
 }
 
 async fn check_exit(service: &Planned, launcher: &Process) -> Result<(), String> {

@@ -1,11 +1,13 @@
 //! Gives a copy its own volumes, and its own copies of the files that the project binds.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, Permissions};
+use std::fs;
 use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+use super::data_folders::mount_points;
+use super::images::Image;
 use super::plan::Planner;
 use super::service::{Condition, Service, Volume};
 use crate::container::{Mount, Seed, Source, cannot, copy_owner, copy_tree, walk};
@@ -52,6 +54,12 @@ fn real(path: &Path) -> PathBuf {
     }
 }
 
+/// Creates a folder with the mode that the engine would give it, whatever the user's umask is.
+fn create_folder(path: &Path) -> io::Result<()> {
+    fs::create_dir_all(path)?;
+    fs::set_permissions(path, fs::Permissions::from_mode(0o755))
+}
+
 impl Copies {
     /// The copy of a bound path. One that does not exist becomes a directory, as in Docker.
     fn of(&self, source: &Path) -> io::Result<PathBuf> {
@@ -67,7 +75,7 @@ impl Copies {
             }
         }
         if !copy.exists() {
-            fs::create_dir_all(&copy)?;
+            create_folder(&copy)?;
         }
         Ok(copy)
     }
@@ -119,7 +127,7 @@ impl Planner<'_> {
         Ok(copies)
     }
 
-    fn copy(&self, source: &Path, copy: &Path, target: &Path) -> io::Result<()> {
+    pub(super) fn copy(&self, source: &Path, copy: &Path, target: &Path) -> io::Result<()> {
         if real(self.dir).starts_with(source) {
             return Err(io::Error::other(
                 "it contains depbench's state directory; name another one in DEPBENCH_STATE_DIR",
@@ -151,53 +159,50 @@ impl Planner<'_> {
     }
 
     /// The mounts of a service, whose own files go to `own`. A member's data goes to its `disk`.
-    pub(super) fn mounts<'v>(
+    pub(super) fn mounts(
         &self,
         name: &str,
-        of_image: impl Iterator<Item = &'v PathBuf>,
+        image: &Image,
         copies: &Copies,
         own: &Path,
         disk: Option<&Path>,
     ) -> io::Result<Vec<Mount>> {
         let service = &self.project.services[name];
-        let in_memory = service
-            .tmpfs
-            .iter()
-            .filter_map(|entry| entry.split(':').next());
-        let mut mounts = Vec::from_iter(in_memory.map(|path| Mount::new(path, Source::Memory)));
+        let mut mounts = Vec::from_iter(service.tmpfs.iter().map(|entry| {
+            let (path, options) = entry.split_once(':').unwrap_or((entry, ""));
+            Mount::new(path, Source::Memory(options.to_owned()))
+        }));
         let is_covered = |path: &PathBuf| {
             service.volumes.iter().any(|volume| volume.target == *path)
                 || mounts.iter().any(|mount| mount.target == *path)
         };
-        let implied =
-            Vec::from_iter(
-                of_image
-                    .filter(|path| !is_covered(path))
-                    .map(|path| Volume {
-                        target: path.clone(),
-                        ..Volume::default()
-                    }),
-            );
+        let of_image = image.volumes.iter().flat_map(BTreeMap::keys);
+        let implied = Vec::from_iter(
+            of_image
+                .filter(|path| !is_covered(path))
+                .cloned()
+                .map(Volume::at),
+        );
         let mut data = BTreeSet::from_iter(self.spec.data.iter().map(Path::new));
         for (index, volume) in service.volumes.iter().chain(&implied).enumerate() {
+            let is_filled =
+                (volume.kind != "bind" || volume.is_backed) && volume.volume["nocopy"] != true;
+            let seed = if is_filled {
+                Seed::Hidden
+            } else {
+                Seed::Nothing
+            };
             let source = match (volume.kind.as_str(), &volume.source) {
-                ("tmpfs", _) => Source::Memory,
-                ("bind", Some(path)) => Source::Path(copies.of(Path::new(path))?, Seed::Nothing),
+                ("tmpfs", _) => Source::Memory(volume.tmpfs_options()),
+                ("bind", Some(path)) => Source::Path(copies.of(Path::new(path))?, seed),
                 (_, shared) => {
                     let path = shared
                         .as_ref()
                         .map_or(own.join(format!("volume-{index}")), |name| {
                             self.dir.join(format!("volume-{name}"))
                         });
-                    fs::create_dir_all(&path)?;
-                    Source::Path(
-                        path,
-                        if volume.volume["nocopy"] == true {
-                            Seed::Nothing
-                        } else {
-                            Seed::Hidden
-                        },
-                    )
+                    create_folder(&path)?;
+                    Source::Path(path, seed)
                 }
             };
             if matches!(&source, Source::Path(path, _) if path.is_dir())
@@ -212,6 +217,7 @@ impl Planner<'_> {
             });
         }
         if let Some(disk) = disk {
+            let data = mount_points(&data, &mounts, &image.files);
             let on_disk =
                 |number: usize| Source::Path(disk.join(number.to_string()), Seed::HiddenOrParent);
             mounts.extend(
@@ -242,54 +248,5 @@ impl Planner<'_> {
             .flat_map(|other| &self.project.services[*other].volumes)
             .filter_map(|volume| volume.source.as_deref());
         theirs.any(|theirs| source.starts_with(theirs) || Path::new(theirs).starts_with(source))
-    }
-
-    /// The single files that the engine would add: those for name resolution, the secrets and the configs.
-    fn files(&self, name: &str, own: &Path) -> io::Result<Vec<Mount>> {
-        let service = &self.project.services[name];
-        let mut mounts = Vec::new();
-        let mut add = |target: &Path| {
-            let path = own.join(format!("file-{}", mounts.len()));
-            mounts.push(Mount::new(
-                target,
-                Source::Path(path.clone(), Seed::Nothing),
-            ));
-            path
-        };
-        let write = |path: PathBuf, text: &str| {
-            fs::write(&path, text)
-                .and_then(|()| fs::set_permissions(&path, Permissions::from_mode(0o644)))
-        };
-        write(add("/etc/hosts".as_ref()), &self.addresses.hosts(name))?;
-        write(
-            add("/etc/hostname".as_ref()),
-            &format!("{}\n", service.hostname.as_deref().unwrap_or(name)),
-        )?;
-        // Nothing answers there, so a lookup of another name fails at once.
-        write(add("/etc/resolv.conf".as_ref()), "nameserver 127.0.0.11\n")?;
-        for (grants, contents, folder) in [
-            (&service.secrets, &self.project.secrets, "/run/secrets"),
-            (&service.configs, &self.project.configs, "/"),
-        ] {
-            for grant in grants {
-                let target = Path::new(folder).join(grant.target.as_ref().unwrap_or(&grant.source));
-                match contents
-                    .get(&grant.source)
-                    .map(|content| (&content.file, content.text()))
-                {
-                    Some((Some(file), _)) if file.exists() => {
-                        self.copy(&real(file), &add(&target), &target)?;
-                    }
-                    Some((_, Some(text))) => write(add(&target), &self.addresses.translate(&text))?,
-                    _ => {
-                        return Err(io::Error::other(format!(
-                            "the file or the variable of `{}` does not exist",
-                            grant.source
-                        )));
-                    }
-                }
-            }
-        }
-        Ok(mounts)
     }
 }

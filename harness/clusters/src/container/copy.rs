@@ -1,5 +1,6 @@
 //! Copies files with their owners, without following links and without the help of programs, which an image may lack.
 
+use std::collections::BTreeMap;
 use std::fs::{self, Metadata};
 use std::io;
 use std::os::unix::fs::{MetadataExt, lchown, symlink};
@@ -32,6 +33,7 @@ pub(crate) fn walk(
 /// Copies a file or a directory. Sockets and devices would lead out of the copy, so they are left out.
 pub(crate) fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
     let from = from.canonicalize()?;
+    let mut first_copies = BTreeMap::new();
     walk(&from, |path, found| {
         let mut copy = to.to_owned();
         copy.extend(path.strip_prefix(&from).map_err(io::Error::other)?);
@@ -40,8 +42,14 @@ pub(crate) fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
             return lchown(&copy, Some(found.uid()), Some(found.gid()));
         } else if found.is_dir() {
             fs::create_dir_all(&copy)?;
+        } else if let Some(first) = first_copies.get(&(found.dev(), found.ino())) {
+            return fs::hard_link(first, &copy);
         } else if found.is_file() {
+            if found.nlink() > 1 {
+                first_copies.insert((found.dev(), found.ino()), copy.clone());
+            }
             fs::copy(path, &copy)?;
+            fs::File::open(&copy)?.set_modified(found.modified()?)?;
         } else {
             return Ok(());
         }

@@ -33,27 +33,28 @@ const ADDABLE: [(&str, u8); 4] = [
     ("SYS_RESOURCE", 24),
 ];
 
+/// The bit of a capability that a container may have.
+pub(super) fn capability(name: &str) -> Option<u64> {
+    let name = name.to_uppercase();
+    let mut known = DEFAULT.iter().chain(&ADDABLE);
+    known
+        .find(|(known, _)| *known == name.trim_start_matches("CAP_"))
+        .map(|(_, number)| 1 << number)
+}
+
 /// The mask for a service's `cap_add` and `cap_drop`. The error is a capability that cannot be added.
 pub(crate) fn capabilities<'a>(add: &'a [String], drop: &[String]) -> Result<u64, &'a str> {
-    let bit = |name: &str| {
-        let name = name.to_uppercase();
-        let mut known = DEFAULT.iter().chain(&ADDABLE);
-        known
-            .find(|(known, _)| *known == name.trim_start_matches("CAP_"))
-            .map(|(_, number)| 1_u64 << number)
-    };
     let mut mask = DEFAULT.iter().map(|(_, number)| 1 << number).sum::<u64>();
     for name in drop {
         mask &= if name.eq_ignore_ascii_case("all") {
             0
         } else {
-            !bit(name).unwrap_or(0)
+            !capability(name).unwrap_or(0)
         };
     }
-    add.iter().try_fold(
-        mask,
-        |mask, name| Ok(mask | bit(name).ok_or(name.as_str())?),
-    )
+    add.iter().try_fold(mask, |mask, name| {
+        Ok(mask | capability(name).ok_or(name.as_str())?)
+    })
 }
 
 #[derive(Debug, PartialEq)]

@@ -6,8 +6,9 @@ use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
 use super::cannot;
 
-/// The families of settings that belong to a container's network and IPC namespaces.
-const OWN_SYSCTLS: [&str; 5] = [
+/// The families of settings that belong to a container's own namespaces.
+const OWN_SYSCTLS: [&str; 6] = [
+    "kernel.domainname",
     "net.",
     "fs.mqueue.",
     "kernel.shm",
@@ -25,7 +26,8 @@ pub(super) fn set_sysctls(sysctls: &BTreeMap<String, String>) -> Result<(), Stri
         let path = format!("/proc/sys/{}", name.replace('.', "/"));
         std::fs::write(path, value).map_err(cannot(format!("set the sysctl `{name}`")))
     };
-    // Docker does this too, and images without root rely on it.
+    // Docker sets these too, and images without root rely on them.
+    set("net.ipv4.ping_group_range", "0 2147483647")?;
     set("net.ipv4.ip_unprivileged_port_start", "0")?;
     sysctls
         .iter()

@@ -5,30 +5,15 @@
 
 use std::fs::{self, File};
 use std::io;
-use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
-use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
-use nix::NixPath;
-use nix::errno::Errno;
-use nix::libc;
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
+use nix::sched::{CloneFlags, unshare};
 use nix::unistd::{chdir, fchdir, pivot_root};
 use serde::{Deserialize, Serialize};
 
-use super::{Container, ContainerDir, cannot, copy_owner, copy_tree};
-
-const DEVICES: [&str; 6] = [
-    "/dev/null",
-    "/dev/zero",
-    "/dev/full",
-    "/dev/random",
-    "/dev/urandom",
-    "/dev/tty",
-];
-
-/// The parts of procfs through which root changes the machine even without capabilities.
-const KERNEL_SWITCHES: [&str; 7] = ["sys", "sysrq-trigger", "irq", "bus", "fs", "acpi", "scsi"];
+use super::mount_calls::{mount_new, move_mount, open_tree, protect};
+use super::{Container, ContainerDir, cannot, copy_owner, copy_tree, kernel_files};
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Mount {
@@ -39,17 +24,18 @@ pub(crate) struct Mount {
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) enum Source {
-    Memory,
+    /// A tmpfs with these options.
+    Memory(String),
     Path(PathBuf, Seed),
 }
 
-/// What an empty source is filled with before it is mounted.
+/// What an empty source is filled with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Seed {
     Nothing,
-    /// What it is about to hide, as Docker does for a volume.
+    /// What the image has in its place. As in Docker, this happens before any service starts.
     Hidden,
-    /// The same, and if it hides nothing, it belongs to whoever could have created it.
+    /// What it hides when it is mounted. If that is nothing, it belongs to whoever could have created it.
     HiddenOrParent,
 }
 
@@ -62,15 +48,19 @@ impl Mount {
         }
     }
 
-    fn of_machine(path: &str) -> Mount {
-        Mount::new(path, Source::Path(path.into(), Seed::Nothing))
+    pub(crate) fn is_filled_from_image(&self) -> bool {
+        matches!(&self.source, Source::Path(path, Seed::Hidden) if path.is_dir())
+    }
+
+    fn failed(&self) -> impl FnOnce(io::Error) -> String {
+        cannot(format!("mount {}", self.target.display()))
     }
 
     fn open(&self) -> io::Result<Option<(File, Seed)>> {
         match &self.source {
-            Source::Memory => Ok(None),
+            Source::Memory(_) => Ok(None),
             Source::Path(path, seed) => {
-                if *seed != Seed::Nothing {
+                if *seed == Seed::HiddenOrParent {
                     fs::create_dir_all(path)?;
                 } else if path.canonicalize()? != *path {
                     return Err(io::Error::other(
@@ -83,12 +73,23 @@ impl Mount {
     }
 
     fn attach(&self, opened: Option<(File, Seed)>) -> io::Result<()> {
-        let Some((tree, seed)) = opened else {
-            return mount_new("tmpfs", &self.target);
-        };
+        if let Source::Memory(options) = &self.source {
+            // A folder of the image keeps its mode, unless an option sets another.
+            let hidden = self
+                .target
+                .metadata()
+                .ok()
+                .filter(|_| !options.contains("mode="));
+            mount_new("tmpfs", &self.target, options)?;
+            return hidden.map_or(Ok(()), |hidden| {
+                fs::set_permissions(&self.target, hidden.permissions())
+            });
+        }
+        let (tree, seed) = opened.expect("every other source was opened");
         if tree.metadata()?.is_dir() {
-            fchdir(&tree)?;
-            self.seed_current_dir(seed)?;
+            if seed == Seed::HiddenOrParent {
+                self.fill(&tree, seed)?;
+            }
             fs::create_dir_all(&self.target)?;
         } else if !self.target.exists() {
             fs::create_dir_all(self.target.parent().unwrap_or(&self.target))?;
@@ -97,9 +98,10 @@ impl Mount {
         move_mount(&tree.into(), &self.target.canonicalize()?)
     }
 
-    fn seed_current_dir(&self, seed: Seed) -> io::Result<()> {
+    fn fill(&self, tree: &File, seed: Seed) -> io::Result<()> {
+        fchdir(tree)?;
         let here = Path::new(".");
-        if seed == Seed::Nothing || fs::read_dir(here)?.next().is_some() {
+        if fs::read_dir(here)?.next().is_some() {
             return Ok(());
         }
         match self.target.ancestors().find(|path| path.exists()) {
@@ -110,33 +112,47 @@ impl Mount {
     }
 }
 
-/// Makes the container's file system the root of the caller, which must have new mount and PID namespaces.
-pub(super) fn enter(container: &Container, dir: &ContainerDir) -> Result<(), String> {
+/// Opens the sources of these mounts, and then leaves the machine's root for that of the image.
+fn open_and_pivot(
+    mounts: &[Mount],
+    image: &Path,
+    dir: &ContainerDir,
+) -> Result<Vec<Option<(File, Seed)>>, String> {
     let none = None::<&str>;
     mount(none, "/", none, MsFlags::MS_REC | MsFlags::MS_PRIVATE, none)
         .map_err(cannot("make the mounts private"))?;
-    let mut mounts = Vec::from(["/dev", "/dev/shm"].map(|path| Mount::new(path, Source::Memory)));
-    mounts.extend(DEVICES.map(Mount::of_machine));
-    // With the cgroups below it, a runtime finds the limits of its node.
-    mounts.push(Mount {
-        is_read_only: true,
-        ..Mount::of_machine("/sys")
-    });
-    mounts.extend(container.mounts.iter().cloned());
-    mounts.sort_by_key(|mount| mount.target.components().count());
-    let failed = |mount: &Mount| cannot::<io::Error>(format!("mount {}", mount.target.display()));
     let opened = mounts
         .iter()
-        .map(|mount| mount.open().map_err(failed(mount)));
+        .map(|mount| mount.open().map_err(mount.failed()));
     let opened = opened.collect::<Result<Vec<_>, _>>()?;
-    pivot_to_overlay(&container.image, dir).map_err(|error| {
+    pivot_to_overlay(image, dir).map_err(|error| {
         format!("cannot mount an overlay in {}: {error}; set DEPBENCH_STATE_DIR to a directory on a file system such as ext4 or XFS", dir.0.display())
     })?;
+    Ok(opened)
+}
+
+/// Fills the container's empty volumes from its image. The caller cannot reach the machine's files afterwards.
+pub(super) fn fill_volumes(container: &Container, dir: &ContainerDir) -> Result<(), String> {
+    unshare(CloneFlags::CLONE_NEWNS).map_err(cannot("create a mount namespace"))?;
+    let mut volumes = container.mounts.clone();
+    volumes.retain(Mount::is_filled_from_image);
+    let opened = open_and_pivot(&volumes, &container.image, dir)?;
+    volumes
+        .iter()
+        .zip(opened.into_iter().flatten())
+        .try_for_each(|(volume, (tree, seed))| volume.fill(&tree, seed).map_err(volume.failed()))
+}
+
+/// Makes the container's file system the root of the caller, which must have new mount, PID and cgroup namespaces.
+pub(super) fn enter(container: &Container, dir: &ContainerDir) -> Result<(), String> {
+    let mut mounts = container.mounts.clone();
+    mounts.sort_by_key(|mount| mount.target.components().count());
+    let opened = open_and_pivot(&mounts, &container.image, dir)?;
+    kernel_files::mount_all(container.shm_bytes)?;
     for (mount, opened) in mounts.iter().zip(opened) {
-        mount.attach(opened).map_err(failed(mount))?;
+        mount.attach(opened).map_err(mount.failed())?;
     }
     fs::create_dir_all(&container.working_dir).map_err(cannot("create the working directory"))?;
-    add_proc().map_err(cannot("mount /proc"))?;
     let protected = mounts
         .iter()
         .filter(|mount| mount.is_read_only)
@@ -167,89 +183,4 @@ fn pivot_to_overlay(image: &Path, dir: &ContainerDir) -> io::Result<()> {
     pivot_root(".", ".")?;
     umount2(".", MntFlags::MNT_DETACH)?;
     Ok(chdir("/")?)
-}
-
-fn add_proc() -> io::Result<()> {
-    let proc = Path::new("/proc");
-    mount_new("proc", proc)?;
-    for path in KERNEL_SWITCHES
-        .map(|name| proc.join(name))
-        .iter()
-        .filter(|path| path.exists())
-    {
-        move_mount(&open_tree(path)?, path)?;
-        protect(path)?;
-    }
-    for (name, descriptor) in [
-        ("fd", ""),
-        ("stdin", "/0"),
-        ("stdout", "/1"),
-        ("stderr", "/2"),
-    ] {
-        symlink(format!("/proc/self/fd{descriptor}"), format!("/dev/{name}"))?;
-    }
-    Ok(())
-}
-
-fn mount_new(kind: &str, target: &Path) -> io::Result<()> {
-    fs::create_dir_all(target)?;
-    let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
-    Ok(mount(Some(kind), target, Some(kind), flags, None::<&str>)?)
-}
-
-/// Returns a detached copy of the mounts at and below a path.
-fn open_tree(path: &Path) -> io::Result<OwnedFd> {
-    let flags = libc::OPEN_TREE_CLONE | libc::OPEN_TREE_CLOEXEC | libc::AT_RECURSIVE as u32;
-    // SAFETY: the path outlives the call, and the descriptor that it returns is new.
-    unsafe {
-        let tree = path.with_nix_path(|path| {
-            libc::syscall(libc::SYS_open_tree, libc::AT_FDCWD, path.as_ptr(), flags)
-        })?;
-        Ok(OwnedFd::from_raw_fd(Errno::result(tree)? as i32))
-    }
-}
-
-fn move_mount(tree: &OwnedFd, target: &Path) -> io::Result<()> {
-    // SAFETY: both paths outlive the call.
-    let moved = target.with_nix_path(|target| unsafe {
-        libc::syscall(
-            libc::SYS_move_mount,
-            tree.as_raw_fd(),
-            c"".as_ptr(),
-            libc::AT_FDCWD,
-            target.as_ptr(),
-            libc::MOVE_MOUNT_F_EMPTY_PATH,
-        )
-    })?;
-    Ok(Errno::result(moved).map(drop)?)
-}
-
-/// Makes a mount read-only. The mounts below it stay writable, unless they are the machine's.
-fn protect(path: &Path) -> io::Result<()> {
-    let flags = if path == Path::new("/sys") {
-        libc::AT_RECURSIVE
-    } else {
-        0
-    };
-    let attributes = libc::mount_attr {
-        attr_set: libc::MOUNT_ATTR_RDONLY,
-        attr_clr: 0,
-        propagation: 0,
-        userns_fd: 0,
-    };
-    // SAFETY: the path and the attributes outlive the call.
-    let set = path.with_nix_path(|path| unsafe {
-        libc::syscall(
-            libc::SYS_mount_setattr,
-            libc::AT_FDCWD,
-            path.as_ptr(),
-            flags,
-            &raw const attributes,
-            size_of_val(&attributes),
-        )
-    })?;
-    match Errno::result(set) {
-        Err(Errno::ENOSYS) => Err(io::Error::other("containers need Linux 5.12 or newer")),
-        set => Ok(set.map(drop)?),
-    }
 }

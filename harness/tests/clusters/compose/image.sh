@@ -47,6 +47,35 @@ redis)
     entry_point <<<'exec "$@"'
     settings+=(-c 'CMD ["redis-server"]' -c 'WORKDIR /data')
     ;;
+probe)
+    add sh cat chown cut grep id ip ls readlink sed sort stat tr uname mknod redis-server script getent
+    cc -O1 -o "$tree/bin/calls" "$(dirname "$0")/calls.c"
+    install "$(dirname "$0")/probe.sh" "$tree/bin/probe"
+    for folder in filled bare backed hidden; do
+        install -d -o 999 -g 999 -m 750 "$tree/mnt/$folder"
+        install -o 999 -m 640 "$tree/etc/passwd" "$tree/mnt/$folder/first"
+    done
+    ln "$tree/mnt/filled/first" "$tree/mnt/filled/second"
+    install -d -o 999 -g 999 "$tree/mnt/"{home,handed}
+    settings+=(-c 'CMD ["probe", "default"]')
+    ;;
+postgres)
+    home=$(printf '%s\n' /usr/lib/postgresql/* | sort -V | tail -n 1)
+    tar -C / --exclude='llvmjit*' --exclude=bitcode --exclude=man -c "${home#/}" "usr/share/postgresql/${home##*/}" usr/share/zoneinfo | tar -C "$tree" -x
+    add sh sleep
+    add_libraries "$home"/bin/* "$home/lib/libpqwalreceiver.so"
+    install -d -o 999 -g 999 "$tree/var/run/postgresql" "$tree/home/db"
+    touch "$tree/home/db/.profile"
+    settings+=(-c "ENV PATH=/bin:$home/bin" -c 'USER db')
+    ;;
+mongodb)
+    # Its libraries may lie beside it, so it keeps its path.
+    server=$(readlink -f "$(type -P mongod)")
+    install -D "$server" "$tree$server"
+    add_libraries "$server"
+    add bash cat head
+    settings+=(-c "ENV PATH=/bin:${server%/*}" -c 'VOLUME /data')
+    ;;
 zookeeper)
     java=$(dirname "$(dirname "$(readlink -f "$(type -P java)")")")
     install -d -o 999 -g 999 "$tree"/{conf,datalog,jars} "$tree$java"

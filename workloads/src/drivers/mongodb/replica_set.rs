@@ -79,6 +79,7 @@ pub async fn role_and_term(server: Destination) -> io::Result<(Option<Role>, Opt
         ) {
             (Some(1), _) => Some(Role::Leader),
             (_, Some(1)) => Some(Role::Follower),
+            _ if reply.number("arbiterOnly")? == Some(1) => "arbiter".parse().ok(),
             _ => None,
         };
         // The election's id ends with the term (`OID::initFromTermNumber` in MongoDB's source).
