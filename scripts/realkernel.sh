@@ -16,10 +16,14 @@
 #   scripts/realkernel.sh suite DIR PROGRAM   builds, starts four, and goes through all that depbench does on them: ends
 #                                        with an error at the first thing that is not as it should be
 #   scripts/realkernel.sh short DIR PROGRAM   the same with fewer faults; on QEMU, two machines
+#   scripts/realkernel.sh network DIR TESTS   compares the delay line with netem; TESTS is the program that
+#                                        `cargo test -p depbench-faults --no-run` builds from tests/integration
+#   scripts/realkernel.sh compose DIR PROGRAM   runs a Compose project on cgroup v2; needs Compose 2 or newer as
+#                                        `docker-compose` on the path
 set -euo pipefail
 PATH="$PATH:/usr/sbin:/sbin"
 here=$(dirname "$(realpath "$0")")
-verb=${1:?build, up, in, crash, boot, down, suite or short}
+verb=${1:?build, up, in, crash, boot, down, suite, short, network or compose}
 dir=$(realpath -m "${2:?a directory}")
 shift 2
 
@@ -37,6 +41,8 @@ fail() {
 . "$here/realkernel/suite.sh"
 # shellcheck source=scripts/realkernel/budgets.sh
 . "$here/realkernel/budgets.sh"
+# shellcheck source=scripts/realkernel/originals.sh
+. "$here/realkernel/originals.sh"
 
 case $verb in
 build) build "${1:-uml}" "${2:-}" ;;
@@ -60,7 +66,7 @@ boot)
     await "$1"
     ;;
 down) down ;;
-suite | short)
+suite | short | network | compose)
     program=$(realpath "${1:?a depbench}")
     [ -x "$program" ] || fail "$1 is not a program"
     none_are_up
@@ -70,7 +76,7 @@ suite | short)
     "$verb"
     ;;
 *)
-    echo "$verb: expected build, up, in, crash, boot, down, suite or short" >&2
+    echo "$verb: expected build, up, in, crash, boot, down, suite, short, network or compose" >&2
     exit 2
     ;;
 esac

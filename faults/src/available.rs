@@ -90,7 +90,7 @@ pub fn available(kind: &FaultType, facts: &Facts, topology: Topology) -> Availab
 
 /// The capabilities that are open to a fault, depending on [`Flow::is_shared`](crate::Flow::is_shared).
 ///
-/// Only delay lines add up in any number. A packet passes at most two qdiscs, and a delay line on the node bypasses both.
+/// Only delay lines add up in any number. A packet passes at most two qdiscs, one of which may be the user's own.
 pub fn usable(facts: &Facts, is_shared: bool) -> Cow<'_, Facts> {
     let mut facts = Cow::Borrowed(facts);
     if is_shared {

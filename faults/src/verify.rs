@@ -2,6 +2,7 @@
 
 use crate::effect::{BeforeAndAfter, Effect, Slack};
 use crate::kinds::FaultType;
+use crate::probes::ROUND_TRIP;
 use crate::reading::Reading;
 
 /// Predicts from the readings before a fault that it will have no effect.
@@ -15,8 +16,20 @@ pub fn effect(kind: &FaultType, before: &[Reading], during: &[Reading]) -> Effec
     let readings = BeforeAndAfter::of(kind.about().tolerance, before, during);
     match readings.death() {
         Some(reason) if !kind.parameters().ends_servers() => Effect::FailStop { reason },
-        _ => kind.parameters().effect(&readings),
+        _ => faster_link(&readings).unwrap_or_else(|| kind.parameters().effect(&readings)),
     }
+}
+
+/// No fault shortens a round trip, unless its packets escape a delay that the link had.
+fn faster_link(readings: &BeforeAndAfter<'_>) -> Option<Effect> {
+    /// Queues and timers can explain a smaller gain, in milliseconds.
+    const MIN_GAIN: f64 = 10.0;
+    let (before, now) = (readings.before(ROUND_TRIP)?, readings.now(ROUND_TRIP)?);
+    (before - now > MIN_GAIN.max(before / 2.0)).then(|| {
+        Effect::impure(format!(
+            "the link became faster: its round trip took {now:.2} ms, compared with {before:.2} ms before"
+        ))
+    })
 }
 
 /// Compares the readings before and after a fault, and describes any effect that remains.
@@ -29,6 +42,18 @@ pub fn residue(kind: &FaultType, before: &[Reading], after: &[Reading]) -> Optio
 mod tests {
     use crate::probes::{LOST_ECHOES, ROUND_TRIP, STOPPED_PROCESSES};
     use crate::testing::{assert_effects, assert_residues};
+
+    #[test]
+    fn a_fault_that_makes_the_link_faster_is_not_proven() {
+        let table = "
+            105 | 9   | the link became faster
+            105 | 98  | the fault took effect
+            4   | 0.1 | the fault took effect
+        ";
+        for fault in ["net.loss=1%", "net.duplicate=5%", "net.corrupt=1%"] {
+            assert_effects(fault, [ROUND_TRIP], table);
+        }
+    }
 
     #[test]
     fn missing_readings_prove_nothing() {

@@ -3,7 +3,7 @@
 
 # What the playbook would install: the machines have no way to a package server.
 packages=systemd-sysv,udev,kmod,dbus,openssh-server,python3-minimal,python3-apt,sudo,chrony
-packages+=,iproute2,iptables,e2fsprogs,dmsetup,etcd-server
+packages+=,iproute2,iptables,e2fsprogs,dmsetup,etcd-server,docker.io
 
 is_emulated() { [ "$(cat "$dir/kind" 2>/dev/null)" = qemu ]; }
 
@@ -28,7 +28,7 @@ build() { # uml or qemu; Debian's release, or this machine's
     # The network generator reads the address on the kernel's command line. Servers belong to experiments; the others
     # have nothing to do here.
     chroot "$root" systemctl --quiet enable systemd-networkd systemd-network-generator ssh 2>/dev/null
-    chroot "$root" systemctl --quiet mask etcd apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer fstrim.timer \
+    chroot "$root" systemctl --quiet mask etcd docker docker.socket containerd apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer fstrim.timer \
         e2scrub_all.timer e2scrub_reap.service systemd-networkd-wait-online.service 2>/dev/null
     # User Mode Linux has the older packet filter only.
     for tables in iptables ip6tables; do
@@ -60,9 +60,9 @@ boot_uml() { # number, kernel's parameters
     # Its memory is a file, which must be in memory and may be executed; it ends with the machine.
     start "$1" sh -c '
         mount -t tmpfs -o mode=700 ram "$1" && cd "$1" && TMPDIR=$1 LD_PRELOAD=$2/registers.so exec "$2/kernel" \
-            umid="$3" uml_dir="$1/" mem=640M ubd0="$2/$3.cow,$2/base.img" ubd1="$2/$3.data" root=/dev/ubda rootfstype=ext4 \
+            umid="$3" uml_dir="$1/" mem="$7" ubd0="$2/$3.cow,$2/base.img" ubd1="$2/$3.data" root=/dev/ubda rootfstype=ext4 \
             vec0:transport=tap,ifname="$4",depth=64,gro=1,mac="$5" con=null con0=null,fd:1 $6
-    ' sh "$dir/ram" "$dir" "n$1" "tap$1" "52:54:00:79:00:1$1" "$2:vec0:off"
+    ' sh "$dir/ram" "$dir" "n$1" "tap$1" "52:54:00:79:00:1$1" "$2:vec0:off" "${memory:-640M}"
 }
 
 boot_qemu() { # number, kernel's parameters

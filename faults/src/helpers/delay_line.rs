@@ -36,8 +36,8 @@ pub fn main() -> Result<(), HelperError> {
             let number = packets.number();
             run(&parent_link, &job, packets, Some(number))
         }
-        Medium::Tap { name, out } => {
-            let packets = TapPackets::open(name, out, &job);
+        Medium::Tap { name } => {
+            let packets = TapPackets::open(name, &job);
             let packets = packets.map_err(HelperError::system("make a tap link"))?;
             run(&parent_link, &job, packets, None)
         }

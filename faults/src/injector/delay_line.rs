@@ -5,7 +5,7 @@ use super::divert::Diversion;
 use super::link_probe::LinkProbe;
 use super::passage::{Line, Passage, lock};
 use super::placement::detour_name;
-use super::redirect::redirect;
+use super::redirect::{lead_back, redirect};
 use crate::applied::AppliedChanges;
 use crate::backend::Site;
 use crate::context::{FaultContext, FaultLink};
@@ -33,7 +33,7 @@ pub(crate) struct DelayLine {
     program: HelperProgram,
     passage: Passage,
     running: Option<RunningLine>,
-    /// The change that started the delay line's process.
+    /// The delay line's process, and the way out for the packets that it releases.
     line: AppliedChanges,
     /// The rules or filters that divert packets to the delay line.
     detour: AppliedChanges,
@@ -107,10 +107,7 @@ impl Injector for DelayLine {
         let state: LineState = helper.send_order(&LineJob {
             fault: self.fault.clone(),
             medium: if self.uses_tap() {
-                Medium::Tap {
-                    name: tap.clone(),
-                    out: device.clone(),
-                }
+                Medium::Tap { name: tap.clone() }
             } else {
                 Medium::Queue
             },
@@ -141,6 +138,7 @@ impl Injector for DelayLine {
                 0
             }
             Ingress::Tap(tap) => {
+                lead_back(&device, tap, &mut self.line, &mut occupants)?;
                 redirect(&device, &self.flow, tap, &mut self.detour, &mut occupants)?.raw()
             }
         };

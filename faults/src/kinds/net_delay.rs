@@ -123,7 +123,7 @@ impl FaultKind for NetDelay {
         }
         let before = readings.before(ROUND_TRIP);
         let (before, now) = match (before, readings.now(ROUND_TRIP)) {
-            (Some(before), Some(now)) => (before, now),
+            (before, Some(now)) => (before.unwrap_or_default(), now),
             (Some(_), None) if readings.now(LOST_ECHOES).is_some() => {
                 return Effect::unproven(format!(
                     "no probe packet came back while the fault was active, with a delay of {delay}"

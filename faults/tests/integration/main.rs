@@ -12,6 +12,7 @@ mod foreign;
 mod group_gone;
 mod kill;
 mod memory;
+mod net_agreement;
 mod net_cut;
 mod net_delay;
 mod net_direction;

@@ -155,6 +155,38 @@ fn preserves_a_configured_root_qdisc_and_foreign_filters() {
 }
 
 #[test]
+fn every_packet_of_a_delay_line_passes_the_configured_qdisc_once() {
+    if !is_root_with("own qdisc", |facts| &facts.tap) {
+        return;
+    }
+    let (network, rig) = (Network::new(), Rig::bare());
+    let mut context = on_node_1(&network, &rig, Flow::default());
+    (context.topology, context.flow.is_shared) = (Topology::Direct, true);
+    let node = &network.nodes[1];
+    tc(node, "qdisc add dev eth0 root handle 7: pfifo limit 5000");
+    let alone = tc(node, "qdisc show");
+    let counted = || {
+        let shown = tc(node, "-s -j qdisc show dev eth0 root");
+        let shown: serde_json::Value = serde_json::from_str(&shown).unwrap();
+        shown[0]["packets"].as_u64().unwrap()
+    };
+    let texts = [
+        "{net.delay: {delay: 5ms}}",
+        "{net.duplicate: {share: 100%}}",
+    ];
+    let faults = texts.map(|text| inject(node, text, &context).0);
+    for mut fault in faults {
+        let before = counted();
+        assert_eq!(network.datagrams(100, 500, Duration::ZERO).len(), 200);
+        // IPv6 adds a few packets of its own.
+        let passed = counted() - before;
+        assert!((200..240).contains(&passed), "{passed}");
+        clear(node, &mut fault);
+    }
+    assert_eq!((rig.applied(), tc(node, "qdisc show")), (0, alone));
+}
+
+#[test]
 fn two_runs_on_one_node_do_not_disturb_each_other() {
     if !is_root_with("two runs", |facts| &facts.tbf) {
         return;

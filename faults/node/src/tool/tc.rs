@@ -8,7 +8,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 pub use filter::{
-    Attach, EGRESS, Filter, FilterAction, Match, Preference, add_clsact, add_filter, show_filters,
+    Attach, EGRESS, Filter, FilterAction, Match, Preference, add_clsact, add_filter, forward_all,
+    pass_forwarded, show_classifiers, show_filters,
 };
 pub use shaper::{Netem, Spread, Tbf};
 

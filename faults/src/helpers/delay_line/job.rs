@@ -65,8 +65,6 @@ pub enum Medium {
     Tap {
         /// The name of the tap device to create.
         name: LinkName,
-        /// The link through which released packets leave.
-        out: LinkName,
     },
 }
 

@@ -1,5 +1,5 @@
 use std::fs::{File, OpenOptions};
-use std::io::{self, Read};
+use std::io::{self, Read, Write};
 use std::mem::size_of_val;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, FromRawFd, OwnedFd};
 use std::os::unix::fs::OpenOptionsExt;
@@ -12,11 +12,10 @@ use crate::net::impairment::PacketFate;
 use crate::net::interface::{check, hardware_address, request, set_mtu};
 use crate::net::nfqueue::PacketAttributes;
 
-/// Reads redirected packets from a tap device and sends them through another link, bypassing its qdisc and filters.
+/// Reads redirected packets from a tap device, and releases them by writing them back to it.
 /// Dropping this value removes the tap device.
 pub(super) struct TapPackets {
     tap: File,
-    out: OwnedFd,
     /// The later lines, each with a socket that sends to its tap device.
     onward: Vec<(NextLine, OwnedFd)>,
     /// The tap device's hardware address, which distinguishes the kernel's own packets on it from redirected ones.
@@ -38,7 +37,7 @@ const QUEUE_LENGTHS: [u32; 3] = [50_000, 10_000, 4_000];
 const WITH_OFFLOAD_HEADER: libc::c_int = 15;
 
 impl TapPackets {
-    pub(super) fn open(name: &LinkName, out: &LinkName, job: &LineJob) -> io::Result<TapPackets> {
+    pub(super) fn open(name: &LinkName, job: &LineJob) -> io::Result<TapPackets> {
         // Packets may be handled in batches only if the impairment treats them all alike.
         let batches = job.fault.impairment().content() == PacketAttributes::Batches;
         let tap = make(name, batches)?;
@@ -49,13 +48,9 @@ impl TapPackets {
         let _longest = QUEUE_LENGTHS
             .iter()
             .find(|packets| links.set_queue_length(name, **packets).is_ok());
-        let out = links
-            .set_up(name)
-            .and_then(|()| links.index(out))
-            .map_err(io::Error::other)?;
+        links.set_up(name).map_err(io::Error::other)?;
         Ok(TapPackets {
             tap,
-            out: frame_socket(out, &[libc::PACKET_QDISC_BYPASS, WITH_OFFLOAD_HEADER])?,
             onward: Vec::new(),
             own,
             buffer: vec![0; MAX_FRAME_BYTES].into(),
@@ -68,13 +63,15 @@ impl TapPackets {
             .get(OFFLOAD_HEADER + ETHERNET_HEADER..)
             .unwrap_or_default();
         let next = self.onward.iter().find(|(line, _)| line.wants(header));
-        let socket = next.map_or(&self.out, |(_, socket)| socket);
-        // SAFETY: the pointer and the length are those of one slice, which outlives the call.
-        let sent = unsafe {
-            let (start, length) = (packet.as_ptr().cast(), packet.len());
-            libc::send(socket.as_raw_fd(), start, length, libc::MSG_DONTWAIT)
+        let is_sent = match next {
+            // SAFETY: the pointer and the length are those of one slice, which outlives the call.
+            Some((_, socket)) => unsafe {
+                let (start, length) = (packet.as_ptr().cast(), packet.len());
+                libc::send(socket.as_raw_fd(), start, length, libc::MSG_DONTWAIT) >= 0
+            },
+            None => self.tap.write_all(packet).is_ok(),
         };
-        self.lost += u64::from(sent < 0);
+        self.lost += u64::from(!is_sent);
     }
 }
 
@@ -100,9 +97,7 @@ impl Packets for TapPackets {
             } else if let Ingress::Tap(tap) = &line.entrance
                 && let Ok(index) = links.index(tap)
             {
-                // Only the path through the qdisc splits large segments for a line that needs single packets.
-                self.onward
-                    .push((line, frame_socket(index, &[WITH_OFFLOAD_HEADER])?));
+                self.onward.push((line, frame_socket(index)?));
             }
         }
         Ok(())
@@ -172,22 +167,26 @@ fn make(name: &LinkName, batches: bool) -> io::Result<File> {
     Ok(tap)
 }
 
-/// A socket that sends frames through link `index`, with these options switched on.
-fn frame_socket(index: u32, options: &[libc::c_int]) -> io::Result<OwnedFd> {
+/// A socket that sends frames through link `index`, each with an offload header.
+fn frame_socket(index: u32) -> io::Result<OwnedFd> {
     // SAFETY: a plain call; the descriptor is new and owned by nobody else.
     let socket = unsafe {
         let socket = libc::socket(libc::AF_PACKET, libc::SOCK_RAW | libc::SOCK_CLOEXEC, 0);
         check(socket)?;
         OwnedFd::from_raw_fd(socket)
     };
-    for &option in options {
-        let on: libc::c_int = 1;
-        // SAFETY: the option's value is an integer that outlives the call.
-        check(unsafe {
-            let (value, length) = ((&raw const on).cast(), size_of_val(&on) as libc::socklen_t);
-            libc::setsockopt(socket.as_raw_fd(), libc::SOL_PACKET, option, value, length)
-        })?;
-    }
+    let on: libc::c_int = 1;
+    // SAFETY: the option's value is an integer that outlives the call.
+    check(unsafe {
+        let (value, length) = ((&raw const on).cast(), size_of_val(&on) as libc::socklen_t);
+        libc::setsockopt(
+            socket.as_raw_fd(),
+            libc::SOL_PACKET,
+            WITH_OFFLOAD_HEADER,
+            value,
+            length,
+        )
+    })?;
     // SAFETY: all zeros is a valid address; the call reads it only.
     check(unsafe {
         let mut address: libc::sockaddr_ll = std::mem::zeroed();

@@ -10,6 +10,9 @@ use crate::tool::ToolCall;
 /// The kernel's ID of the egress hook, which sees outgoing packets before the link's qdisc.
 pub const EGRESS: u32 = 0xffff_fff3;
 
+/// A filter matches only if it names a class. This one has no effect, because the hooks have no classes.
+const NO_CLASS: &str = "1:1";
+
 /// The priority of one of our filters. The range from `db00` to `dbff` is depbench's tag on filters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -121,19 +124,36 @@ pub fn add_filter(device: &LinkName, attach: Attach, filter: &Filter) -> ToolCal
         Attach::Egress => "egress".to_owned(),
     };
     let version = if matches.is_version_6() { "ipv6" } else { "ip" };
-    // A filter matches only if it names a class. The class has no effect unless a qdisc knows it.
-    let nowhere = "1:1";
     let verdict = match (verdict, attach) {
-        (FilterAction::Pass, Attach::Egress) => nowhere.to_owned(),
+        (FilterAction::Pass, Attach::Egress) => NO_CLASS.to_owned(),
         (FilterAction::Pass, Attach::Qdisc(handle)) => format!("{handle}0"),
         (FilterAction::Class(class), _) => class.to_string(),
         (FilterAction::Redirect(link), _) => {
-            format!("{nowhere} action mirred egress redirect dev {link}")
+            format!("{NO_CLASS} action mirred egress redirect dev {link}")
         }
     };
     tc(&format!(
         "filter add dev {device} {place} protocol {version} pref {preference} u32 {matches} flowid {verdict}"
     ))
+}
+
+/// Sends every packet that arrives on `from` out through `to`. The link `from` needs [`add_clsact`].
+pub fn forward_all(from: &LinkName, to: &LinkName) -> ToolCall {
+    tc(&format!(
+        "filter add dev {from} ingress protocol all u32 match u32 0 0 flowid {NO_CLASS} action mirred egress redirect dev {to}"
+    ))
+}
+
+/// Hides the packets that [`forward_all`] has sent from the later egress filters of `to`.
+pub fn pass_forwarded(from: &LinkName, to: &LinkName, preference: Preference) -> ToolCall {
+    tc(&format!(
+        "filter add dev {to} egress protocol all pref {preference} u32 match u32 0 0 indev {from} flowid {NO_CLASS}"
+    ))
+}
+
+/// Lists the filters that choose among the classes of a link's root qdisc.
+pub fn show_classifiers(device: &LinkName) -> ToolCall {
+    tc(&format!("filter show dev {device}"))
 }
 
 /// Adds a `clsact` qdisc, to which egress filters can be attached. The call fails harmlessly if the link already has

@@ -101,11 +101,16 @@ impl FaultRunner<'_> {
     ) -> Result<Readings, String> {
         let probes = victims.iter().map(async |victim| {
             let (site, order) = self.order(kind, victim).await?;
-            let readings = match site.probe(order, moment).await {
+            let had_company = self.has_company_on_the_network();
+            let mut readings = match site.probe(order, moment).await {
                 Err(_) if self.has_lost(victim).await => Vec::new(),
                 readings => readings.map_err(|error| error.to_string())?,
             };
             self.report(victim, FaultEventKind::Read(moment, readings.clone()));
+            if moment == ProbeMoment::Before && (had_company || self.has_company_on_the_network()) {
+                // The other fault may end before the next probe, which would make the link seem faster.
+                readings.retain(|reading| reading.probe != faults::probes::ROUND_TRIP);
+            }
             Ok((victim.clone(), readings))
         });
         try_join_all(probes).await.map(BTreeMap::from_iter)
