@@ -4,6 +4,7 @@ use std::num::NonZeroU32;
 use clusters::CellCommands;
 use clusters::spec::ClusterSpec;
 use faults::FaultSpec;
+use results::stats::Symptom;
 use results::{Expectation, Parameters, StoppingRule};
 use targets::TargetSpec;
 use vocab::ids::{CellId, Phase};
@@ -39,6 +40,8 @@ pub struct Cell {
     pub expect: Vec<Expectation>,
     /// With `never: worse-than-dead`, the cell in which the same member is killed.
     pub dead_reference: Option<CellId>,
+    /// Whether it expects `never: stays-behind`, which takes a test after the load.
+    pub must_catch_up: bool,
     /// The cell of its control trials, if `measure` runs any. A control names itself.
     pub control: Option<CellId>,
     /// The swept fields and the values they have here, in the order of the sweep.
@@ -107,6 +110,9 @@ impl Cell {
         };
         Cell {
             measure,
+            must_catch_up: spec
+                .forbids(Symptom::StaysBehind, target.target())
+                .is_some(),
             expect: spec.expected_ratios().filter(is_of_windows).collect(),
             id: names.unique(target.target().name(), &settings),
             target,

@@ -10,17 +10,6 @@ use vocab::problem::{FieldPath, Problems};
 use super::cell::CellNames;
 use super::{Cell, Setting, Spec};
 
-/// The position of the expectation, if it applies to this target.
-fn expectation(spec: &Spec, target: &dyn Target) -> Option<usize> {
-    spec.expect.iter().position(|entry| {
-        entry.never == Some(Symptom::WorseThanDead)
-            && entry
-                .target
-                .as_deref()
-                .is_none_or(|name| name == target.name())
-    })
-}
-
 fn of_fault_phase(faults: &[FaultSpec]) -> impl Iterator<Item = &FaultSpec> {
     faults.iter().filter(|fault| fault.during == Phase::Fault)
 }
@@ -38,7 +27,7 @@ fn victims(fault: &FaultSpec) -> FaultScope {
 }
 
 pub(super) fn check(spec: &Spec, target: &dyn Target, problems: &mut Problems) {
-    let Some(index) = expectation(spec, target) else {
+    let Some(index) = spec.forbids(Symptom::WorseThanDead, target) else {
         return;
     };
     let mut scopes = Vec::from_iter(of_fault_phase(&spec.faults).map(victims));
@@ -74,6 +63,7 @@ impl Cell {
         let mut cell = Cell {
             id: CellId::new(""),
             faults: vec![kill],
+            must_catch_up: false,
             settings: Vec::new(),
             ..self.clone()
         };
@@ -96,8 +86,9 @@ fn label(state: &str) -> Setting {
 pub(super) fn add(spec: &Spec, cells: &mut Vec<Cell>, names: &mut CellNames) {
     let mut references: Vec<(Cell, Vec<usize>)> = Vec::new();
     for (index, cell) in cells.iter().enumerate() {
-        let Some(dead) =
-            expectation(spec, cell.target.target()).and_then(|_| cell.with_dead_members())
+        let Some(dead) = spec
+            .forbids(Symptom::WorseThanDead, cell.target.target())
+            .and_then(|_| cell.with_dead_members())
         else {
             continue;
         };

@@ -87,6 +87,21 @@ fn seed() -> u64 {
 }
 
 impl Spec {
+    /// The position of the expectation that this target never shows a symptom, if there is one.
+    pub(super) fn forbids(
+        &self,
+        symptom: results::stats::Symptom,
+        target: &dyn targets::Target,
+    ) -> Option<usize> {
+        self.expect.iter().position(|entry| {
+            entry.never == Some(symptom)
+                && entry
+                    .target
+                    .as_deref()
+                    .is_none_or(|name| name == target.name())
+        })
+    }
+
     /// The cluster without the servers that `replicas` leaves out.
     pub(super) fn used_cluster(&self) -> ClusterSpec {
         self.replicas.map_or_else(

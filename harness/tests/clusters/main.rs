@@ -8,6 +8,7 @@ mod agent;
 mod artifact;
 mod breakdowns;
 mod candidates;
+mod catch_up;
 mod compose;
 mod crash;
 mod data_directories;

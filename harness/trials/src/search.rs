@@ -63,6 +63,7 @@ impl SearchPlan {
             measure: None,
             expect: Vec::new(),
             dead_reference: None,
+            must_catch_up: false,
             control: None,
             ..cell.clone()
         };

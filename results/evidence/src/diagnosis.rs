@@ -9,6 +9,7 @@
 //! one reports more that are not there. After changing one, measure both rates again as `docs/evidence/error-rates.md` describes.
 
 mod availability;
+mod catch_up;
 mod causes;
 
 mod activity;
@@ -129,6 +130,8 @@ pub struct Diagnosis {
     pub roles: Vec<Role>,
     /// Whether no slow member had any traffic in the baseline, so that the fault may have had nothing to act on.
     pub slow_members_unused: bool,
+    /// Whether the slow member leads a shard that had hardly any of the load.
+    pub slow_shard_unused: bool,
 }
 
 impl Diagnosis {
@@ -185,6 +188,7 @@ impl Diagnosis {
             log_lines: activity::log_lines(&scene),
             slow_members_unused: !scene.slow.is_empty()
                 && scene.slow.iter().all(|node| scene.is_unused(node)),
+            slow_shard_unused: scene.slow.iter().any(|node| scene.leads_unused_shard(node)),
             slow: Vec::from_iter(
                 scene
                     .slow

@@ -184,6 +184,9 @@ pub struct TrialRecord {
     /// The last known roles, if they differ from `roles`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub last_roles: BTreeMap<NodeName, Role>,
+    /// Whether every follower could make up a majority after the load, if that was tested.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub quorum_test: Option<crate::QuorumTest>,
     /// When the leader last reported its term, if it ever did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub term_seen: Option<TrialTime>,

@@ -60,6 +60,8 @@ pub(super) struct Assessment<'a> {
     subject: &'a Subject,
     evidence: &'a Evidence,
     has_fixed_leader: bool,
+    /// The scenarios in which only its traffic says that a member has caught up.
+    untested_followers: BTreeSet<String>,
     /// The trial that ran the catalogue's load alone and without a fault.
     pub(super) healthy: Option<&'a Observation>,
     pub(super) audit: Audit,
@@ -94,6 +96,7 @@ impl<'a> Assessment<'a> {
             subject,
             evidence,
             has_fixed_leader: survey.profile.has_fixed_leader,
+            untested_followers: BTreeSet::new(),
             healthy: survey.healthy,
             audit: Audit {
                 system: subject.name.clone(),
@@ -150,6 +153,7 @@ impl<'a> Assessment<'a> {
             this.audit.scenarios.push(missing);
         }
         this.note_exits();
+        this.note_untested_followers();
         if this.failure.is_some() {
             this.wanted.clear();
         }
@@ -200,6 +204,17 @@ impl<'a> Assessment<'a> {
         if !ids.is_empty() {
             self.audit.limits.push(format!(
                 "A process of the slow member exited in {}. That is not a finding, because it is no worse than a dead member.",
+                ids.join(", ")
+            ));
+        }
+    }
+
+    fn note_untested_followers(&mut self) {
+        let ids = Vec::from_iter(std::mem::take(&mut self.untested_followers));
+        if !ids.is_empty() {
+            self.audit.limits.push(format!(
+                "In {}, only its traffic suggests that the slow member caught up, so a lag that grows slowly would be missed. To test that, \
+                 depbench needs a single group with `durability: fsync`, which keeps serving while any one follower is paused.",
                 ids.join(", ")
             ));
         }

@@ -31,6 +31,9 @@ pub(super) struct Observation {
     pub(super) invalid: Option<(InvalidCause, String)>,
     pub(super) crash: Option<Crash>,
     pub(super) has_allowed_exit: bool,
+    pub(super) has_quorum_test: bool,
+    /// How many members led when the load began.
+    pub(super) leaders: usize,
     pub(super) history: Option<HistoryVerdict>,
     pub(super) diagnosis: Diagnosis,
     /// The likely cause, based on all trials of the cell.
@@ -146,6 +149,8 @@ impl Observation {
             invalid: validity.cause().zip(validity.reason().map(str::to_owned)),
             crash: record.crash.clone(),
             has_allowed_exit: !record.allowed_exits.is_empty(),
+            has_quorum_test: record.quorum_test.is_some(),
+            leaders: record.roles.values().filter(|role| role.leads()).count(),
             history: record.history.clone(),
             diagnosis: trial.diagnosis.clone(),
             cause,

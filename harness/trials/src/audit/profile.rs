@@ -52,6 +52,8 @@ pub(super) struct Profile {
     pub(super) only_writes: bool,
     /// The roles of the members, with the leader first. There is at least one.
     pub(super) roles: Vec<Role>,
+    /// How many members lead at the same time.
+    pub(super) shards: usize,
     /// The node that stands for each role, if the members report none.
     pub(super) stand_ins: BTreeMap<Role, String>,
     /// The bytes per second that a member of each role exchanges with the others.
@@ -81,6 +83,7 @@ impl Profile {
             capacity: 1e3,
             files: Err(Coverage::NotReached),
             checks_history: subject.cell().workload.sample_keys > 0,
+            shards: 1,
             followers: 1,
             followers_swap: false,
             position: 0,

@@ -52,6 +52,9 @@ impl Template {
         if let Some(workload) = &self.workload {
             document["workload"] = filled(json!(workload))?;
         }
+        if profile.shards > 1 {
+            spread_keys(&mut document["workload"], profile.shards);
+        }
         if !profile.checks_history {
             document["workload"]["sample_keys"] = json!(0);
         }
@@ -127,6 +130,22 @@ impl Template {
             }),
             cell,
         })
+    }
+}
+
+/// Gives a load with few keys enough of them to reach every shard.
+fn spread_keys(workload: &mut Value, shards: usize) {
+    /// If keys are hashed, all of them then miss a shard less than once in a hundred times.
+    const KEYS_PER_SHARD: usize = 5;
+    let wanted = (KEYS_PER_SHARD * shards) as u64;
+    for field in ["/keys/uniform/count", "/sample_keys"] {
+        if let Some(count) = workload.pointer_mut(field)
+            && count
+                .as_u64()
+                .is_some_and(|count| (1..wanted).contains(&count))
+        {
+            *count = json!(wanted);
+        }
     }
 }
 

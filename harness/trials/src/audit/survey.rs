@@ -182,6 +182,7 @@ impl<'a> Survey<'a> {
                 _ => {}
             }
         }
+        self.profile.shards = self.healthy.map_or(1, |trial| trial.leaders.max(1));
         let roles = self.healthy.iter().flat_map(|trial| &trial.diagnosis.roles);
         let roles =
             BTreeSet::from_iter(roles.map(|role| if role.leads() { Role::Leader } else { *role }));

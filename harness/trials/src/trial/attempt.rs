@@ -346,16 +346,11 @@ fn server_cpus(cluster: &Cluster, deployment: &Deployment) -> Option<ServerCpus>
 }
 
 /// Fails if the set-up is refuted, and warns of what could not be proven.
-async fn prove_setup(trial: &Trial<'_>, context: &mut TrialContext<'_>) -> Result<(), TrialError> {
-    let setup = Setup {
-        cluster: trial.cluster,
-        cell: trial.cell,
-        deployment: context.deployment,
-    };
+async fn prove_setup(setup: Setup<'_>, context: &mut TrialContext<'_>) -> Result<(), TrialError> {
     setup.await_service(context.roles.leader()).await?;
     let read_back = match setup.prove_read_back(context.roles.leader()).await {
         // The description is right and the system is wrong, which the history will show as a result.
-        Err(error @ TrialError::ValueChanged { .. }) if trial.cell.workload.sample_keys > 0 => {
+        Err(error @ TrialError::ValueChanged { .. }) if setup.cell.workload.sample_keys > 0 => {
             Some(error.to_string())
         }
         proof => proof?.warning(),
@@ -372,19 +367,40 @@ async fn prove_setup(trial: &Trial<'_>, context: &mut TrialContext<'_>) -> Resul
     Ok(())
 }
 
-/// Proves the set-up, and runs the load with its health checks.
+/// Proves the set-up, runs the load, and tests whether the followers have caught up.
 async fn under_load(
     trial: &Trial<'_>,
     mut context: TrialContext<'_>,
 ) -> Result<Vec<Objection>, TrialError> {
     (context.live)(TrialUpdate::Doing("connecting clients"));
-    prove_setup(trial, &mut context).await?;
+    let setup = Setup {
+        cluster: trial.cluster,
+        cell: trial.cell,
+        deployment: context.deployment,
+    };
+    prove_setup(setup, &mut context).await?;
+    let quorums = setup.rehearse_quorums(&mut context.roles).await?;
+    let objections = run_with_health_checks(trial, &mut context).await?;
+    if let Some(quorums) = quorums.filter(|_| objections.is_empty()) {
+        (context.live)(TrialUpdate::Doing(
+            "testing whether the followers have caught up",
+        ));
+        let outcome = quorums.test(&context.roles).await?;
+        context.recorder.files().quorum_test(outcome);
+    }
+    Ok(objections)
+}
+
+async fn run_with_health_checks(
+    trial: &Trial<'_>,
+    context: &mut TrialContext<'_>,
+) -> Result<Vec<Objection>, TrialError> {
     let checks = HealthChecks::start(trial, context.deployment, &context.roles).await?;
     let Some(mut checks) = checks else {
-        return run_load(trial, &mut context).await;
+        return run_load(trial, context).await;
     };
     let driven = tokio::select! {
-        driven = run_load(trial, &mut context) => driven,
+        driven = run_load(trial, context) => driven,
         never = checks.collect() => match never {},
     };
     checks.finish(context.recorder).await?;

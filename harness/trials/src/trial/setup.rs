@@ -3,6 +3,8 @@
 mod adapter;
 mod client;
 mod majority;
+mod pause;
+mod quorums;
 mod read_back;
 mod service;
 

@@ -343,6 +343,21 @@ impl<'a> Scene<'a> {
         bytes(node) == 0.0 && self.members().any(|other| bytes(other) > 0.0)
     }
 
+    /// Whether a member leads a shard, and had far less to do in the baseline than another leader. Clients that are only
+    /// redirected or forwarded add to one of the two measures, so both must be sizeable.
+    pub(super) fn leads_unused_shard(&self, node: &NodeName) -> bool {
+        const MIN_SHARE_OF_BUSIEST: f64 = 0.1;
+        let own = self.normal.member(node);
+        let is_comparable = |other: &&NodeName| {
+            let other = self.normal.member(other);
+            own.requests() > MIN_SHARE_OF_BUSIEST * other.requests()
+                && own.sent() > MIN_SHARE_OF_BUSIEST * other.sent()
+        };
+        self.trial.has_shards()
+            && self.leaders.contains(&node)
+            && !self.leaders.iter().all(is_comparable)
+    }
+
     /// The median of a probe's readings on a member.
     fn probed(&self, node: &NodeName, probe: &str, moment: ProbeMoment) -> Option<f64> {
         let all = self.trial.probes.iter().filter(|reading| {

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use records::EventKind;
-use vocab::ids::{NodeName, Phase, Role};
+use vocab::ids::Phase;
 
+use super::catch_up::stays_behind;
 use super::harm::{Harm, Speeds};
 use super::memory::memory_growth;
-use super::period::{MemberPeriod, Period, Stretch, length, part};
+use super::period::{Period, Stretch, length, part};
 use super::scene::Scene;
-use super::words::{bytes, percent};
 use super::{Sighting, Symptom, availability};
 use crate::scale::{SLOW_LATENCY, SLOW_THROUGHPUT};
 use crate::timeline::{Recovery, Series, seconds, served};
@@ -18,25 +18,6 @@ use crate::timeline::{Recovery, Series, seconds, served};
 /// A system gets this share of a phase to react, and is judged by the rest. A smaller share would report a failover or a
 /// catch-up that is still in progress, and a larger one would leave too few seconds to judge.
 pub(super) const GRACE: f64 = 0.55;
-
-/// A lower write rate cannot show whether a member keeps up.
-const MIN_WRITES_PER_SECOND: f64 = 10.0;
-
-/// A member is behind if it receives less than this share of the data that the new writes need. The margin allows for
-/// larger batches, which need fewer bytes.
-const MIN_CAUGHT_UP_PACE: f64 = 0.5;
-
-/// A member is still catching up if it receives more than this multiple of the data that the new writes need. Most of its
-/// traffic is then something other than new writes.
-const MAX_CAUGHT_UP_PACE: f64 = 2.0;
-
-/// A catch-up has paused if the member receives less than this share of the data that the new writes need. It is above zero
-/// because heartbeats may still arrive.
-const PAUSED_PACE: f64 = 0.1;
-
-/// A member is behind if more than this many seconds' worth of writes lie unread in its sockets. A lower value would count
-/// a batch that has only just arrived.
-const MAX_UNREAD_SECONDS: f64 = 0.5;
 
 impl Symptom {
     /// The minimum length of the phase in which a symptom is checked. Injecting and clearing may take up to a second of it.
@@ -78,17 +59,10 @@ pub(super) fn worst(all: impl IntoIterator<Item = Sighting>) -> Sighting {
 }
 
 pub(super) fn of(scene: &Scene<'_>) -> BTreeMap<Symptom, Sighting> {
-    let afterwards = |judge: fn(&Scene<'_>, &Stretch) -> Sighting| match recovery(scene) {
-        Some(after) => judge(scene, &after),
-        None => undecided("the load went on for less than 5 s after the last fault"),
-    };
     BTreeMap::from([
         (Symptom::MemoryGrowth, memory_growth(scene)),
-        (
-            Symptom::StaysBehind,
-            behind_under_later_fault(scene).unwrap_or_else(|| afterwards(stays_behind)),
-        ),
-        (Symptom::StaysSlow, afterwards(stays_slow)),
+        (Symptom::StaysBehind, stays_behind(scene)),
+        (Symptom::StaysSlow, afterwards(scene, stays_slow)),
         (Symptom::StaysDown, availability::stays_down(scene)),
         (
             Symptom::NeedlessElection,
@@ -97,105 +71,22 @@ pub(super) fn of(scene: &Scene<'_>) -> BTreeMap<Symptom, Sighting> {
     ])
 }
 
+/// Judges the time after the last fault.
+pub(super) fn afterwards(
+    scene: &Scene<'_>,
+    judge: fn(&Scene<'_>, &Stretch) -> Sighting,
+) -> Sighting {
+    match recovery(scene) {
+        Some(after) => judge(scene, &after),
+        None => undecided("the load went on for less than 5 s after the last fault"),
+    }
+}
+
 /// Returns the time from the end of the last fault to the end of the load, if it is long enough.
-fn recovery(scene: &Scene<'_>) -> Option<Stretch> {
+pub(super) fn recovery(scene: &Scene<'_>) -> Option<Stretch> {
     let cleared = scene.trial.timeline.cleared?.seconds();
     let after = cleared..scene.trial.slots().last()?.end().seconds();
     Some(after).filter(is_long_enough)
-}
-
-/// If another fault lasts to the end of the recovery phase, the question is whether the member catches up in spite of it.
-fn behind_under_later_fault(scene: &Scene<'_>) -> Option<Sighting> {
-    let phase = scene
-        .trial
-        .planned(Phase::Recovery)
-        .filter(|_| recovery(scene).is_none())?;
-    let after = Some(phase.start.seconds()..phase.end().seconds()).filter(is_long_enough)?;
-    scene
-        .trial
-        .events
-        .iter()
-        .find(|event| event.kind == EventKind::FaultEffective && event.at >= phase.start)?;
-    Some(match stays_behind(scene, &after) {
-        Sighting::Seen(evidence) => {
-            Sighting::Seen(format!("{evidence} Another fault was active in that time."))
-        }
-        other => other,
-    })
-}
-
-/// The bytes per second that a member needs to keep up, which depend on the role that it has by then.
-fn due_at_end(
-    scene: &Scene<'_>,
-    slow: &NodeName,
-    leader: Option<&NodeName>,
-    end: &Period<'_>,
-) -> Option<f64> {
-    let record = &scene.trial.record;
-    if leader == scene.leader && record.last_roles.is_empty() {
-        return Some(scene.due(slow, end));
-    }
-    let role = |node: &NodeName| record.last_roles.get(node).unwrap_or(&Role::Follower);
-    let mut others = scene.healthy.iter().filter(|node| Some(**node) != leader);
-    if let Some(alike) = others.rfind(|node| role(node) == role(slow)) {
-        return Some(end.member(alike).received());
-    }
-    let (predecessor, _) = record
-        .roles
-        .iter()
-        .find(|(_, first)| *first == role(slow))?;
-    Some(scene.normal.member(predecessor).received() * end.writes() / scene.normal.writes())
-}
-
-fn stays_behind(scene: &Scene<'_>, after: &Stretch) -> Sighting {
-    let (end, seconds) = (&end_of(scene, after), length(after));
-    let leader = scene.trial.leader_at(f64::INFINITY).or(scene.leader);
-    if scene.members().count() == 1 || scene.slow.iter().all(|slow| Some(*slow) == leader) {
-        return undecided(
-            "no member that had the fault was a follower at the end, so none could be behind",
-        );
-    } else if !scene.has_traffic() || scene.members().any(|node| end.member(node).0.is_empty()) {
-        return undecided("the traffic between the members was not observed");
-    } else if end.writes() < MIN_WRITES_PER_SECOND {
-        return undecided("there were too few writes at the end to show whether a member keeps up");
-    }
-    for slow in scene.slow.iter().filter(|slow| Some(**slow) != leader) {
-        let Some(due) = due_at_end(scene, slow, leader, end).filter(|due| due.is_normal()) else {
-            return undecided(
-                "no member with its last role received anything with which the slow member could be compared",
-            );
-        };
-        let (pace, unread) = (end.member(slow).received() / due, end.member(slow).unread());
-        let last = end.member(slow).0.rchunks(2).next().map(MemberPeriod);
-        let (last_pace, last_unread) = last.map_or((pace, unread), |last| {
-            (last.received() / due, last.unread())
-        });
-        // A copy of the data that fails and starts again has pauses, in which not even the new writes arrive.
-        let has_pause = last.is_some_and(|last| {
-            last.0
-                .chunks(1)
-                .any(|activity| MemberPeriod(activity).received() < PAUSED_PACE * due)
-        });
-        let evidence = if pace.max(last_pace) < MIN_CAUGHT_UP_PACE {
-            format!(
-                "it received only {} of what the new writes need",
-                percent(pace)
-            )
-        } else if pace > MAX_CAUGHT_UP_PACE && (last_pace > MAX_CAUGHT_UP_PACE || has_pause) {
-            format!("it still received {pace:.1} times what the new writes need")
-        } else if unread.min(last_unread) > MAX_UNREAD_SECONDS * due {
-            format!(
-                "it had not yet read {} that had arrived",
-                bytes(last_unread)
-            )
-        } else {
-            continue;
-        };
-        return Sighting::Seen(format!(
-            "{slow} had not caught up {seconds:.0} s after the fault: {evidence}."
-        ));
-    }
-    Sighting::Absent
 }
 
 fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {

@@ -101,6 +101,7 @@ impl TrialWriter {
             server_cpus: None,
             roles: [].into(),
             last_roles: std::collections::BTreeMap::new(),
+            quorum_test: None,
             term_seen: None,
             links: std::collections::BTreeMap::new(),
             fault_phases: Default::default(),
@@ -166,6 +167,11 @@ impl TrialWriter {
     pub fn clients(&mut self, clients: u32, timeout: vocab::units::Span) {
         self.record.timeout = Some(timeout);
         self.record.clients = Some(clients);
+    }
+
+    /// Records the outcome of the test after the load. It is stored with the end of the trial.
+    pub fn quorum_test(&mut self, outcome: Option<crate::QuorumTest>) {
+        self.record.quorum_test = outcome;
     }
 
     /// Records the CPUs of the servers. They are stored with the start of the load.

@@ -79,6 +79,13 @@ impl<'a> Assessment<'a> {
                         "the fault may have missed the follower that matters".to_owned(),
                     );
                 }
+                Standing::Fine
+                    if tally.check == Check::Never(Symptom::StaysBehind)
+                        && scenario.cell.must_catch_up
+                        && !trials.iter().any(|trial| trial.has_quorum_test) =>
+                {
+                    self.untested_followers.insert(result.id.clone());
+                }
                 Standing::Fine => {}
                 Standing::Confirmed if let Some(gap) = self.control(scenario, &tally) => {
                     coverage = gap;
@@ -111,8 +118,16 @@ impl<'a> Assessment<'a> {
         } else if reference.is_some_and(|dead| self.evidence.trials(&dead.id).is_empty()) {
             Coverage::NotReached
         } else if coverage == Coverage::Complete && result.findings.is_empty() {
+            let is_untested = telling
+                .iter()
+                .filter(|trial| trial.invalid.is_none())
+                .all(|trial| trial.diagnosis.slow_shard_unused);
             scenario
                 .shortfall(result.tried)
+                .or(is_untested.then(|| {
+                    "hardly any of the load reached the shard of the member with the fault"
+                        .to_owned()
+                }))
                 .map_or(coverage, Coverage::Undecided)
         } else {
             coverage

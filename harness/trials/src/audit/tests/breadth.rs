@@ -386,3 +386,40 @@ fn proven_wrong_data_is_not_repeated_once_the_spare_time_is_used() {
     });
     assert_eq!(findings(&audit), [("leader-deaf", Harm::WrongData, 1, 1)]);
 }
+
+#[test]
+fn a_shard_is_fine_only_if_the_load_reaches_it() {
+    for (is_unused, verdict) in [
+        (false, BoundVerdict::Inside),
+        (true, BoundVerdict::Undecided),
+    ] {
+        let (audit, order) = audit(&["isolated", "isolated-in-turn"], None, |_, trial| {
+            trial.leaders = 3;
+            trial.diagnosis.slow_shard_unused = is_unused;
+        });
+        assert_eq!(audit.verdict(), verdict);
+        let isolated = order
+            .iter()
+            .filter(|cell| cell.id.as_str().starts_with("leader-isolated"));
+        assert_eq!(
+            Vec::from_iter(isolated.map(|cell| cell.workload.sample_keys)),
+            [15, 15]
+        );
+    }
+}
+
+#[test]
+fn an_audit_says_where_it_could_not_test_a_follower() {
+    for is_tested in [false, true] {
+        let (audit, _) = audit(&["returns"], None, |_, trial| {
+            trial.has_quorum_test = is_tested;
+        });
+        assert_eq!(
+            audit
+                .limits
+                .concat()
+                .contains("In follower-returns, only its traffic"),
+            !is_tested
+        );
+    }
+}

@@ -8,10 +8,6 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use clusters::agent::wire::FaultOrder;
-use clusters::{Node, NodeError};
-use faults::{FaultScope, FaultSpec};
-use futures_util::future::join_all;
 use history::{Operation, Output};
 use targets::{TargetSpec, WriteGuarantee};
 use tokio::time::{Instant, sleep};
@@ -20,18 +16,13 @@ use vocab::time::TrialTime;
 use vocab::units::Span;
 
 use super::client::{ProbeClient, Requests};
+use super::pause::{MAX_PAUSE, Pause};
 use super::{Evidence, Proof, Setup};
 use crate::trial::deploy::Member;
 use crate::trial::roles::Roles;
 use crate::trial::{TrialError, TrialUpdate};
 
 const MIN_PAUSE: Duration = Duration::from_millis(80);
-
-/// Half of the shortest election timeouts and leader leases that are common.
-const MAX_PAUSE: Duration = Duration::from_millis(250);
-
-/// The agents resume the followers by themselves after this time.
-const LEASE: Span = Span::seconds(30);
 
 /// The writes before each pause, which give the usual latency and let the followers hear from their leader.
 const WRITES_BETWEEN: usize = 5;
@@ -111,7 +102,12 @@ impl Setup<'_> {
         live: &mut dyn FnMut(TrialUpdate<'_>),
     ) -> Result<Evidence, TrialError> {
         let name = leader.node().name();
-        let followers = Followers::of(self, name).await?;
+        let others = self
+            .deployment
+            .members
+            .iter()
+            .filter(|member| member.node().name() != name);
+        let followers = Pause::of(self, others).await?;
         let mut client = ProbeClient::start(self, vec![leader.address], Requests::Writes).await?;
         let evidence = self
             .until_writes_wait(name, &followers, &mut client, live)
@@ -123,7 +119,7 @@ impl Setup<'_> {
     async fn until_writes_wait(
         self,
         leader: &NodeName,
-        followers: &Followers,
+        followers: &Pause,
         client: &mut ProbeClient,
         live: &mut dyn FnMut(TrialUpdate<'_>),
     ) -> Result<Evidence, TrialError> {
@@ -133,7 +129,7 @@ impl Setup<'_> {
         let (mut waits, mut unclear, mut was_refuted) = (0, 0, false);
         while let Some(usual) = usual_latency(client).await? {
             let length = (4 * usual).clamp(MIN_PAUSE, MAX_PAUSE);
-            let pause = followers.pause(length, client).await?;
+            let pause = pause(followers, length, client).await?;
             let Some(writes) = writes_until(client, pause.end).await? else {
                 break;
             };
@@ -183,7 +179,7 @@ impl Setup<'_> {
     }
 }
 
-fn between(from: TrialTime, to: TrialTime) -> Duration {
+pub(super) fn between(from: TrialTime, to: TrialTime) -> Duration {
     Duration::from_nanos((to.nanos() - from.nanos()).max(0) as u64)
 }
 
@@ -242,80 +238,19 @@ fn judge(writes: &[Operation], pause: &Range<TrialTime>, usual: Duration) -> Wri
     }
 }
 
-/// The agents of the followers, each with the order for an ordinary `process.pause`.
-struct Followers(Vec<(Node, FaultOrder)>);
-
-impl Followers {
-    async fn of(setup: Setup<'_>, leader: &NodeName) -> Result<Followers, TrialError> {
-        let spec = br#"{"name": "majority-proof", "type": {"process.pause": {}}, "on": {}}"#;
-        let FaultSpec { name, kind, .. } =
-            serde_json::from_slice(spec).expect("these are the fields of a fault");
-        let failed = |reason| TrialError::Fault {
-            cause: results::InvalidCause::FaultFailed,
-            fault: name.clone(),
-            reason,
-        };
-        let (sites, mut orders) = (setup.cluster.injection_sites(), Vec::new());
-        for member in setup
-            .deployment
-            .members
-            .iter()
-            .filter(|member| member.node().name() != leader)
-        {
-            let node = member.node().name();
-            // A server that a container engine or a service manager runs would not be paused, which would wrongly refute
-            // the claim.
-            if member
-                .node()
-                .listeners(member.process.id())
-                .await?
-                .is_empty()
-            {
-                return Err(failed(format!(
-                    "the server on {node} was not found among the processes of `start`"
-                )));
-            }
-            let order = sites
-                .order(&name, &kind, &FaultScope::node(node.clone()), node)
-                .await;
-            orders.push(order.map_err(failed)?);
-        }
-        Ok(Followers(orders))
-    }
-
-    /// Pauses and resumes the followers. Returns an interval, by the client's clock, in which all of them were certainly
-    /// stopped.
-    async fn pause(
-        &self,
-        length: Duration,
-        client: &ProbeClient,
-    ) -> Result<Range<TrialTime>, TrialError> {
-        let injected = join_all(
-            self.0
-                .iter()
-                .map(|(site, order)| site.inject(order.clone(), LEASE)),
-        )
-        .await;
+/// Returns an interval, by the client's clock, in which all followers were certainly stopped.
+async fn pause(
+    followers: &Pause,
+    length: Duration,
+    client: &ProbeClient,
+) -> Result<Range<TrialTime>, TrialError> {
+    let interval = async {
         let start = client.now().plus(client.clock_error.into());
         sleep(length).await;
-        let end =
-            TrialTime::from_nanos(client.now().nanos() - client.clock_error.as_nanos() as i64);
-        for cleared in join_all(self.0.iter().map(|(site, order)| site.clear(order.clone()))).await
-        {
-            cleared?;
-        }
-        for (injected, (_, order)) in injected.into_iter().zip(&self.0) {
-            injected.map_err(|error| match error {
-                NodeError::Refused { reason, .. } => TrialError::Fault {
-                    cause: results::InvalidCause::FaultFailed,
-                    fault: order.fault.clone(),
-                    reason,
-                },
-                lost => lost.into(),
-            })?;
-        }
-        Ok(start..end)
-    }
+        Ok(start
+            ..TrialTime::from_nanos(client.now().nanos() - client.clock_error.as_nanos() as i64))
+    };
+    followers.during(interval).await
 }
 
 #[cfg(test)]

@@ -1,0 +1,227 @@
+//! Tests that every follower has caught up, by making the group depend on it.
+//!
+//! The followers are paused in turn, as many at a time as a majority can spare, while one client writes. The same is done before
+//! the load. That gives the usual speed, and excuses a system that cannot do without some member even when all are well.
+
+use std::time::Duration;
+
+use history::Output;
+use results::record::QuorumTest;
+use targets::WriteGuarantee;
+use tokio::time::Instant;
+
+use super::Setup;
+use super::client::{ProbeClient, Requests};
+use super::majority::between;
+use super::pause::{MAX_PAUSE, Pause};
+use crate::trial::TrialError;
+use crate::trial::deploy::Member;
+use crate::trial::roles::Roles;
+
+/// The time in which a majority must regain the usual speed, besides the time that its writes take. While writes wait for a
+/// member, it catches up however it lagged, so this is the smallest lag that can be found. A shorter time would count stalls of a
+/// busy machine.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// The time in which the whole group must have the usual speed, before any member is paused.
+const SETTLING: Duration = Duration::from_secs(3);
+
+/// Writes have their usual speed if this many in a row have it.
+const STREAK: usize = 3;
+
+/// A write may take this many times as long as before the load, and [`SLACK`] more.
+const MAX_SLOWDOWN: u32 = 3;
+
+/// A server with a CPU budget waits for about this long now and then.
+const SLACK: Duration = Duration::from_millis(20);
+
+/// A pause before the load is short, so it may fall into a stall of the machine.
+const REHEARSALS: usize = 4;
+
+/// A group that served with each majority before the load.
+#[derive(Clone, Copy)]
+pub(in crate::trial) struct Quorums<'a> {
+    setup: Setup<'a>,
+    /// The latency of a write with the slowest majority.
+    usual: Duration,
+}
+
+impl<'a> Setup<'a> {
+    /// Tries each majority of the healthy group. Returns `None` if the test is not wanted, or does not suit the system.
+    pub(in crate::trial) async fn rehearse_quorums(
+        self,
+        roles: &mut Roles,
+    ) -> Result<Option<Quorums<'a>>, TrialError> {
+        let is_wanted =
+            self.cell.must_catch_up && !self.cell.faults.is_empty() && self.has_writes();
+        // With shards, one key says nothing about the others.
+        if !is_wanted || !ProbeClient::is_possible(self) || roles.claimants().len() > 1 {
+            return Ok(None);
+        }
+        let rehearsal = async {
+            let (mut client, minorities) = self.writer(roles).await?;
+            let usual = self.slowest_majority(&mut client, minorities).await;
+            client.stop().await;
+            usual
+        };
+        let usual = match rehearsal.await {
+            Err(TrialError::Load(_) | TrialError::Fault { .. }) => None,
+            usual => usual?,
+        };
+        self.deployment.until_settled(roles).await?;
+        Ok(usual.map(|usual| Quorums { setup: self, usual }))
+    }
+
+    /// Starts a client at the leader, or else at the first member. Also returns the sets of other members to pause.
+    async fn writer(
+        self,
+        roles: &Roles,
+    ) -> Result<(ProbeClient, Vec<Vec<&'a Member>>), TrialError> {
+        let mut members = Vec::from_iter(&self.deployment.members);
+        members.sort_by_key(|member| Some(member.node().name()) != roles.leader());
+        let addresses = members.iter().map(|member| member.address).collect();
+        let client = ProbeClient::start(self, addresses, Requests::Writes).await?;
+        Ok((client, minorities(&members[1..])))
+    }
+
+    async fn slowest_majority(
+        self,
+        client: &mut ProbeClient,
+        minorities: Vec<Vec<&Member>>,
+    ) -> Result<Option<Duration>, TrialError> {
+        let mut slowest = None;
+        'minorities: for minority in minorities {
+            let pause = Pause::of(self, minority).await?;
+            for _ in 0..REHEARSALS {
+                if serves(client, STREAK, MAX_PAUSE, SETTLING).await?.is_none() {
+                    break;
+                }
+                if let Some(latency) = pause
+                    .during(serves(client, 1, MAX_PAUSE, MAX_PAUSE))
+                    .await?
+                {
+                    slowest = slowest.max(Some(latency));
+                    continue 'minorities;
+                }
+            }
+            return Ok(None);
+        }
+        Ok(slowest)
+    }
+}
+
+impl Quorums<'_> {
+    /// Tries each majority again. In a system that claims none, only a stall means anything.
+    pub(in crate::trial) async fn test(
+        self,
+        roles: &Roles,
+    ) -> Result<Option<QuorumTest>, TrialError> {
+        let test = async {
+            let (mut client, minorities) = self.setup.writer(roles).await?;
+            let outcome = self.first_stall(&mut client, minorities).await;
+            client.stop().await;
+            outcome
+        };
+        let outcome = match test.await {
+            Err(TrialError::Load(reason) | TrialError::Fault { reason, .. }) => {
+                QuorumTest::Unknown {
+                    reason: format!("the followers could not be tested after the load: {reason}"),
+                }
+            }
+            outcome => outcome?,
+        };
+        let claims_majority = self.setup.cell.target.target().guarantee() == WriteGuarantee::Fsync;
+        Ok((claims_majority || matches!(outcome, QuorumTest::Stalled { .. })).then_some(outcome))
+    }
+
+    async fn first_stall(
+        self,
+        client: &mut ProbeClient,
+        minorities: Vec<Vec<&Member>>,
+    ) -> Result<QuorumTest, TrialError> {
+        let limit = MAX_SLOWDOWN * self.usual + SLACK;
+        let within = PATIENCE + STREAK as u32 * self.usual;
+        for minority in minorities {
+            if serves(client, STREAK, limit, SETTLING).await?.is_none() {
+                let reason = client.with_last_error(
+                    "writes were slow after the load even with no follower paused",
+                );
+                return Ok(QuorumTest::Unknown { reason });
+            }
+            let paused = minority
+                .iter()
+                .map(|member| member.node().name().clone())
+                .collect();
+            let pause = Pause::of(self.setup, minority).await?;
+            if pause
+                .during(serves(client, STREAK, limit, within))
+                .await?
+                .is_none()
+            {
+                return Ok(QuorumTest::Stalled {
+                    paused,
+                    waited: within.into(),
+                });
+            }
+        }
+        Ok(QuorumTest::Served)
+    }
+}
+
+/// The largest sets of followers that a majority can spare, chosen so that each follower is outside one of them.
+fn minorities<T: Copy>(followers: &[T]) -> Vec<Vec<T>> {
+    let from = |first| {
+        followers
+            .iter()
+            .copied()
+            .cycle()
+            .skip(first)
+            .take(followers.len() / 2)
+            .collect()
+    };
+    (0..followers.len()).map(from).collect()
+}
+
+/// Waits until `count` new writes in a row have each succeeded within `limit`, and returns the latency of the last.
+async fn serves(
+    client: &mut ProbeClient,
+    count: usize,
+    limit: Duration,
+    within: Duration,
+) -> Result<Option<Duration>, TrialError> {
+    let (since, deadline) = (
+        client.now().plus(client.clock_error.into()),
+        Instant::now() + within,
+    );
+    let mut streak = 0;
+    while let Some(write) = client.next(deadline).await? {
+        let latency = between(write.invoked, write.returned);
+        let counts = write.invoked > since && write.output == Output::Ok && latency <= limit;
+        streak = if counts { streak + 1 } else { 0 };
+        if streak == count {
+            return Ok(Some(latency));
+        }
+    }
+    Ok(None)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_follower_is_needed_in_some_bare_majority() {
+        for members in 2..=9 {
+            let followers = Vec::from_iter(1..members);
+            let paused = minorities(&followers);
+            assert!(
+                paused
+                    .iter()
+                    .all(|set| members - set.len() == members / 2 + 1)
+            );
+            for follower in followers {
+                assert!(paused.iter().any(|set| !set.contains(&follower)));
+            }
+        }
+    }
+}
