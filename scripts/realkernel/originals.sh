@@ -32,9 +32,11 @@ bash image.sh etcd "$IMAGE"
     echo 'services:'
     printf '  etcd%s: {mem_limit: 300m, environment: {ETCD_ELECTION_TIMEOUT: 5000, ETCD_HEARTBEAT_INTERVAL: 500}}\n' 1 2 3
 } >compose.override.yaml
-depbench run compose.yaml --out out --rate 10 --clients 4 --fault net.delay=40ms --on follower --set cluster.local.budget=none \
+# The disk of this machine is so slow that syncing the results beside the servers would stall the controller.
+out=/dev/shm/out
+depbench run compose.yaml --out "$out" --rate 10 --clients 4 --fault net.delay=40ms --on follower --set cluster.local.budget=none \
     --set cluster.local.disk=shared --set phases.baseline=6s --set phases.fault=40s --trials 1 </dev/null &
-until grep -qs fault-effective out/trials/*/1/events.csv; do
+until grep -qs fault-effective "$out"/trials/*/1/events.csv; do
     kill -0 $!
     sleep 1
 done

@@ -29,6 +29,10 @@ const COUNT: u32 = 1000;
 const SPACING: Duration = Duration::from_millis(2);
 const BYTES: usize = 1000;
 
+/// A virtual machine that stands still delays every packet on its way. The sender notices that by waking this late.
+const STALL: Duration = Duration::from_millis(60);
+const ATTEMPTS: usize = 20;
+
 /// What the receiver saw of a stream of datagrams. The counts are shares of those that were sent.
 #[derive(Debug, Default)]
 struct Stream {
@@ -40,6 +44,11 @@ struct Stream {
 
 impl Stream {
     fn measure(network: &Network) -> Stream {
+        let stream = (0..ATTEMPTS).find_map(|_| Stream::unless_stalled(network));
+        stream.expect("the machine stalled during every stream")
+    }
+
+    fn unless_stalled(network: &Network) -> Option<Stream> {
         let [to, from] = [0, 1].map(|node| {
             within(&network.nodes[node], || {
                 UdpSocket::bind((node_address(node), 0)).unwrap()
@@ -51,13 +60,16 @@ impl Stream {
             .unwrap();
         let (address, start) = (to.local_addr().unwrap(), Instant::now());
         let sender = std::thread::spawn(move || {
+            let mut has_stalled = false;
             for number in 0..COUNT {
                 std::thread::sleep((SPACING * number).saturating_sub(start.elapsed()));
+                has_stalled |= start.elapsed() > SPACING * number + STALL;
                 let mut datagram = [0; BYTES];
                 datagram[..4].copy_from_slice(&number.to_be_bytes());
                 datagram[BYTES - 8..].copy_from_slice(&start.elapsed().as_secs_f64().to_be_bytes());
                 from.send_to(&datagram, address).unwrap();
             }
+            has_stalled
         });
         let (mut stream, mut seen, mut datagram) = (Stream::default(), BTreeSet::new(), [0; BYTES]);
         let one = f64::from(COUNT).recip();
@@ -72,9 +84,8 @@ impl Stream {
                 stream.repeated += one;
             }
         }
-        sender.join().unwrap();
         stream.mean_ms /= seen.len() as f64;
-        stream
+        (!sender.join().unwrap()).then_some(stream)
     }
 
     /// Chance moves the difference of two shares by 0.02, and the wait behind a rate with them.

@@ -73,7 +73,7 @@ impl FaultActivity {
     }
 
     /// For how much of an interval the faults were in force.
-    fn in_force(&self, start: TrialTime, length: Span) -> Duration {
+    pub(crate) fn in_force(&self, start: TrialTime, length: Span) -> Duration {
         let end = start.plus(length);
         let first = self.spans.partition_point(|(_, until)| *until <= start);
         let within = self.spans[first..]

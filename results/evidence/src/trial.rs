@@ -8,6 +8,7 @@ use crate::cpu_usage::BaselineCpu;
 use crate::diagnosis::Diagnosis;
 use crate::effects::Effects;
 use crate::failures::FailureCount;
+use crate::fault_activity::FaultActivity;
 use crate::footprint::Footprint;
 use crate::interference::Interference;
 use crate::locality::Locality;
@@ -56,6 +57,8 @@ pub struct TrialAnalysis {
     pub quiet: Option<QuietSeconds>,
     /// The machine that lost most CPU time to its hypervisor, if any was starved.
     pub starvation: Option<Starvation>,
+    /// For how much of the fault phase the faults were in force, including the seconds that no result counts.
+    pub fault_length: Option<vocab::units::Span>,
     /// The longest measured window with the faults, if the fault phase is paired.
     pub longest_window: Option<vocab::units::Span>,
     /// The flush times and CPU waits of the healthy nodes, with and without the faults.
@@ -105,6 +108,11 @@ impl TrialAnalysis {
             interference,
             quiet: None,
             starvation: Starvation::of(trial, environment),
+            fault_length: trial.planned(Phase::Fault).map(|phase| {
+                let worst_turn = trial.turns.first().map(|turn| &turn.node);
+                let activity = FaultActivity::of(&trial.events, worst_turn);
+                activity.in_force(phase.start, phase.length).into()
+            }),
             longest_window: trial.log.longest_fault(),
             timeline: Arc::new(trial.timeline.clone()),
             compared,

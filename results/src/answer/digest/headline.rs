@@ -4,6 +4,7 @@ use evidence::{Cause, ClientShortage, Metric, NOTICEABLE_SPEED, Symptom};
 use verdict::{Analysis, CellAnalysis};
 use vocab::ids::Phase;
 use vocab::numbers::MedianRange;
+use vocab::units::Span;
 
 use crate::answer::change::{Change, change, with_size};
 use crate::answer::finding::{Finding, has_fault_phase, has_violation};
@@ -209,7 +210,7 @@ pub(super) fn setup(analysis: &Analysis) -> Option<String> {
     let lengths = trials.filter_map(|trial| {
         trial
             .longest_window
-            .or_else(|| Some(trial.phase(Phase::Fault, records::Ops::All)?.covered))
+            .or(trial.fault_length.filter(|length| *length > Span::ZERO))
     });
     let lasted = MedianRange::of(lengths.map(|length| length.as_secs_f64().round())).map(|all| {
         if all.min < all.max {
