@@ -9,6 +9,8 @@ use vocab::ids::{NodeName, Phase};
 use vocab::time::TrialTime;
 use vocab::units::Span;
 
+use crate::timeline::TimeSlot;
+
 /// Faults are requested within milliseconds of a phase boundary, on either side of it, and last at least half a second.
 const PHASE_MARGIN: Span = Span::millis(250);
 
@@ -18,6 +20,34 @@ pub(crate) struct FaultActivity {
     /// The time ranges, which are sorted and disjoint.
     pub(crate) spans: Vec<(TrialTime, TrialTime)>,
     ordered: Vec<TrialTime>,
+}
+
+/// The requests of all kinds in one interval.
+struct Total {
+    start: TrialTime,
+    length: Span,
+    ok: u64,
+    failed: u64,
+}
+
+fn totals<'a>(rows: impl Iterator<Item = &'a IntervalRow>) -> Vec<Total> {
+    let mut all = BTreeMap::new();
+    for slot in rows.map(TimeSlot::of) {
+        let total = all.entry(slot.start).or_insert(Total {
+            start: slot.start,
+            length: slot.length,
+            ok: 0,
+            failed: 0,
+        });
+        total.ok += slot.ok;
+        total.failed += slot.failed();
+    }
+    all.into_values().collect()
+}
+
+fn rps(all: &[Total]) -> f64 {
+    let seconds: f64 = all.iter().map(|total| total.length.as_secs_f64()).sum();
+    all.iter().map(|total| total.ok).sum::<u64>() as f64 / seconds
 }
 
 impl FaultActivity {
@@ -85,6 +115,24 @@ impl FaultActivity {
         Duration::from_nanos(u64::try_from(nanos).unwrap_or(0))
     }
 
+    /// Finds the intervals whose successes came largely from the moments without the fault. Under a severe fault, a tenth of a
+    /// healthy second can hold most requests of the whole phase, and so set its median.
+    fn flattered(&self, all: &[Total], healthy_rps: f64) -> Vec<TrialTime> {
+        /// The same share as is tolerated of an interval's time.
+        const MAX_HEALTHY_SHARE: f64 = 0.25;
+        let mean = rps(all);
+        let flattered = all.iter().filter(|total| {
+            let in_force = self.in_force(total.start, total.length);
+            let overhang = total.length.duration().saturating_sub(in_force);
+            // Leaving out failures, or an interval that is worse than the others, would hide a harm.
+            total.failed == 0
+                && total.ok as f64 > mean * total.length.as_secs_f64()
+                && healthy_rps * overhang.as_secs_f64() > MAX_HEALTHY_SHARE * total.ok as f64
+                && !self.spans.is_empty()
+        });
+        flattered.map(|total| total.start).collect()
+    }
+
     /// Merges intermittent faults into one span from the first to the last, for faults that switch too fast for any
     /// interval to show them.
     fn without_gaps(&self, start: TrialTime, end: TrialTime) -> Option<FaultActivity> {
@@ -121,6 +169,9 @@ impl CountedIntervals {
         fault_activity: &FaultActivity,
     ) -> CountedIntervals {
         let mut counted = CountedIntervals::default();
+        let healthy_rps = rps(&totals(
+            rows.iter().filter(|row| row.phase == Phase::Baseline),
+        ));
         for phase in Phase::ALL {
             let rows = || rows.iter().filter(|row| row.phase == phase);
             let start = rows().map(|row| row.start).min();
@@ -154,6 +205,12 @@ impl CountedIntervals {
             if rows().any(|row| shows(&row)) {
                 let others = rows().filter(|row| !shows(row)).map(|row| row.start);
                 counted.left_out.extend(others);
+                if faulty {
+                    let shown = rows().filter(shows);
+                    counted
+                        .left_out
+                        .extend(fault_activity.flattered(&totals(shown), healthy_rps));
+                }
             } else {
                 counted.incomparable.insert(phase);
             }

@@ -302,6 +302,21 @@ fn measures_a_fault_only_while_it_was_active() {
 }
 
 #[test]
+fn the_healthy_start_of_a_second_does_not_flatter_a_severe_fault() {
+    let events = [(1.0, FaultCommanded, ""), (1.125, FaultEffective, "")];
+    for (first, later, rps) in [
+        (130, 4, 4.0),
+        // Neither a harmless fault nor a brief harm loses its first second.
+        (1060, 1000, 1010.0),
+        (130, 1000, 855.0),
+    ] {
+        let seconds = faulty_after_first([1000, first, later, later, later, later, later]);
+        let trial = one_trial(&seconds, &events);
+        assert_eq!(trial.phase(Fault, Ops::All).unwrap().rps, rps);
+    }
+}
+
+#[test]
 fn reports_an_outage_relative_to_the_counted_time() {
     // The fault of a phase of 6 s is in force for 4 of them, and in these nobody is served.
     let seconds = faulty_after_first([100, 100, 0, 0, 0, 0, 100]);

@@ -11,6 +11,9 @@ use vocab::units::Span;
 /// The share of a phase that must be left out before it is mentioned.
 const MIN_REPORTED_PART: f64 = 0.1;
 
+/// The second in which a fault begins or ends is often left out, and needs no mention.
+const USUAL_LEFT_OUT: Span = Span::seconds(1);
+
 /// Shorter gaps are normal: a program that prints a line every second leaves up to a second unreported at each end of a phase.
 const MIN_REPORTED_HOLE: Span = Span::seconds(2);
 
@@ -121,6 +124,7 @@ pub fn caveats(cell: &CellEvidence) -> Vec<(Topic, String)> {
             |summary: &PhaseSummary| summary.covered.as_secs_f64() + summary.left_out.as_secs_f64();
         let partly = trials
             .iter()
+            .filter(|summary| summary.left_out > USUAL_LEFT_OUT)
             .filter(|summary| summary.left_out.as_secs_f64() > whole(summary) * MIN_REPORTED_PART);
         let partly: Vec<_> = partly.collect();
         let most = partly.iter().max_by_key(|summary| summary.left_out)?;
