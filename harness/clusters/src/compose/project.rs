@@ -290,7 +290,7 @@ mod tests {
     #[test]
     fn what_cannot_be_isolated_is_refused_by_name() {
         for (service, named) in [
-            (json!({"network_mode": "host"}), "`network_mode`"),
+            (json!({"network_mode": "host"}), "`network_mode: host`"),
             (json!({"privileged": true}), "`privileged`"),
             (json!({"volumes_from": ["container:x"]}), "`volumes_from`"),
             (json!({"invented_later": 1}), "`invented_later`"),
