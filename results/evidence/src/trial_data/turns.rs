@@ -6,7 +6,7 @@ use records::EventKind;
 use vocab::ids::NodeName;
 
 use super::TrialData;
-use crate::fault_activity::FaultActivity;
+use crate::fault_activity::{CountedIntervals, FaultActivity};
 use crate::scale::NEGLIGIBLE_FACTOR;
 use crate::timeline::TimeSlot;
 
@@ -34,10 +34,12 @@ impl Turn {
 
     fn of(trial: &TrialData, node: &NodeName) -> Option<Turn> {
         let activity = FaultActivity::of(&trial.events, Some(node));
+        let counted = CountedIntervals::of(&trial.record, &trial.intervals, &activity);
         let slots = trial
             .slots()
             .iter()
-            .filter(|slot| activity.shows(slot.start, slot.length, true));
+            .filter(|slot| activity.shows(slot.start, slot.length, true))
+            .filter(|slot| counted.holds(slot.start));
         Some(Turn {
             node: node.clone(),
             rps: mean(slots.clone().map(TimeSlot::rps))?,
