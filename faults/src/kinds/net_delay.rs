@@ -122,14 +122,19 @@ impl FaultKind for NetDelay {
             return flaw;
         }
         let before = readings.before(ROUND_TRIP);
-        let (before, now) = match (before, readings.now(ROUND_TRIP)) {
-            (before, Some(now)) => (before.unwrap_or_default(), now),
-            (Some(_), None) if readings.now(LOST_ECHOES).is_some() => {
+        // The earlier round trip is left out if another fault may have lengthened it.
+        let had_echoes = before.is_some()
+            || readings
+                .before(LOST_ECHOES)
+                .is_some_and(|lost| lost < 100.0);
+        let (before, now) = match readings.now(ROUND_TRIP) {
+            Some(now) => (before.unwrap_or_default(), now),
+            None if had_echoes && readings.now(LOST_ECHOES).is_some() => {
                 return Effect::unproven(format!(
                     "no probe packet came back while the fault was active, with a delay of {delay}"
                 ));
             }
-            _ => return Effect::Confirmed,
+            None => return Effect::Confirmed,
         };
         let one_way = self.delay.as_secs_f64() * 1e3;
         let asked = one_way * ways.len() as f64;
@@ -188,6 +193,7 @@ mod tests {
             0.1 | 0.1        | no effect: the round trip took 0.10 ms, compared with 0.10 ms before
             0.1 | 37.9       | not have the requested severity: the round trip took 37.90 ms, which is less than the delay
             0.1 | - 100 9    | not be fully verified: no probe packet
+            - 0 | - 100 9    | not be fully verified: no probe packet
             0.1 | 40.1 - - 3 | had an unintended effect
                 | - - 0      | no effect: no packet
                 | - - 9      | the fault took effect
