@@ -5,7 +5,7 @@ use super::divert::Diversion;
 use super::link_probe::LinkProbe;
 use super::passage::{Line, Passage, lock};
 use super::placement::detour_name;
-use super::redirect::{lead_back, redirect};
+use super::redirect::EgressHook;
 use crate::applied::AppliedChanges;
 use crate::backend::Site;
 use crate::context::{FaultContext, FaultLink};
@@ -138,8 +138,9 @@ impl Injector for DelayLine {
                 0
             }
             Ingress::Tap(tap) => {
-                lead_back(&device, tap, &mut self.line, &mut occupants)?;
-                redirect(&device, &self.flow, tap, &mut self.detour, &mut occupants)?.raw()
+                let hook = EgressHook::open(&device, &self.line, &mut occupants)?;
+                hook.lead_back(tap, &mut self.line)?;
+                hook.redirect(&self.flow, tap, &mut self.detour)?.raw()
             }
         };
         let address = NextLine {

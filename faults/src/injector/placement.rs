@@ -8,7 +8,7 @@ use node::links::{LinkName, Links};
 use node::tool::tc::{self, Attach, FilterAction, Parent, Preference, Qdisc, QdiscHandle};
 
 use super::passage::Occupants;
-use super::redirect::redirect;
+use super::redirect::EgressHook;
 use crate::applied::AppliedChanges;
 use crate::error::FaultError;
 use crate::net::flow::Flow;
@@ -119,7 +119,7 @@ fn detour(
     applied.make(undo, || Ok(links.create_ifb(&over)?))?;
     links.set_up(&over)?;
     tc::add(&over, Parent::Root, HANDLE, qdisc).run()?;
-    redirect(device, flow, &over, applied, occupants)?;
+    EgressHook::open(device, applied, occupants)?.redirect(flow, &over, applied)?;
     Ok(QdiscLocation::Detour(over))
 }
 

@@ -12,62 +12,96 @@ use crate::net::flow::Flow;
 /// The preferences below this number let returning packets pass, before any filter could redirect them again.
 const FIRST_REDIRECT: u8 = 84;
 
-/// Makes the packets that are written to `tap` leave through the qdisc of `device`. An ifb link does that by itself.
-///
-/// # Errors
-/// Fails as [`redirect`] does, and if that qdisc sorts packets by something that they lose in user space.
-pub(super) fn lead_back(
-    device: &LinkName,
-    tap: &LinkName,
-    applied: &mut AppliedChanges,
-    occupants: &mut Occupants,
-) -> Result<(), FaultError> {
-    if sorts_by_metadata(&tc::show_classifiers(device).run()?) {
-        let reason = format!(
-            "the qdisc of {device} sorts packets by their marks or cgroups, which a delay line would erase; sort them by address or port instead"
-        );
-        return Err(FaultError::unavailable("a detour", reason));
+/// The place where filters see a link's outgoing packets, before its own qdisc does.
+pub(super) struct EgressHook<'a> {
+    device: &'a LinkName,
+    /// The filters that were there before, as `tc` lists them.
+    shown: String,
+}
+
+impl<'a> EgressHook<'a> {
+    /// Gives the link an egress hook if it has none.
+    pub(super) fn open(
+        device: &'a LinkName,
+        applied: &AppliedChanges,
+        occupants: &mut Occupants,
+    ) -> Result<Self, FaultError> {
+        let hooks = Undo::DeleteClsact {
+            device: device.clone(),
+        };
+        match occupants
+            .common(applied)
+            .make(hooks, || Ok(tc::add_clsact(device).run().map(drop)?))
+        {
+            // An existing `clsact` qdisc is not ours, so it needs no undo.
+            Err(error) if error.is_refusal() => {}
+            made => made?,
+        }
+        let [egress, _] = tc::show_filters(device);
+        let shown = egress.run()?;
+        Ok(EgressHook { device, shown })
     }
-    let shown = egress_filters(device, applied, occupants)?;
-    let preference = (0..FIRST_REDIRECT)
-        .map(Preference::ours)
-        .find(|place| is_free(&shown, *place))
-        .ok_or_else(|| no_free_slot(device))?;
-    applied.note(Undo::DeleteFilters {
-        device: device.clone(),
-        preference,
-    })?;
-    tc::pass_forwarded(tap, device, preference).run()?;
-    // These two disappear with the tap device.
-    tc::add_clsact(tap).run()?;
-    tc::forward_all(tap, device).run()?;
-    Ok(())
+
+    /// Makes the packets that are written to `tap` leave through the link's qdisc. An ifb link does that by itself.
+    ///
+    /// # Errors
+    /// Fails as [`Self::redirect`] does, and if that qdisc sorts packets by something that they lose in user space.
+    pub(super) fn lead_back(
+        &self,
+        tap: &LinkName,
+        applied: &mut AppliedChanges,
+    ) -> Result<(), FaultError> {
+        let device = self.device;
+        if sorts_by_metadata(&tc::show_classifiers(device).run()?) {
+            let reason = format!(
+                "the qdisc of {device} sorts packets by their marks or cgroups, which a delay line would erase; sort them by address or port instead"
+            );
+            return Err(FaultError::unavailable("a detour", reason));
+        }
+        let preference = (0..FIRST_REDIRECT)
+            .map(Preference::ours)
+            .find(|place| is_free(&self.shown, *place))
+            .ok_or_else(|| no_free_slot(device))?;
+        applied.note(Undo::DeleteFilters {
+            device: device.clone(),
+            preference,
+        })?;
+        tc::pass_forwarded(tap, device, preference).run()?;
+        // These two disappear with the tap device.
+        tc::add_clsact(tap).run()?;
+        tc::forward_all(tap, device).run()?;
+        Ok(())
+    }
+
+    /// Redirects the packets of `flow` to another link, and leaves this link's qdisc unchanged. Returns the preference of the
+    /// first filter.
+    ///
+    /// # Errors
+    /// Fails if all our filter preferences are in use, or the kernel lacks a required feature.
+    pub(super) fn redirect(
+        self,
+        flow: &Flow,
+        over: &LinkName,
+        applied: &mut AppliedChanges,
+    ) -> Result<Preference, FaultError> {
+        let device = self.device;
+        let places = free_preferences(&self.shown, flow).ok_or_else(|| no_free_slot(device))?;
+        for preference in places {
+            applied.note(Undo::DeleteFilters {
+                device: device.clone(),
+                preference,
+            })?;
+        }
+        for filter in flow.filters(places, &FilterAction::Redirect(over.clone())) {
+            tc::add_filter(device, Attach::Egress, &filter).run()?;
+        }
+        Ok(places[0])
+    }
 }
 
 fn sorts_by_metadata(classifiers: &str) -> bool {
     let mut words = classifiers.split([' ', '(']);
     words.any(|word| ["fw", "mark", "cgroup", "meta", "route"].contains(&word))
-}
-
-/// Gives the link an egress hook if it has none, and lists the filters there.
-fn egress_filters(
-    device: &LinkName,
-    applied: &AppliedChanges,
-    occupants: &mut Occupants,
-) -> Result<String, FaultError> {
-    let hooks = Undo::DeleteClsact {
-        device: device.clone(),
-    };
-    match occupants
-        .common(applied)
-        .make(hooks, || Ok(tc::add_clsact(device).run().map(drop)?))
-    {
-        // An existing `clsact` qdisc is not ours, so it needs no undo.
-        Err(error) if error.is_refusal() => {}
-        made => made?,
-    }
-    let [egress, _] = tc::show_filters(device);
-    Ok(egress.run()?)
 }
 
 fn is_free(shown: &str, place: Preference) -> bool {
@@ -77,32 +111,6 @@ fn is_free(shown: &str, place: Preference) -> bool {
 fn no_free_slot(device: &LinkName) -> FaultError {
     let reason = format!("all of depbench's filter slots on link {device} are taken");
     FaultError::unavailable("a detour", reason)
-}
-
-/// Redirects the packets of `flow` that leave through `device` to another link. This happens before the device's own
-/// qdisc, which is left unchanged. Returns the preference of the first filter.
-///
-/// # Errors
-/// Fails if all our filter preferences are in use, or the kernel lacks a required feature.
-pub(super) fn redirect(
-    device: &LinkName,
-    flow: &Flow,
-    over: &LinkName,
-    applied: &mut AppliedChanges,
-    occupants: &mut Occupants,
-) -> Result<Preference, FaultError> {
-    let shown = egress_filters(device, applied, occupants)?;
-    let places = free_preferences(&shown, flow).ok_or_else(|| no_free_slot(device))?;
-    for preference in places {
-        applied.note(Undo::DeleteFilters {
-            device: device.clone(),
-            preference,
-        })?;
-    }
-    for filter in flow.filters(places, &FilterAction::Redirect(over.clone())) {
-        tc::add_filter(device, Attach::Egress, &filter).run()?;
-    }
-    Ok(places[0])
 }
 
 /// Finds two unused filter preferences in the output of `tc`.
