@@ -2,9 +2,7 @@
 
 use std::fs;
 
-use results::{
-    EventKind, HistoryVerdict, ProbeMoment, ProbeReading, TrialDir, TrialEvent, Validity,
-};
+use results::{EventKind, HistoryVerdict, ProbeMoment, ProbeReading, TrialDir, TrialEvent};
 use testenv::MachineLock;
 use vocab::ids::Phase;
 
@@ -58,25 +56,16 @@ fn other_faults_take_effect_and_are_cleared() {
     assert!(reading(contended, ProbeMoment::During, "contention_share") > 1.0);
 }
 
-/// The range between a limit without effect and a fatal one is narrow, and depends on the machine's speed.
+/// The limit is a share, because the server's size depends on the machine's speed.
 #[test]
-fn one_of_several_memory_limits_takes_effect() {
+fn a_memory_limit_takes_effect() {
     let _swap = MachineLock::swap();
     let Some(lab) = Lab::as_root("memory").map(Lab::alone) else {
         return;
     };
-    let hits = ["32MiB", "24MiB", "16MiB"].iter().find_map(|limit| {
-        let limited = format!("{{memory.limit: {{bytes: {limit}}}}}");
-        let ended = lab.start(&with_faults(&[&limited])).end();
-        lab.assert_clean();
-        println!("{limit}: {ended}");
-        let trial = &lab.results().trials().unwrap()[0];
-        let is_valid = trial.record().validity() == Validity::Valid;
-        let hits = is_valid.then(|| reading(trial, ProbeMoment::During, "memory_limit_hits"));
-        fs::remove_dir_all(lab.out()).unwrap();
-        hits
-    });
-    assert!(hits.expect("a limit that is felt") > 0.0);
+    lab.run_valid(&with_faults(&["{memory.limit: {share: 75%}}"]));
+    let trial = &lab.results().trials().unwrap()[0];
+    assert!(reading(trial, ProbeMoment::During, "memory_limit_hits") > 0.0);
 }
 
 /// A short version of `experiments/copilot-faults.yaml`.

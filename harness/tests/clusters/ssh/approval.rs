@@ -58,9 +58,10 @@ fn a_fault_on_a_role_is_prepared_on_every_machine() {
 #[test]
 fn a_link_is_late_lossy_and_narrow_and_differs_by_direction() {
     let Some(hosts) = Hosts::up(2) else { return };
+    // One agent probes and injects these faults one after the other, which takes over 6 s beside the other tests.
     let rest = "targets: [{depfast-raft: {}}]
 workload: {clients: 8, think: 20ms, value: 2KB, write: 50%, keys: {uniform: {count: 4}}}
-phases: {warmup: 0s, baseline: 1s, fault: 5s}
+phases: {warmup: 0s, baseline: 4s, fault: 14s}
 faults:
   - {name: down, type: {net.delay: {delay: 20ms, direction: in}}, on: {node: h1}}
   - {name: up, type: {net.delay: {delay: 10ms}}, on: {node: h1}}

@@ -150,9 +150,10 @@ impl Hosts {
             }
             assert_eq!(ended.status.code(), Some(2), "{ended}");
             println!("{ended}");
-            report_repeat(&out, "the run was inconclusive");
+            let reason = ended.why();
+            report_repeat(&out, &reason);
             left -= 1;
-            assert!(left > 0, "{MAX_ATTEMPTS} runs were invalid");
+            assert!(left > 0, "{MAX_ATTEMPTS} runs were invalid: {reason}");
             fs::remove_dir_all(&out).unwrap();
         }
     }

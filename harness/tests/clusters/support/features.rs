@@ -33,10 +33,11 @@ pub fn windows(bed: &Testbed<'_>) {
     if !bed.copy_store() {
         return;
     }
+    // Beside the other tests, it takes up to 2 s to inject or to clear both delays.
     bed.until_decided(&[
         "run",
         "store.yaml",
-        "--set=phases={warmup: 0s, baseline: 1s, paired: {windows: 3, on: 2s, off: 2s, hold: 0s}}",
+        "--set=phases={warmup: 0s, baseline: 1s, paired: {windows: 3, on: 5s, off: 4s, hold: 0s}}",
         "--set=faults.slow.type.net.delay.direction=both",
     ])
     .expect(0)
@@ -180,16 +181,18 @@ impl Testbed<'_> {
     }
 
     fn until_decided(&self, arguments: &[&str]) -> Ended {
+        let (out, mut reason) = (self.dir.join("out"), String::new());
         for _ in 0..MAX_ATTEMPTS {
             let ended = self.call(&[arguments, &["--out=out"]].concat());
             if ended.status.code() != Some(2) {
                 return ended;
             }
             println!("{ended}");
-            report_repeat(&self.dir.join("out"), "the run was inconclusive");
-            fs::remove_dir_all(self.dir.join("out")).unwrap();
+            reason = ended.why();
+            report_repeat(&out, &reason);
+            fs::remove_dir_all(&out).unwrap();
         }
-        panic!("{arguments:?} was inconclusive {MAX_ATTEMPTS} times");
+        panic!("{MAX_ATTEMPTS} runs were inconclusive: {reason}; the arguments were {arguments:?}");
     }
 
     fn results(&self) -> RunDir {

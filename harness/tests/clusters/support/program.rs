@@ -180,6 +180,12 @@ impl Ended {
         self.out.clone() + &self.err
     }
 
+    /// Returns the reason that the answer gives for its verdict, which is short enough for the summary of the tests.
+    pub fn why(&self) -> String {
+        let why = self.out.lines().find_map(|line| line.strip_prefix("why:"));
+        why.unwrap_or("the run was inconclusive").trim().to_owned()
+    }
+
     /// Asserts that the program exited with `code`.
     pub fn expect(&self, code: i32) -> &Ended {
         assert_eq!(self.status.code(), Some(code), "{self}");
