@@ -1,6 +1,7 @@
 //! Tests whether a follower has caught up, on real servers.
 
 use crate::support::lab::Lab;
+use crate::support::needs_program;
 
 /// Pauses a follower for 800 writes, and expects this exit code. Returns the answer and the outcome of the test after the load.
 fn run(lab: &Lab, switch: &str, code: i32) -> (String, serde_json::Value) {
@@ -55,4 +56,24 @@ fn a_follower_is_not_blamed_for_a_member_that_was_always_needed() {
         return;
     };
     assert!(run(&lab, "--waits-for=last", 0).1.is_null());
+}
+
+#[test]
+fn clients_that_use_all_members_in_turn_do_not_stall_the_test() {
+    let Some(lab) = Lab::as_root("in-turn").filter(|_| needs_program("in-turn", "etcd")) else {
+        return;
+    };
+    lab.run_valid(
+        "cluster: {local: {servers: 3, disk: shared, budget: none}}
+targets: [{etcd: {}}]
+workload: {clients: 4, mode: {open: {rate: 50/s}}}
+phases: {warmup: 0s, baseline: 2s, fault: 3s, recovery: 6s}
+faults: [{name: slow, type: {net.delay: {delay: 20ms}}, on: {role: follower}}]
+expect: [{never: stays-behind}]",
+    );
+    let trial = &lab.results().trials().unwrap()[0];
+    assert_eq!(
+        trial.record().quorum_test,
+        Some(results::record::QuorumTest::Served)
+    );
 }

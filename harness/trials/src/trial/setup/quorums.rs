@@ -79,8 +79,8 @@ impl<'a> Setup<'a> {
     ) -> Result<(ProbeClient, Vec<Vec<&'a Member>>), TrialError> {
         let mut members = Vec::from_iter(&self.deployment.members);
         members.sort_by_key(|member| Some(member.node().name()) != roles.leader());
-        let addresses = members.iter().map(|member| member.address).collect();
-        let client = ProbeClient::start(self, addresses, Requests::Writes).await?;
+        // Some drivers use their servers in turn, and would wait for one that is paused.
+        let client = ProbeClient::start(self, vec![members[0].address], Requests::Writes).await?;
         Ok((client, minorities(&members[1..])))
     }
 
