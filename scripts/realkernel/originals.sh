@@ -32,7 +32,7 @@ bash image.sh etcd "$IMAGE"
     echo 'services:'
     printf '  etcd%s: {mem_limit: 300m, environment: {ETCD_ELECTION_TIMEOUT: 5000, ETCD_HEARTBEAT_INTERVAL: 500}}\n' 1 2 3
 } >compose.override.yaml
-# The disk of this machine is so slow that syncing the results beside the servers would stall the controller.
+# This leaves the machine's slow disk to the servers.
 out=/dev/shm/out
 depbench run compose.yaml --out "$out" --rate 10 --clients 4 --fault net.delay=40ms --on follower --set cluster.local.budget=none \
     --set cluster.local.disk=shared --set phases.baseline=6s --set phases.fault=40s --trials 1 </dev/null &
