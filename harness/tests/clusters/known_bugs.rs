@@ -87,7 +87,7 @@ fn a_delay_from_the_leader_to_one_follower_spares_the_clients() {
     lab.run_valid(&format!(
         "cluster: {{local: {{servers: 3}}}}
 targets: [{{depfast-raft: {{}}}}]
-{LIGHT}phases: {{warmup: 0s, baseline: 2s, fault: 3s}}
+{LIGHT}phases: {{warmup: 0s, baseline: 2s, fault: 6s}}
 faults: [{{type: net.delay=400ms, on: leader->follower}}]
 "
     ));

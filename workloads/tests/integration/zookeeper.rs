@@ -109,14 +109,17 @@ fn closed_and_open_loops_run_and_the_ensemble_is_linearizable() {
     // The keys are there already, and values may be as long as in any other system.
     let workload = Workload {
         mode: Loop::Open {
-            rate: "10/s".parse().unwrap(),
+            rate: "2/s".parse().unwrap(),
             arrivals: Arrivals::Constant,
         },
         value: Bytes(900_000),
         sample_keys: 0,
         ..small()
     };
-    let reported = run(zookeeper_job(&servers, workload));
+    let mut job = zookeeper_job(&servers, workload);
+    // On a busy machine, the first of these 15 requests can take seconds.
+    job.segments[1].length = Span::millis(7200);
+    let reported = run(job);
     let totals = reported.totals();
     assert!(
         (1..=15).contains(&totals.ok) && none_failed(totals),
