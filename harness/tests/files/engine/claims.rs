@@ -275,3 +275,25 @@ fn a_missing_system_does_not_make_the_other_claims_undecided() {
         "{shape}"
     );
 }
+
+#[test]
+fn a_failure_that_may_be_chance_is_measured_until_the_figure_is_decided() {
+    let claims = CLAIM
+        .replace("longest: 1m", "longest: 4m")
+        .replace("bars", "bars, by: [workload.clients]");
+    let clients = Vec::from_iter(16..28);
+    let experiment = experiment(&format!(
+        "{FAULT}{claims}\nsweep: {{workload.clients: {clients:?}}}"
+    ));
+    let adjust = |_, trial: &mut TrialAnalysis, _: &mut StdRng| {
+        if trial.record.setup.id.cell == experiment.cells[0].id {
+            trial.phases[1].rps *= 0.8;
+        }
+    };
+    for seed in seeds(10) {
+        let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(seed, Harm::None, 0.0));
+        executor.adjust = &adjust;
+        let found = figure(&experiment, &mut executor);
+        assert_eq!(found.verdict(), Fails, "seed {seed}: {}", found.tally());
+    }
+}

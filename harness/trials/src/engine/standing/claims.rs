@@ -21,20 +21,23 @@ pub(super) fn compared_cells(analysis: &Analysis, experiment: &Experiment) -> Ve
         .iter()
         .filter(|cell| experiment.adds_trials(cell).is_some());
     let by_trials = BTreeSet::from_iter(by_trials.map(|cell| &cell.id));
-    let figures = experiment.spec.figures.iter();
+    // A failure that may be chance leaves its figure open, so its cells are measured further.
+    let counted = experiment.spec.figures.iter().flat_map(|figure| {
+        let mut all = figure.comparisons(&analysis.cells);
+        all.retain(|comparison| comparison.verdict != ClaimVerdict::Impossible);
+        let count = all.len();
+        all.into_iter()
+            .map(move |comparison| (comparison.verdict_among(count), comparison.cells))
+    });
     let mut sets = Vec::<ComparedCells>::new();
-    for comparison in figures.flat_map(|figure| figure.comparisons(&analysis.cells)) {
-        let cells = comparison
-            .cells
-            .into_iter()
-            .filter(|id| by_trials.contains(id));
-        let own = BTreeSet::from_iter(cells);
-        if own.is_empty() || comparison.verdict == ClaimVerdict::Impossible {
+    for (verdict, cells) in counted {
+        let own = BTreeSet::from_iter(cells.into_iter().filter(|id| by_trials.contains(id)));
+        if own.is_empty() {
             continue;
         }
         let mut joined = ComparedCells {
             cells: own.clone(),
-            is_decided: comparison.verdict != ClaimVerdict::Undecided,
+            is_decided: verdict != ClaimVerdict::Undecided,
         };
         for other in sets.extract_if(.., |other| !other.cells.is_disjoint(&own)) {
             joined.cells.extend(other.cells);
