@@ -36,10 +36,10 @@ pub(super) fn explain(root: &YamlNode, error: &ReadError) -> Diagnostic {
         )
         .label("expected one of these names"),
         ReadErrorKind::BareChoice(name) => {
-            Diagnostic::new(span, format!("`{name}` needs its settings, expected a map"))
-                .label("expected a map")
+            Diagnostic::new(span, format!("`{name}` needs a value or its settings"))
+                .label("expected more than this word")
                 .help(format!(
-                    "write `{name}: {{…}}`; `{name}: {{}}` takes the defaults"
+                    "write `{{{name}: VALUE}}` or `{{{name}: {{SETTING: VALUE}}}}`"
                 ))
         }
         ReadErrorKind::ChoiceWithSettings(name) => {
