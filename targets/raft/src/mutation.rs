@@ -39,4 +39,6 @@ pub enum Mutation {
     ForgetPromise,
     /// Puts the addresses of its command line into changes and snapshots, whether or not it has reached the members there.
     PassOnAnyAddress,
+    /// Goes on sending a snapshot after its member was removed, so that a learner with the same ID gets it.
+    OutdatedSnapshot,
 }

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use depfast::wire::Wire;
 
 use crate::message::{Part, SNAPSHOT, SnapshotGap, SnapshotReply, SnapshotRequest};
+use crate::mutation::Mutation;
 use crate::rate_limiter::RateLimiter;
 use crate::replica::Raft;
 use crate::snapshot::RATE;
@@ -83,7 +84,9 @@ impl Raft {
                 .borrow_mut()
                 .progress(term, peer)
                 .map(|progress| progress.floor);
-            if floor.is_none_or(|floor| reader.meta().index < floor) {
+            let is_unchecked = self.mutates(Mutation::OutdatedSnapshot)
+                && self.state.borrow_mut().leader_state(term).is_some();
+            if floor.is_none_or(|floor| reader.meta().index < floor) && !is_unchecked {
                 return Ok(false);
             }
             let request = SnapshotRequest {

@@ -41,6 +41,14 @@ pub(super) struct Progress {
     pub(super) sent_since_heartbeat: bool,
 }
 
+/// What the leader remembers about a message until its reply arrives.
+#[derive(Clone, Copy)]
+pub(super) struct SentAppend {
+    pub(super) epoch: u64,
+    /// Only a message with entries takes a place in the window, so only its reply frees one.
+    pub(super) has_entries: bool,
+}
+
 impl RaftState {
     /// The progress of a peer, if this replica leads in `term`.
     pub(super) fn progress(&mut self, term: Term, peer: ReplicaId) -> Option<&mut Progress> {
@@ -85,7 +93,7 @@ impl Progress {
     }
 
     /// Handles a reply; returns whether more can be sent.
-    pub(super) fn on_reply(&mut self, epoch: u64, held: FollowerLog) -> bool {
+    pub(super) fn on_reply(&mut self, sent: SentAppend, held: FollowerLog) -> bool {
         match held {
             FollowerLog::UpTo(index) => {
                 self.matched = self.matched.max(index);
@@ -95,12 +103,12 @@ impl Progress {
                     // Nothing is missing, so no reply is expected, even if some were lost.
                     self.unacked = 0;
                     self.epoch += 1;
-                } else if epoch == self.epoch {
+                } else if sent.has_entries && sent.epoch == self.epoch {
                     self.unacked = self.unacked.saturating_sub(1);
                 }
                 true
             }
-            FollowerLog::LacksFrom(index) if epoch == self.epoch => {
+            FollowerLog::LacksFrom(index) if sent.epoch == self.epoch => {
                 // A peer without a log file has lost its log in a restart.
                 self.matched = self.matched.min(index.previous());
                 self.resume_from(index.min(self.next));

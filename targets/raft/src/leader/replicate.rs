@@ -2,6 +2,10 @@
 //!
 //! New entries are sent to a peer without waiting, up to a window of unacknowledged messages. Beyond that nothing is queued
 //! for it: when it answers, the missing entries are read from the log.
+//!
+//! The window decides only when entries are sent. What a peer counts for in a quorum follows from its replies alone, so no state
+//! of the window can lose a write. Nor can it stay closed, because heartbeats bypass it and name the last entry that was sent. The
+//! peer either holds that entry or reports a gap, and both replies empty the window.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -11,7 +15,7 @@ use depfast::Verdict;
 use depfast::wire::Wire;
 
 use super::LeaderState;
-use super::progress::Progress;
+use super::progress::{Progress, SentAppend};
 use crate::membership::GroupMembers;
 use crate::message::{APPEND, AppendReply, AppendRequest};
 use crate::mutation::Mutation;
@@ -147,21 +151,30 @@ impl Raft {
             progress.next = batch.last().next();
             progress.unacked += 1;
         }
-        let (epoch, has_entries) = (progress.epoch, !batches.is_empty());
+        let sent = SentAppend {
+            epoch: progress.epoch,
+            has_entries: !batches.is_empty(),
+        };
         let this = Rc::clone(self);
         call.observe(move |result| match result {
-            Ok(bytes) => this.on_append_reply(peer, term, epoch, bytes),
-            Err(_) if has_entries => {
+            Ok(bytes) => this.on_append_reply(peer, term, sent, bytes),
+            Err(_) if sent.has_entries => {
                 let env = this.env.clone();
                 // A call may fail while another one is being sent, when the state is borrowed.
-                env.spawn(async move { this.on_append_failure(peer, term, epoch) });
+                env.spawn(async move { this.on_append_failure(peer, term, sent.epoch) });
             }
             Err(_) => {}
         });
         SendOutcome::Yes
     }
 
-    fn on_append_reply(self: &Rc<Self>, peer: ReplicaId, term: Term, epoch: u64, bytes: Bytes) {
+    fn on_append_reply(
+        self: &Rc<Self>,
+        peer: ReplicaId,
+        term: Term,
+        sent: SentAppend,
+        bytes: Bytes,
+    ) {
         let arrived = self.env.now();
         let Some(reply) = AppendReply::decode(bytes) else {
             return;
@@ -192,7 +205,7 @@ impl Raft {
             progress.promise = reply.promise.filter(|_| !self.mutates(Mutation::OwnLease));
         }
         progress.full = reply.full;
-        let go_on = progress.on_reply(epoch, reply.held);
+        let go_on = progress.on_reply(sent, reply.held);
         for batch in in_flight {
             if batch.last <= progress.matched && batch.round <= progress.acked_round {
                 let is_needed =

@@ -31,6 +31,7 @@ mod scenarios;
 mod scene;
 mod stall;
 mod steps;
+mod window;
 
 use std::path::Path;
 
