@@ -4,6 +4,7 @@ use depbench::papers::{PaperFigure, PaperScale};
 use experiment::{Experiment, from_text};
 use rand::prelude::*;
 use rand_distr::StandardNormal;
+use results::answer::{Answer, Digest};
 use results::figure::ClaimVerdict::{self, Fails, Holds, Undecided};
 use results::figure::FigureData;
 use results::stats::{BoundVerdict, Starvation, TrialAnalysis};
@@ -295,5 +296,19 @@ fn a_failure_that_may_be_chance_is_measured_until_the_figure_is_decided() {
         executor.adjust = &adjust;
         let found = figure(&experiment, &mut executor);
         assert_eq!(found.verdict(), Fails, "seed {seed}: {}", found.tally());
+    }
+}
+
+#[test]
+fn the_advice_for_an_open_figure_raises_its_time_limit() {
+    let claim = CLAIM.replace("longest: 1m", "longest: 2m, total: 1m");
+    let experiment = experiment(&format!("{FAULT}{claim}"));
+    for (loss, is_open) in [(0.15, true), (0.0, false)] {
+        let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::Steady, loss));
+        let mut analysis = executor.finish().unwrap().analysis().unwrap().clone();
+        analysis.figures = vec![figure(&experiment, &mut executor)];
+        let text = Digest::of(&analysis, &Answer::of(&analysis), "run".as_ref()).text(None, false);
+        let advice = "experiment.yaml --within 6m";
+        assert_eq!(text.contains(advice), is_open, "{text}");
     }
 }

@@ -3,7 +3,8 @@
 use std::path::Path;
 use std::time::Duration;
 
-use records::InvalidCause;
+use records::{Goal, InvalidCause, StoppingRule};
+use verdict::figure::ClaimVerdict;
 use verdict::{Analysis, BoundVerdict, CellAnalysis, Check, Reason};
 use vocab::ids::Phase;
 
@@ -37,6 +38,8 @@ pub(super) fn command(analysis: &Analysis, dir: &Path) -> String {
     {
         format!("run {file} --clients {clients}")
     } else if let Some(options) = cells().find_map(|cell| for_verdict(analysis, cell)) {
+        format!("run {file} {options}")
+    } else if let Some(options) = for_open_figure(analysis) {
         format!("run {file} {options}")
     } else if cells().any(|cell| cell.is_skipped()) {
         format!("check {file}")
@@ -87,6 +90,22 @@ fn for_verdict(analysis: &Analysis, cell: &CellAnalysis) -> Option<String> {
     (verdict == BoundVerdict::Undecided && !cell.phases.is_empty()).then(|| to_decide(cell))
 }
 
+/// Returns a longer time limit, if the measurement ended before a figure's claims were decided.
+fn for_open_figure(analysis: &Analysis) -> Option<String> {
+    let mut figures = analysis.figures.iter();
+    figures
+        .find(|figure| !figure.claims.is_empty() && figure.verdict() == ClaimVerdict::Undecided)?;
+    let rule = analysis.cells.iter().find_map(rule_for_claims)?;
+    let minutes = (rule.longest.duration() * LONGER).as_secs().div_ceil(60);
+    Some(format!("--within {minutes}m"))
+}
+
+/// Returns the rule by which a cell was measured, if its goal was to decide claims.
+fn rule_for_claims(cell: &CellAnalysis) -> Option<StoppingRule> {
+    let rule = cell.valid_trials().next()?.record.setup.stopping?;
+    (rule.until == Goal::Claims).then_some(rule)
+}
+
 /// Returns the options that would tell the effect of the fault apart from noise, or from that of the load.
 fn for_clearer_answer(analysis: &Analysis, cell: &CellAnalysis) -> Option<String> {
     if lacks_interval(analysis, cell) {
@@ -102,8 +121,11 @@ fn for_clearer_answer(analysis: &Analysis, cell: &CellAnalysis) -> Option<String
     {
         Some(format!("--clients {FEW_CLIENTS}"))
     } else {
-        (analysis.comparisons.is_empty() && cell.verdicts().is_empty() && is_vague(cell))
-            .then(|| to_decide(cell))
+        (analysis.comparisons.is_empty()
+            && cell.verdicts().is_empty()
+            && rule_for_claims(cell).is_none()
+            && is_vague(cell))
+        .then(|| to_decide(cell))
     }
 }
 
