@@ -4,6 +4,7 @@
 //! needs an undo: the loop device detaches itself when it is unused, and its backing file is unlinked.
 
 use std::ffi::CString;
+use std::fs::{self, File};
 use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileExt, MetadataExt};
@@ -15,6 +16,7 @@ use nix::errno::Errno;
 use nix::unistd::SysconfVar;
 use vocab::units::Bytes;
 
+use crate::blockdev::DeviceNumber;
 use crate::error::cannot;
 use crate::journal::{Journal, JournalEntry, Undo};
 use crate::loopdisk::{self, LoopDevice, LoopDiskError};
@@ -57,6 +59,15 @@ impl SwapDisk {
         })
     }
 
+    /// Returns the swap disks of all nodes on this machine, in use or not. The kernel may put a node's pages on any of them.
+    pub fn all() -> Vec<DeviceNumber> {
+        let disks = fs::read_dir("/sys/block").into_iter().flatten().flatten();
+        disks
+            .filter(|disk| disk.path().join("loop").exists())
+            .filter_map(|disk| own_swap_device(&Path::new("/dev").join(disk.file_name())))
+            .collect()
+    }
+
     /// Returns the path of the loop device, such as `/dev/loop0`.
     pub fn device(&self) -> &Path {
         self.device.path()
@@ -78,6 +89,18 @@ impl SwapDisk {
             }
         }
     }
+}
+
+/// Returns the number of a loop device, if it is one of ours and holds swap space.
+fn own_swap_device(path: &Path) -> Option<DeviceNumber> {
+    loopdisk::owned_image_inode(path).ok()??;
+    let (device, mut found) = (File::open(path).ok()?, [0; SIGNATURE.len()]);
+    let page = procfs::system(SysconfVar::PAGE_SIZE, 4096);
+    device
+        .read_exact_at(&mut found, page - SIGNATURE.len() as u64)
+        .ok()?;
+    let number = DeviceNumber::of(device.metadata().ok()?.rdev());
+    (found == SIGNATURE).then_some(number)
 }
 
 /// Disables swap space that [`SwapDisk::enable_swap`] enabled, if it is still in use.

@@ -8,12 +8,13 @@ use clusters::agent::wire::FaultOrder;
 use clusters::spec::{BudgetSpec, LocalSpec, ModeSpec};
 use results::stats::Resource;
 use results::{Analysis, ProbeMoment};
+use testenv::MachineLock;
 use vocab::ids::Phase;
 use vocab::units::Span;
 
 use crate::support::lab::{LIGHT, Lab};
 use crate::support::state::TestState;
-use crate::support::{needs_root, node, order, small, spawn};
+use crate::support::{Missing, needs_root, node, order, skip, small, spawn};
 
 /// The directories of the node `s1` and of its server, in all hierarchies.
 fn groups(state: &TestState) -> Vec<PathBuf> {
@@ -110,6 +111,63 @@ async fn clearing_faults_in_any_order_restores_the_machine_size() {
     s1.clear(memory).await.unwrap();
     let memory = limit(&state, "memory.limit_in_bytes", ("memory.max", ""));
     assert_eq!(memory, Some(512 << 20));
+    cluster.down().await.unwrap();
+    state.assert_clean();
+}
+
+#[tokio::test]
+async fn a_memory_limit_budgets_the_reads_from_the_swap_of_every_node() {
+    let _swap = MachineLock::swap();
+    if !needs_root("swap budget") {
+        return;
+    }
+    let swaps = || fs::read_to_string("/proc/swaps").unwrap().lines().count() - 1;
+    if swaps() > 0 {
+        return skip(
+            "swap budget",
+            Missing::Kernel("the machine has swap already"),
+        );
+    }
+    let state = TestState::new("swap-budget");
+    let spec = LocalSpec {
+        budget: BudgetSpec::Each("0.5cpu".parse().unwrap()),
+        ..small(2, 1, ModeSpec::Root)
+    };
+    let cluster = state.up(spec).await;
+    let budgeted = || -> usize {
+        let of_group = |dir: &PathBuf| {
+            let read = |name| fs::read_to_string(dir.join(name)).ok();
+            let text = read("blkio.throttle.read_iops_device").or_else(|| read("io.max"))?;
+            let words = text.split_whitespace();
+            Some(
+                words
+                    .filter(|word| ["1000", "riops=1000"].contains(word))
+                    .count(),
+            )
+        };
+        groups(&state).iter().filter_map(of_group).sum()
+    };
+    let mut limits = Vec::new();
+    for name in ["s2", "s1"] {
+        let server = cluster.node(&node(name)).unwrap();
+        server
+            .spawn(spawn("idle", &["sleep", "1000"]))
+            .await
+            .unwrap();
+        limits.push((server, inject(server, "memory", "memory.limit=50MB").await));
+    }
+    assert_eq!(swaps(), 1, "s1 uses the swap space that s2 has added");
+    assert!(budgeted() > 0);
+    for (server, limit) in limits {
+        server.clear(limit).await.unwrap();
+    }
+    assert_eq!(budgeted(), 0);
+    let reads = limit(
+        &state,
+        "blkio.throttle.read_iops_device",
+        ("io.max", "riops="),
+    );
+    assert_eq!(reads, Some(16_000));
     cluster.down().await.unwrap();
     state.assert_clean();
 }

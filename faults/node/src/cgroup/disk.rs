@@ -87,6 +87,25 @@ impl NodeCgroup {
         self.change(former, &new)
     }
 
+    /// Limits how often in a second a group reads from a disk on which it has no other limit, until the entry is undone.
+    ///
+    /// # Errors
+    /// Fails if there is no such disk, or no `blkio` (`io`) controller.
+    pub fn limit_reads(
+        &self,
+        scope: Scope,
+        disk: DeviceNumber,
+        reads: u32,
+    ) -> Result<JournalEntry, CgroupError> {
+        let dir = self.dir(CgroupController::Io, scope)?;
+        let (name, key, unlimited) = match self.mode() {
+            CgroupMode::V1 => (DiskLimit::Operations(reads).files_v1()[0], "", "0"),
+            CgroupMode::V2 | CgroupMode::None => ("io.max", "riops=", "max"),
+        };
+        let line = |value: &str| file(&dir, name, &format!("{disk} {key}{value}"));
+        self.change(vec![line(unlimited)], &[line(&reads.to_string())])
+    }
+
     /// Makes the kernel count a group's use of a disk from now on. Version 1 starts to count when a limit is written, so we
     /// write "no limit", which changes nothing else.
     ///

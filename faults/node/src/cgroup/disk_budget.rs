@@ -87,6 +87,8 @@ pub struct DiskBudget {
     pub peak: DiskRates,
     /// The limits that hold while a program floods the disk, as those of a cloud volume that has used up its burst credits.
     pub sustained: DiskRates,
+    /// How often in a second the server may read from the swap space that a memory limit adds.
+    pub swap_reads: Option<u32>,
 }
 
 impl fmt::Display for DiskBudget {

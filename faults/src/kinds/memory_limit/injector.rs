@@ -107,6 +107,23 @@ impl MemoryLimitInjector {
         })
     }
 
+    /// Applies the node's budget for swapping, if it has one, and describes it. Writes stay unlimited, because the kernel must
+    /// be able to free memory quickly. A server that gets few pages back has few to write anyway.
+    fn budget_swapping(&mut self) -> Result<String, FaultError> {
+        let budget = self
+            .group
+            .disk_budget()
+            .filter(|_| self.spec.swap != Swap::None);
+        let Some(reads) = budget.and_then(|budget| budget.swap_reads) else {
+            return Ok(String::new());
+        };
+        for disk in SwapDisk::all() {
+            self.applied
+                .add(self.group.limit_reads(SERVER, disk, reads)?);
+        }
+        Ok(format!("{reads} reads a second from "))
+    }
+
     /// Sets the limit. A server that writes to its memory faster than the kernel swaps it out makes the kernel give up (v1),
     /// but each try brings it nearer.
     fn set(&self, bytes: Bytes) -> Result<JournalEntry, FaultError> {
@@ -140,6 +157,7 @@ impl Injector for MemoryLimitInjector {
         {
             self.swap.add(disk.enable_swap(&self.journal)?);
         }
+        let budget = self.budget_swapping()?;
         // A share is always below what the server needs, and is meant to slow it.
         let is_spared = self.spec.share.is_some() && !self.throttles;
         self.waker = None;
@@ -161,7 +179,7 @@ impl Injector for MemoryLimitInjector {
         Ok(match (self.spec.swap, &self.swap_disk) {
             (Swap::None, _) => format!("{limited}, without swap"),
             (Swap::Auto, Some(disk)) => format!(
-                "{limited}, with {} bytes of swap on {}",
+                "{limited}, with {budget}{} bytes of swap on {}",
                 self.swap_size.0,
                 disk.device().display()
             ),

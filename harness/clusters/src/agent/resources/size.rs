@@ -87,6 +87,7 @@ pub(super) fn disk_budget(default: Option<DiskBudget>, named: DiskRates) -> Opti
     let budget = DiskBudget {
         peak: with_named(default.peak),
         sustained: with_named(default.sustained),
+        swap_reads: named.operations.or(default.swap_reads),
     };
     (budget != DiskBudget::default()).then_some(budget)
 }
@@ -143,6 +144,7 @@ mod tests {
     fn explicit_limits_override_peak_and_sustained_defaults() {
         let rates = |bytes, operations| DiskRates { bytes, operations };
         let default = DiskBudget {
+            swap_reads: None,
             peak: rates(Some(125_000_000), Some(16_000)),
             sustained: rates(Some(50_000_000), Some(240)),
         };

@@ -7,6 +7,10 @@ use crate::agent::wire::{Budget, DataLocation, Layer, NodeRequirements};
 use crate::cluster::node::NodeKind;
 use crate::cluster::spec::{BudgetSpec, DiskSpec, LocalSpec, MIN_CPUS, MachineSpec, PinSpec};
 
+/// The reads from swap space in a second, for each CPU. Without a limit, a server that is short of memory makes tens of
+/// thousands, which slows the disk and the CPUs of all nodes. With the rate for floods, it would stop instead of being slow.
+const SWAP_READS: u32 = 1000;
+
 /// Returns the default disk budget of a server with `cpus` CPUs. It is the same on every device, so runs stay
 /// comparable.
 ///
@@ -26,6 +30,7 @@ fn default_disk_budget(cpus: Cpus) -> DiskBudget {
             bytes: Some(10_000_000),
             operations: Some(120),
         },
+        swap_reads: Some(SWAP_READS * size),
     }
 }
 
