@@ -144,7 +144,7 @@ mod tests {
     fn explicit_limits_override_peak_and_sustained_defaults() {
         let rates = |bytes, operations| DiskRates { bytes, operations };
         let default = DiskBudget {
-            swap_reads: None,
+            swap_reads: Some(1000),
             peak: rates(Some(125_000_000), Some(16_000)),
             sustained: rates(Some(50_000_000), Some(240)),
         };
@@ -155,6 +155,10 @@ mod tests {
         );
         assert_eq!(said(None, rates(Some(1_000_000), None)).unwrap(), "1MB/s");
         assert_eq!(said(None, rates(None, None)), None);
+        let swap_reads = |default, iops| disk_budget(default, rates(None, iops))?.swap_reads;
+        assert_eq!(swap_reads(Some(default), None), Some(1000));
+        assert_eq!(swap_reads(Some(default), Some(3500)), Some(3500));
+        assert_eq!(swap_reads(None, Some(3500)), Some(3500));
     }
 
     #[test]

@@ -7,8 +7,8 @@ use crate::agent::wire::{Budget, DataLocation, Layer, NodeRequirements};
 use crate::cluster::node::NodeKind;
 use crate::cluster::spec::{BudgetSpec, DiskSpec, LocalSpec, MIN_CPUS, MachineSpec, PinSpec};
 
-/// The reads from swap space in a second, for each CPU. Without a limit, a server that is short of memory makes tens of
-/// thousands, which slows the disk and the CPUs of all nodes. With the rate for floods, it would stop instead of being slow.
+/// The reads from swap space in a second, for each CPU. Without a limit, a server that is short of memory can make ten
+/// thousand, which slows the disk and the CPUs of all nodes. A lower rate spares them more, but brings that server nearer to a stop.
 const SWAP_READS: u32 = 1000;
 
 /// Returns the default disk budget of a server with `cpus` CPUs. It is the same on every device, so runs stay
