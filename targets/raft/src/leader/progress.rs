@@ -32,6 +32,8 @@ pub(super) struct Progress {
     pub(super) epoch: u64,
     /// Whether the peer's log position is unknown. Then it is sent one message at a time.
     probing: bool,
+    /// Whether a message was not delivered, and no reply has come since. Then the peer is sent only heartbeats.
+    unreachable: bool,
     /// Whether the peer's next entries are being read from the log file, or a snapshot is being sent to it.
     pub(super) fetching: bool,
     pub(super) last_reply: Instant,
@@ -68,6 +70,7 @@ impl Progress {
             unacked: 0,
             epoch: 0,
             probing: false,
+            unreachable: false,
             fetching: false,
             last_reply: now,
             full: false,
@@ -75,15 +78,21 @@ impl Progress {
         }
     }
 
-    pub(super) const fn resume_from(&mut self, from: LogIndex) {
+    const fn resume_from(&mut self, from: LogIndex) {
         self.next = from;
         self.unacked = 0;
         self.epoch += 1;
         self.probing = true;
     }
 
+    /// Handles a message that could not be sent, or whose connection broke.
+    pub(super) fn on_failure(&mut self) {
+        self.resume_from(self.matched.next());
+        self.unreachable = true;
+    }
+
     pub(super) const fn may_send(&self) -> bool {
-        !self.fetching && self.unacked < if self.probing { 1 } else { WINDOW }
+        !self.fetching && !self.unreachable && self.unacked < if self.probing { 1 } else { WINDOW }
     }
 
     /// Notes that the peer holds everything up to `index` because of a snapshot.
@@ -94,6 +103,7 @@ impl Progress {
 
     /// Handles a reply; returns whether more can be sent.
     pub(super) fn on_reply(&mut self, sent: SentAppend, held: FollowerLog) -> bool {
+        self.unreachable = false;
         match held {
             FollowerLog::UpTo(index) => {
                 self.matched = self.matched.max(index);

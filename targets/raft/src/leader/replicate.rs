@@ -1,7 +1,8 @@
 //! Log replication to the peers.
 //!
 //! New entries are sent to a peer without waiting, up to a window of unacknowledged messages. Beyond that nothing is queued
-//! for it: when it answers, the missing entries are read from the log.
+//! for it: when it answers, the missing entries are read from the log. A message that fails closes the window until the next reply.
+//! Otherwise the leader would collect the whole backlog of a dead peer again for every batch.
 //!
 //! The window decides only when entries are sent. What a peer counts for in a quorum follows from its replies alone, so no state
 //! of the window can lose a write. Nor can it stay closed, because heartbeats bypass it and name the last entry that was sent. The
@@ -141,8 +142,7 @@ impl Raft {
         let call = self.rpc.call(peer, APPEND, body);
         if call.error().is_some() {
             self.env.mark("refused sends");
-            // The message was not queued. The reply to the next heartbeat tells where to resume.
-            progress.resume_from(progress.matched.next());
+            progress.on_failure();
             return SendOutcome::No;
         }
         progress.sent_round = round;
@@ -235,7 +235,7 @@ impl Raft {
         let mut state = self.state.borrow_mut();
         let progress = state.progress(term, peer);
         if let Some(progress) = progress.filter(|progress| progress.epoch == epoch) {
-            progress.resume_from(progress.matched.next());
+            progress.on_failure();
         }
     }
 }

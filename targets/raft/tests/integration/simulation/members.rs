@@ -1,11 +1,11 @@
 //! Mistakes with members and their settings are safe, or are refused with the repair.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
 use depfast::sim::DiskFault;
-use depfast_raft::{Reads, ReplicaId};
+use depfast_raft::{Mutation, Reads, ReplicaId};
 use kv::{Replica, ReplicaRole};
 use testkit::sim::{ask, client_address, peer_address};
 
@@ -100,6 +100,43 @@ fn a_learner_never_has_the_membership_of_its_predecessor() -> Result<(), String>
         reply.borrow().is_some()
     });
     assert_eq!(wait_for(&scene, &reply), "OK");
+    Ok(())
+}
+
+/// A follower dies while it is sent a snapshot, and a learner takes over its ID before the leader has given up. Returns how many
+/// parts of that snapshot the successor is sent.
+fn parts_for_a_successor(mutation: Option<Mutation>) -> Result<u32, String> {
+    let setup = Setup {
+        snapshot_bytes: 1,
+        mutation,
+        ..Setup::of(3)
+    };
+    let mut scene = Scene::new(1, &setup);
+    scene.write(1)?;
+    let follower = scene.follower();
+    scene.cluster.crash(follower);
+    (2..200).try_for_each(|value| scene.write(value))?;
+    let parts = Rc::new(Cell::new(0));
+    let count = Rc::clone(&parts);
+    scene
+        .sim
+        .on_wait(move |_, label| count.set(count.get() + u32::from(label == "snapshot chunk")));
+    scene.cluster.start_replica(follower);
+    assert!(scene.sim.run_until(SECOND, || parts.get() > 0));
+    scene.cluster.crash(follower);
+
+    scene.change(follower)?;
+    start_to_join(&scene.cluster, follower);
+    scene.change(follower)?;
+    parts.set(0);
+    scene.sim.run_for(SECOND);
+    Ok(parts.get())
+}
+
+#[test]
+fn a_learner_does_not_get_the_snapshot_that_was_meant_for_its_predecessor() -> Result<(), String> {
+    assert_ne!(parts_for_a_successor(Some(Mutation::OutdatedSnapshot))?, 0);
+    assert_eq!(parts_for_a_successor(None)?, 0);
     Ok(())
 }
 

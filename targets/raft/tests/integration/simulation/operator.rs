@@ -106,13 +106,6 @@ fn no_operator_loses_a_write() {
     }
 }
 
-/// In this run, the leader is still offering an old snapshot to a dead founder when a learner takes over the founder's ID.
-#[test]
-fn a_learner_does_not_get_the_snapshot_that_was_meant_for_its_predecessor() {
-    live(165_349, Some(Flaw::Protocol(Mutation::OutdatedSnapshot))).unwrap_err();
-    live(165_349, None).unwrap();
-}
-
 /// The operator finds each rule's absence without a scenario that was written for it.
 mod planted {
     use super::*;

@@ -25,7 +25,10 @@ pub(crate) struct Scene {
 
 impl Scene {
     pub(crate) fn new(seed: u64, setup: &Setup) -> Self {
-        let sim = Sim::new(seed);
+        Self::in_simulation(Sim::new(seed), setup)
+    }
+
+    pub(crate) fn in_simulation(sim: Sim, setup: &Setup) -> Self {
         let cluster = Cluster::start(&sim, setup.clone());
         Self {
             sim,

@@ -1,14 +1,14 @@
-//! A distant follower costs its leader only a few messages for each round trip, and still keeps up.
+//! A distant or unreachable follower costs its leader only a few messages, and still catches up.
 
 use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use depfast::sim::Link;
+use depfast::sim::{Link, Sim};
 use kv::Replica;
 use testkit::sim::{Life, check_seeds, pick};
 
-use super::cluster::Setup;
+use super::cluster::{Setup, is_healed, start_with};
 use super::load::Load;
 use super::scene::Scene;
 
@@ -48,6 +48,40 @@ fn heartbeats_do_not_widen_the_window_of_a_distant_follower() {
         let last = scene.cluster.replica(leader).status().last;
         scene.run(Duration::from_millis(2 * delay_ms))?;
         assert!(scene.cluster.replica(follower).status().last >= last);
+        Ok(Life::default())
+    });
+}
+
+#[test]
+fn an_unreachable_follower_is_offered_only_heartbeats() {
+    check_seeds(8, |seed| {
+        // The entries that it misses are in memory, on disk, or only in a snapshot.
+        let setup = Setup {
+            log_memory: [1 << 20, 0][seed as usize % 2],
+            snapshot_bytes: [1 << 20, 4 << 10][seed as usize / 2 % 2],
+            ..Setup::of(3)
+        };
+        let (sim, near) = (Sim::new(seed), Duration::from_micros(100));
+        sim.route_by_address();
+        let mut scene = Scene::in_simulation(sim.clone(), &setup);
+        sim.set_default_link(ordered_link(near));
+        scene.write(1)?;
+        let follower = scene.follower();
+        let load = Load::start(&scene, pick(&mut sim.rng(), &[2, 4, 8]), near);
+        // The simulation accepts messages for a dead node. Those for a refused one fail at once, as they really do for both.
+        start_with(&scene.cluster, follower, |setup| setup.max_sessions += 1);
+        scene.run(SECOND)?;
+
+        let counts = || [sim.marks()["refused sends"], load.written()];
+        let before = counts();
+        scene.run(SECOND)?;
+        let [refused, written] = [0, 1].map(|index| counts()[index] - before[index]);
+        assert!(written > 4 * HEARTBEATS_PER_SECOND, "{written} writes");
+        assert!(refused <= HEARTBEATS_PER_SECOND + 1, "{refused} messages");
+
+        drop(load);
+        scene.cluster.start_replica(follower);
+        scene.until("agreement", is_healed)?;
         Ok(Life::default())
     });
 }
