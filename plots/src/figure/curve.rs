@@ -162,7 +162,9 @@ fn draw(series: &[LoadCurve], limits: &AxisLimits) -> Scene {
         panel.x_title(&mut scene, "throughput (operations/s)");
         panel.y_title(&mut scene, edge + 18.0, &format!("{quantile} latency (ms)"));
     }
-    let note = ["The numbers beside the marks are those of the clients."];
+    let note = [
+        "These are the values without a fault. The numbers beside the marks are those of the clients.",
+    ];
     scene.height = footnotes(&mut scene, top + HEIGHT + 36.0, note) + 6.0;
     scene
 }

@@ -16,6 +16,8 @@ use crate::scale::{Scale, Tick};
 use crate::scene::{Point, Scene, Shape, Stroke, ThemeColor};
 use crate::{font, legend};
 
+const BAND_OPACITY: f64 = 0.2;
+
 const CAPTION: &str = "The bands are 95 % intervals. A cross marks requests that were not served, \
                        and a gap marks a cell that crashed or has no valid trial.";
 
@@ -66,6 +68,8 @@ pub(crate) fn sweeps(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figure> {
                         (*curve).clone(),
                     )
                 });
+                let band = legend::LegendSymbol::Band(ThemeColor::Axis, BAND_OPACITY);
+                let keys = keys.chain([(band, "95 % interval".to_owned())]);
                 let top = legend::draw(&mut scene, 66.0, 6.0, &Vec::from_iter(keys)) + 10.0;
                 for (metric, left) in [(Metric::Throughput, 66.0), (Metric::P99, 400.0)] {
                     let panel = Panel {
@@ -230,7 +234,7 @@ fn draw(
                     .iter()
                     .rev(),
             );
-            scene.shade(band, color, 0.2);
+            scene.shade(band, color, BAND_OPACITY);
             let middle = line(|found| found.estimate);
             scene.line(middle.clone(), stroke(color));
             for (at, (swept, found)) in middle.into_iter().zip(points()) {

@@ -17,8 +17,8 @@ use crate::scene::{Anchor, Point, Scene, Style, ThemeColor};
 const BAR: f64 = 12.0;
 const BETWEEN_BARS: f64 = 2.0;
 const BETWEEN_CELLS: f64 = 14.0;
-/// Room right of the longest bar for its number and ratio.
-const VALUE_LABEL_WIDTH: f64 = 92.0;
+/// Room right of the longest bar for its number.
+const VALUE_LABEL_WIDTH: f64 = 60.0;
 /// The maximum width of a label. Longer labels are wrapped.
 const MAX_LABEL_WIDTH: f64 = 165.0;
 const LABEL_LINE: f64 = 12.0;
@@ -34,7 +34,8 @@ const fn bar(color: ThemeColor, hatched: Hatched) -> Bar {
 }
 
 /// Bars of throughput: for each cell its baseline, fault and recovery, with their intervals. As many figures as
-/// the cells need, all with the same axis.
+/// the cells need, all with the same axis. No ratio is drawn, because it allows for the gauge and the controls, and so is not the
+/// quotient of two bars.
 pub(crate) fn throughput(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figure> {
     let cells = &analysis.cells;
     let phases = occurring(cells);
@@ -131,9 +132,6 @@ impl ThroughputChart<'_> {
                     let ratio = cell
                         .ratio(&Metric::Throughput, *phase)
                         .map(|ratio| ratio.estimate);
-                    // After windows, the recovery has another reference than the bar above it.
-                    let label =
-                        ratio.filter(|_| cell.tolerance.is_none() || *phase == Phase::Fault);
                     let at = y + index as f64 * (BAR + BETWEEN_BARS);
                     draw_bar(
                         &mut scene,
@@ -141,7 +139,6 @@ impl ThroughputChart<'_> {
                         *bar,
                         at,
                         (numbers.rps.median, interval(cell, *phase)),
-                        label,
                     );
                     let rps = [numbers.rps.median, numbers.rps.min, numbers.rps.max];
                     let [median, min, max] = rps.map(thousands);
@@ -167,8 +164,7 @@ impl ThroughputChart<'_> {
         Figure {
             name: file_name::of_part("throughput", index),
             caption: format!(
-                "Each bar is the median throughput of the valid trials, with its 95 % interval. The ratio to the time without the \
-                 fault is in brackets.{}",
+                "Each bar is the median throughput of the valid trials, with its 95 % interval.{}",
                 cells_shown(first, cells.len(), self.analysis.cells.len())
             ),
             scene,
@@ -222,7 +218,6 @@ fn draw_bar(
     bar: Bar,
     y: f64,
     (median, interval): (f64, Option<(f64, f64)>),
-    ratio: Option<f64>,
 ) {
     let end = scale.at(median);
     bar.draw(scene, Point(scale.at(0.0), y), Point(end, y + BAR));
@@ -233,10 +228,7 @@ fn draw_bar(
         legend::draw_whisker(scene, Point(low, middle), Point(high, middle));
         text_from = high.max(end);
     }
-    let mut text = thousands(median);
-    if let Some(ratio) = ratio {
-        text = format!("{text} ({ratio:.2}×)");
-    }
+    let text = thousands(median);
     // Grid lines must not run through the number.
     let text_to = text_from + 7.0 + font::width(&text, SMALL - 0.5);
     let (from, to) = (

@@ -41,13 +41,13 @@ fn many_cells_are_spread_over_figures_that_fit_on_a_page() {
         );
         if name.starts_with("throughput") {
             counts[0] += 1;
-            bars.push_str(&svg);
+            bars.push_str(&fs::read_to_string(path.with_extension("csv")).unwrap());
         }
         counts[1] += usize::from(name.starts_with("latency-cdf"));
     }
     assert_eq!(counts, [6, 14]);
-    // Every cell has its number once.
-    assert_eq!(bars.matches("×)</text>").count(), 110);
+    // Every cell is drawn once.
+    assert_eq!(bars.matches(",fault,").count(), 110);
 
     let page = fs::read_to_string(drawn.html).unwrap();
     // Three sweeps, eight standard figures, six figures of small multiples, six of throughput, eight of fourteen of latency,
