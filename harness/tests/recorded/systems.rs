@@ -81,3 +81,16 @@ fn a_headline_compares_systems_under_the_same_load() {
     assert!(said.contains("One trial gives no interval"), "{said}");
     assert!(said.contains("--trials 5"), "{said}");
 }
+
+/// A third of the clients use the follower that is cut off, and etcd serves all others. The mixed load makes the table long.
+#[test]
+fn the_cause_stays_on_the_screen_when_the_table_is_long() {
+    let said = Records::of("etcd-cut-off-follower").depbench(&["report", "."], 0);
+    assert!(said.contains("etcd (clients at all members)"), "{said}");
+    assert!(
+        said.contains("clients are connected to the slow member"),
+        "{said}"
+    );
+    // The load did stand still in one trial, but only for an election after the fault.
+    assert!(!said.contains("stood still"), "{said}");
+}

@@ -28,7 +28,7 @@ pub struct Digest {
     pub setup: Option<String>,
     /// The metrics of a single cell, or a row for each of several.
     pub table: Sheet,
-    /// The table for a terminal that has no room for all columns.
+    /// The table for a terminal that has no room for all columns or rows.
     narrow_table: Sheet,
     /// The notes, the most important first.
     pub notes: Vec<Note>,

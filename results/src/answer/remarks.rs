@@ -105,7 +105,8 @@ pub(super) fn warnings(cell: &CellAnalysis, shown: &[Metric]) -> Vec<String> {
             [
                 unused_members(cell),
                 biased(cell),
-                poor_baseline(cell, shown),
+                // If the flaw could change the verdict on an expectation, it is already given as the reason.
+                poor_baseline(cell, shown).filter(|_| cell.expectations.is_empty()),
                 doubt,
             ]
             .into_iter()

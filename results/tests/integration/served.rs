@@ -474,3 +474,21 @@ fn a_fault_that_misses_its_planned_phase_makes_the_trial_invalid() {
     // An earlier version stored no plan.
     assert_eq!(cause(None, 4.0, 6.6), late);
 }
+
+#[test]
+fn a_rising_baseline_is_mentioned_only_if_it_could_change_the_conclusion() {
+    let rising = [500, 500, 750, 750, 1000, 1000].map(|count| served(Baseline, count));
+    let seconds = [&rising[..], &[served(Fault, 1000); 6]].concat();
+    let run = run();
+    (1..=3).for_each(|number| write(&run, number, &seconds, &[]));
+    for (expectations, is_mentioned) in [
+        (&[][..], true),
+        (&[r#"{"of": "throughput", "at_least": "90%"}"#], true),
+        (&[r#"{"of": "p50", "at_most": "50ms"}"#], false),
+    ] {
+        let analysis = analyse(&run, expectations);
+        let answer = results::answer::Answer::of(&analysis);
+        let said = results::answer::Digest::of(&analysis, &answer, "run".as_ref()).markdown();
+        assert_eq!(said.contains("getting faster"), is_mentioned, "{said}");
+    }
+}

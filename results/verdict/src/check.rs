@@ -77,8 +77,8 @@ impl fmt::Display for Check {
                 "the machines were not quiet, and disturbed one phase so much more than the other that this could be the cause"
             }
             Check::SteadyBaseline => {
-                "the service dipped or was still getting faster in the baseline, which makes the fault look milder, so \
-                 lengthen `phases.warmup`, or add `measure`, which runs control trials"
+                "a baseline that dipped or was still getting faster may make the fault look milder, so lengthen \
+                 `phases.warmup`"
             }
             Check::EnoughClients => "requests waited inside depbench for a free client, so deciding it takes more clients",
             Check::SettledHarm => "the harm grew the longer the fault lasted, or was far worse at the end of one trial, so deciding it takes longer faults",

@@ -5,7 +5,7 @@ use records::{Ops, Topic};
 use verdict::{Analysis, BoundVerdict, CellAnalysis, ExpectationResult};
 use vocab::ids::Phase;
 
-use super::headline::{client_shortage, is_harmed};
+use super::headline::{client_shortage, is_harmed, may_suffer_from_placement};
 use super::{Note, NoteKind};
 use crate::answer::finding::{self, Finding};
 use crate::answer::{
@@ -161,8 +161,13 @@ pub(super) fn of(
             .filter_map(|caveats| caveats.about(|topic| matters(analysis, topic)))
             .collect(),
     );
-    // What holds matters little beside what does not.
+    let is_due_to_clients = findings
+        .first()
+        .is_some_and(|worst| may_suffer_from_placement(analysis, &analysis.cells[worst.cell]));
     notes.sort_by_key(|note| match note.kind {
+        // Without this cause, the reader would blame the system for where its clients connect.
+        NoteKind::Cause if is_due_to_clients => NoteKind::Skipped,
+        // What holds matters little beside what does not.
         NoteKind::Holds if answer.verdict != BoundVerdict::Inside => NoteKind::Also,
         kind => kind,
     });
@@ -279,8 +284,8 @@ fn outage_of_clients(cell: &CellAnalysis) -> Option<String> {
         let outage = cell.compared_value(&Metric::Outage, Ops::All, Phase::Fault)?;
         let waits = cell
             .valid_trials()
-            .flat_map(|trial| &trial.effects.unavailable);
-        let waited = 1e3 * waits.map(|wait| wait.length).max()?.as_secs_f64();
+            .filter_map(|trial| trial.phase(Phase::Fault, Ops::All));
+        let waited = 1e3 * waits.map(|phase| phase.downtime).max()?.as_secs_f64();
         return (waited > outage + NOTABLE_OUTAGE_MS).then(|| {
             format!(
                 "the load stood still for longer than the system, because its clients wait {timeout} for a \

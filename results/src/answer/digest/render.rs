@@ -6,7 +6,7 @@ use sheet::{Sheet, aligned, markdown_text};
 use verdict::BoundVerdict;
 use vocab::terminal::{Color, escape_control};
 
-use super::{Digest, NoteKind, Tone};
+use super::{Digest, Note, NoteKind, Tone};
 use crate::answer::counted;
 use crate::answer::terminal::hanging;
 
@@ -39,6 +39,23 @@ impl Digest {
             .rposition(|note| matches!(note.kind, NoteKind::Found | NoteKind::Skipped));
         let least = (results.unwrap_or(0) + 1).min(self.notes.len());
         let count = (least..=self.notes.len()).rev().find(fits).unwrap_or(least);
+        let explains = |note: &Note| {
+            matches!(
+                note.kind,
+                NoteKind::Why | NoteKind::Warning | NoteKind::Cause
+            )
+        };
+        // Numbers without their explanation mislead, so the rows for single kinds of operation give way to it.
+        if self.table.rows.len() > self.narrow_table.rows.len()
+            && self.notes[count..].iter().any(explains)
+        {
+            let table = self.narrow_table.clone();
+            return Digest {
+                table,
+                ..self.clone()
+            }
+            .text(columns, has_color);
+        }
         self.with_notes(count, columns.unwrap_or(usize::MAX), has_color)
     }
 

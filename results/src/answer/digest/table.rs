@@ -19,7 +19,8 @@ const RATIO: &str = "ratio [95 %]";
 /// The rows for single kinds of operation in a mixed load.
 const MAX_ROWS_OF_KINDS: usize = 4;
 
-/// A table that `is_narrow` has one column for each metric of several cells, instead of two.
+/// A table that `is_narrow` has one column for each metric of several cells, instead of two. For a single cell, it lacks the rows
+/// for each kind of operation.
 pub(super) fn of(
     analysis: &Analysis,
     answer: &Answer,
@@ -43,7 +44,7 @@ pub(super) fn of(
             sheet
         }
         _ if let Some(claims) = super::claims::table(analysis) => claims,
-        (_, [cell], _) => of_cell(cell),
+        (_, [cell], _) => of_cell(cell, if is_narrow { 0 } else { MAX_ROWS_OF_KINDS }),
         (_, cells, Some(overview)) if !cells.iter().any(has_fault_phase) => overview.sheet.clone(),
         _ if let Some(grid) = super::grid::of(analysis) => grid,
         _ => of_cells(analysis, findings, names, is_narrow),
@@ -52,7 +53,7 @@ pub(super) fn of(
     sheet
 }
 
-fn of_cell(cell: &CellAnalysis) -> Sheet {
+fn of_cell(cell: &CellAnalysis, rows_of_kinds: usize) -> Sheet {
     let mut metrics = Metric::COMPARED.to_vec();
     let lacks_percentiles = cell
         .compared_value(&Metric::P50, Ops::All, Phase::Baseline)
@@ -87,7 +88,7 @@ fn of_cell(cell: &CellAnalysis) -> Sheet {
     for (metric, ops) in metrics
         .into_iter()
         .map(|metric| (metric, Ops::All))
-        .chain(by_kind.take(MAX_ROWS_OF_KINDS))
+        .chain(by_kind.take(rows_of_kinds))
     {
         let fields = fields(cell, &metric, ops, Phase::Fault);
         let name = match ops {
