@@ -227,8 +227,8 @@ fn a_wrong_question_names_its_mistake() {
             "a time such as `50ms`",
         ),
         (
-            "--fault net.loss=1% --expect p100<=5s",
-            "unknown name `p100`",
+            "--fault net.loss=1% --expect max<=2x",
+            "a time, such as `2s`",
         ),
         ("--fault net.loss=1% --expect fast", "is not an expectation"),
         ("--target absent.yaml", "cannot read absent.yaml"),

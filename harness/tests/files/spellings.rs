@@ -54,6 +54,13 @@ fn other_spellings_of_an_option_give_the_same_plan() {
         ("--for|1min", "--for|60s"),
         ("--expect|p999 <= 100ms", "--expect|p99.9 <= 100ms"),
         ("--expect|availability >= 99.9%", "--expect|errors <= 0.1%"),
+        ("--expect|p100 <= 1s", "--expect|max <= 1s"),
+        ("--expect|maximum latency < 1s", "--expect|max <= 1s"),
+        ("--expect|outage under 4 seconds", "--expect|outage <= 4s"),
+        (
+            "--expect|throughput at least 90%",
+            "--expect|throughput >= 90%",
+        ),
         ("--expect|errors == 0", "--expect|errors <= 0%"),
     ] {
         let with_fault = |options| format!("--fault|net.delay=40ms|{options}");
@@ -82,6 +89,7 @@ fn a_refusal_says_what_to_write() {
         ("--fault|net.loss=0,5%", "`0.5%` for one value"),
         ("--fault|pause=5s|--for|9s", "`--for` or `phases.fault`"),
         ("--fault|net.loss=1%|--on|followers", "'2 followers'"),
+        ("--fault|kill|--expect|p99 no more than 5ms", "`p99 no`"),
         ("--rate|1,500/s", "`1500/s` for one value"),
         ("--rate|2,500", "`2500` for one value"),
         ("--clients|1,000", "`1000` for one value"),
@@ -105,8 +113,7 @@ fn a_hint_never_weakens_an_objective() {
         ("throughput >= 0.9", Some("`0.9x`?")),
         ("p99 <= 50", Some("`50ms`?")),
         ("outage <= 500", Some("`500ms`?")),
-        ("max <= 1s", None),
-        ("p100 <= 1s", None),
+        ("max <= 5", Some("`5ms`?")),
         ("p99th <= 1s", None),
     ] {
         let (code, output) = plan(&format!("--fault|net.loss=1%|--expect|{objective}"));

@@ -84,6 +84,28 @@ fn a_slow_tail_shows_only_in_the_p99() {
     run.assert_snapshots();
 }
 
+/// Under the fault, one request in twenty takes 200 ms, and the others take 40 ms. A request that fails is slower than any bound.
+#[test]
+fn the_slowest_request_decides_a_bound_on_the_maximum() {
+    for (case, objective, verdict, found) in [
+        ("slow-tail", "max <= 1s", "PASS", "it was 2"),
+        ("slow-tail", "max <= 150ms", "FAIL", "it was 2"),
+        (
+            "failing-requests",
+            "max <= 1m",
+            "FAIL",
+            "a request was not served",
+        ),
+    ] {
+        let records = Records::of(case).with("expect", &format!("[{objective}]"));
+        let said = records.depbench(&["report", "."], 0);
+        assert!(
+            said.contains(verdict) && said.contains(found),
+            "{objective}: {said}"
+        );
+    }
+}
+
 /// The fault is harmless, but it meets only 240 requests, which could all miss the slowest hundredth.
 #[test]
 fn too_few_requests_cannot_prove_a_p99() {

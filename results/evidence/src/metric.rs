@@ -47,13 +47,15 @@ pub enum Metric {
     Outage,
     /// The time until the service is normal again after the faults, in milliseconds. Bounds apply to the time itself.
     Recovery,
+    /// The latency of the slowest request in any trial, in milliseconds. Bounds apply to the time itself.
+    Max,
 }
 
 /// The steps of [`Metric::Percentile`] in one percent.
 const PERCENTILE_STEPS: f64 = 1000.0;
 
 /// The names of the metrics in [`Metric::named`], in order, followed by examples of the others.
-const NAMES: [&str; 13] = [
+const NAMES: [&str; 14] = [
     "throughput",
     "mean",
     "p50",
@@ -64,6 +66,7 @@ const NAMES: [&str; 13] = [
     "errors",
     "outage",
     "recovery",
+    "max",
     "p95",
     "p99.9",
     "trace.LABEL",
@@ -97,7 +100,12 @@ impl Metric {
     fn named() -> impl Iterator<Item = (Metric, &'static str)> {
         Metric::OF_PHASES
             .into_iter()
-            .chain([Metric::Errors, Metric::Outage, Metric::Recovery])
+            .chain([
+                Metric::Errors,
+                Metric::Outage,
+                Metric::Recovery,
+                Metric::Max,
+            ])
             .zip(NAMES)
     }
 
@@ -110,6 +118,7 @@ impl Metric {
         match (percent * PERCENTILE_STEPS).round() as u32 {
             50_000 => Some(Metric::P50),
             99_000 => Some(Metric::P99),
+            100_000 if percent == 100.0 => Some(Metric::Max),
             steps @ 1..100_000 => Some(Metric::Percentile(steps)),
             _ => None,
         }
@@ -135,9 +144,12 @@ impl Metric {
         Metric::OF_WINDOWS.contains(self) || self.quantile().is_some()
     }
 
-    /// Whether the metric is usually zero without a fault, so that it has no meaningful ratio.
+    /// Whether the metric has no meaningful ratio, because its value without a fault is usually zero, or is set by one request.
     pub fn is_always_absolute(&self) -> bool {
-        matches!(self, Metric::Errors | Metric::Outage | Metric::Recovery)
+        matches!(
+            self,
+            Metric::Errors | Metric::Outage | Metric::Recovery | Metric::Max
+        )
     }
 
     /// The worse of two values.
@@ -178,6 +190,7 @@ impl Metric {
             Metric::Throughput | Metric::P99 | Metric::Percentile(_) => self.to_string(),
             Metric::Outage => "longest outage".to_owned(),
             Metric::Recovery => "time to recover".to_owned(),
+            Metric::Max => "highest latency".to_owned(),
             Metric::Mean => "mean latency".to_owned(),
             Metric::P50 => "median latency".to_owned(),
             Metric::P99Median => "p99 of a typical second".to_owned(),
@@ -297,6 +310,7 @@ mod tests {
         }
         assert_eq!("p99-p95".parse(), Ok(Metric::P99P95));
         assert_eq!("p999".parse(), Ok(Metric::Percentile(99_900)));
+        assert_eq!("p100".parse(), Ok(Metric::Max));
         assert!("latency".parse::<Metric>().is_err());
     }
 

@@ -142,6 +142,7 @@ impl PhaseSummary {
             },
             Metric::P50 => Some(self.of_all?.p50),
             Metric::P99 => Some(self.of_all?.p99),
+            Metric::Max => Some(self.of_all?.max),
             Metric::P99Median => Some(self.tail?.median),
             Metric::P99P95 => Some(self.tail?.p95),
             Metric::P99TimeWeighted => Some(self.tail?.time_weighted),

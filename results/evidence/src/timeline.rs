@@ -87,6 +87,19 @@ impl Timeline {
         all.find(|series| series.ops == ops)
     }
 
+    /// Returns the latency of a phase's slowest request in milliseconds, which is infinite if any failed. The slots that do not
+    /// count are included, because the request that meets the start of a fault is often the slowest.
+    pub(crate) fn highest_latency(&self, phase: Phase) -> f64 {
+        let slots = self.kinds.iter().flat_map(|kind| &kind.slots);
+        let each = slots
+            .filter(|slot| slot.phase == phase)
+            .map(|slot| match slot.failed() {
+                0 => slot.max_ms.unwrap_or(0.0),
+                _ => f64::INFINITY,
+            });
+        each.fold(0.0, f64::max)
+    }
+
     /// Returns the starts of the slots after the warm-up in which any kind of operation had an outage.
     pub(crate) fn down(&self) -> BTreeSet<TrialTime> {
         let all = [&self.total].into_iter().chain(&self.kinds);
@@ -133,4 +146,38 @@ pub(crate) fn length(slots: &[&TimeSlot]) -> Duration {
 pub(crate) fn between(from: TrialTime, to: TrialTime) -> Span {
     let nanos = u64::try_from(to.nanos().saturating_sub(from.nanos())).unwrap_or(0);
     Span::from(Duration::from_nanos(nanos))
+}
+
+#[cfg(test)]
+mod tests {
+    use records::Interval;
+
+    use super::*;
+
+    #[test]
+    fn the_highest_latency_includes_the_seconds_that_do_not_count() {
+        let slot = |phase, second: i64, max_ms| {
+            let start = TrialTime::from_nanos(second * 1_000_000_000);
+            let empty = Interval::new(phase, start, Span::seconds(1), OpKind::Write);
+            TimeSlot {
+                max_ms: Some(max_ms),
+                is_counted: second != 1,
+                ..TimeSlot::of(&Interval { ok: 100, ..empty })
+            }
+        };
+        let highest = |slots: &[TimeSlot]| {
+            let kinds = [(OpKind::Write.into(), slots.to_vec())];
+            Timeline::new(slots.to_vec(), kinds.into())
+                .highest_latency(Phase::Fault)
+                .to_string()
+        };
+        let mut slots = [
+            slot(Phase::Baseline, 0, 900.0),
+            slot(Phase::Fault, 1, 300.0),
+            slot(Phase::Fault, 2, 5.0),
+        ];
+        assert_eq!(highest(&slots), "300");
+        slots[1].errors = Some(1);
+        assert_eq!(highest(&slots), "inf");
+    }
 }

@@ -307,6 +307,9 @@ pub(super) fn found(judged: &ExpectationResult) -> String {
             };
             format!("the service was not normal again when the load ended{advice}")
         }
+        _ if ratio.estimate.is_infinite() && judged.expectation.of == Metric::Max => {
+            "a request was not served".to_owned()
+        }
         _ if ratio.estimate.is_infinite() => "too many requests were not served".to_owned(),
         _ if judged.expectation.is_absolute() => {
             format!("it was {}", ratio.show_as(&judged.expectation.of))

@@ -98,12 +98,7 @@ fn suggest(problem: Diagnostic, name: &str, expected: ValidNames) -> Diagnostic 
             return problem
                 .help("give the share of the writes instead, such as `write: 5%` for 95 % reads");
         }
-        // Similar names would suggest a far weaker objective, such as `mean` for `max`.
-        "max" | "maximum" | "p100" if expected.contains(&"p99.9") => {
-            return problem.help(
-                "a sample cannot show how slow the slowest request may be, so bound a high percentile or the `outage`",
-            );
-        }
+        // A similar name could be a far weaker objective, such as `p99` for `p99.9th`.
         _ if expected.contains(&"p99.9") && name.contains(char::is_numeric) => return problem,
         _ => {}
     }

@@ -53,6 +53,7 @@ fn units_of_limit(metric: &Metric, number: f64) -> &'static [&'static str] {
         Metric::Throughput => &["%", "/s"],
         Metric::Errors => &["%"],
         Metric::Outage | Metric::Recovery if number < 100.0 => &["s"],
+        Metric::Max => &["ms"],
         _ if number < 10.0 => &["ms", "x"],
         _ => &["ms"],
     }

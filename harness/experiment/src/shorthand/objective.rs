@@ -4,14 +4,21 @@ use results::Ops;
 use serde_json::{Value, json};
 use vocab::units::Share;
 
-/// No measurement can tell `<` from `<=`, so they mean the same.
-const SIGNS: [(&str, &str); 6] = [
+/// No measurement can tell `<` from `<=`, so they mean the same. "Over" is missing, because it can also name a period.
+const SIGNS: [(&str, &str); 13] = [
     ("<=", "at_most"),
     (">=", "at_least"),
     ("<", "at_most"),
     (">", "at_least"),
     ("≤", "at_most"),
     ("≥", "at_least"),
+    (" at most ", "at_most"),
+    (" under ", "at_most"),
+    (" below ", "at_most"),
+    (" less than ", "at_most"),
+    (" at least ", "at_least"),
+    (" above ", "at_least"),
+    (" more than ", "at_least"),
 ];
 
 /// Whether an objective asks for the check of the history, which is a setting of the load.
@@ -60,6 +67,7 @@ pub(super) fn parse(text: &str) -> Result<Value, String> {
         [] => subject.clone(),
         ["median"] => "p50".to_owned(),
         ["average" | "avg"] => "mean".to_owned(),
+        ["maximum"] => "max".to_owned(),
         ["downtime"] => "outage".to_owned(),
         ["error", "rate"] => "errors".to_owned(),
         ["recovery", "time"] => "recovery".to_owned(),

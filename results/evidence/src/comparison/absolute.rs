@@ -12,8 +12,8 @@ use crate::timeline::Recovery;
 impl Comparison<'_> {
     pub(super) fn level(self, metric: &Metric, ops: Ops) -> Option<Ratio> {
         let (cell, phase) = (self.own_cell()?, self.subject.phase());
-        if *metric == Metric::Outage {
-            return self.longest_outage();
+        if matches!(metric, Metric::Outage | Metric::Max) {
+            return self.worst_in_any_trial(metric);
         }
         let trials = self
             .subject
@@ -58,24 +58,26 @@ impl Comparison<'_> {
         }
     }
 
-    /// An outage that was seen in any trial is certain. The upper end allows for how much the trials differ.
-    fn longest_outage(self) -> Option<Ratio> {
+    /// An outage or a slow request that was seen in any trial is certain. The upper end allows for how much the trials differ.
+    fn worst_in_any_trial(self, metric: &Metric) -> Option<Ratio> {
         let phase = self.subject.phase();
         let each = Vec::from_iter(self.own_cell()?.valid_trials().map(|trial| {
-            trial
-                .comparable(phase, Ops::All)
-                .and(trial.outages.get(&phase))
+            let seen = super::value(trial, phase, metric, Ops::All)?;
+            let outage = trial
+                .outages
+                .get(&phase)
+                .filter(|_| *metric == Metric::Outage);
+            Some((seen, outage.map_or(seen, |outage| outage.possible)))
         }));
         let seen = each
             .iter()
             .flatten()
-            .map(|outage| outage.seen)
+            .map(|(seen, _)| *seen)
             .reduce(f64::max)?;
         let possible = each
             .iter()
-            .map(|trial| trial.map(|outage| (outage.possible, [0.0; 2])));
-        let possible =
-            Ratio::of_absolute_trials(&Vec::from_iter(possible), &Metric::Outage, self.looks())?;
+            .map(|trial| trial.map(|(_, possible)| (possible, [0.0; 2])));
+        let possible = Ratio::of_absolute_trials(&Vec::from_iter(possible), metric, self.looks())?;
         let range = (
             seen,
             possible

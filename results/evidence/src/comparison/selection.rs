@@ -44,6 +44,10 @@ pub(crate) fn value(trial: &TrialAnalysis, phase: Phase, metric: &Metric, ops: O
             .comparable(phase, Ops::All)
             .and(trial.outages.get(&phase))
             .map(|outage| outage.seen),
+        Metric::Max => {
+            let counted = trial.comparable(phase, ops)?.value(metric)?;
+            Some(counted.max(trial.timeline.highest_latency(phase)))
+        }
         _ if phase == Phase::Baseline => trial.comparable(phase, ops)?.value(metric),
         _ => trial.compared(phase, ops)?.value(metric),
     }

@@ -43,7 +43,7 @@ impl Limit {
                 matches!(self, Limit::Share(_)),
                 "a share of the requests, such as `1%`",
             ),
-            Metric::Outage | Metric::Recovery => {
+            Metric::Outage | Metric::Recovery | Metric::Max => {
                 (matches!(self, Limit::Time(_)), "a time, such as `2s`")
             }
             Metric::Throughput => (
