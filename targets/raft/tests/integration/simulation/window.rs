@@ -72,7 +72,10 @@ fn an_unreachable_follower_is_offered_only_heartbeats() {
         start_with(&scene.cluster, follower, |setup| setup.max_sessions += 1);
         scene.run(SECOND)?;
 
-        let counts = || [sim.marks()["refused sends"], load.written()];
+        let chunks = Rc::new(Cell::new(0));
+        let count = Rc::clone(&chunks);
+        sim.on_wait(move |_, label| count.set(count.get() + u64::from(label == "snapshot pause")));
+        let counts = || [sim.marks()["refused sends"] + chunks.get(), load.written()];
         let before = counts();
         scene.run(SECOND)?;
         let [refused, written] = [0, 1].map(|index| counts()[index] - before[index]);
