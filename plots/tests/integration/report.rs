@@ -58,9 +58,10 @@ fn draws_all_figures_and_the_report_of_a_comparison() {
     ];
     assert_texts(&bars, &expected);
     let words = texts(&bars);
-    // Three cells with numbers, three bars each: the fourth has none.
-    let numbers = words.iter().filter(|text| text.contains('×')).count();
-    assert_eq!(numbers, 6, "{words:?}");
+    // The axis has three numbers, and three cells have three bars each. The fourth has none.
+    let is_number = |text: &str| text.replace(',', "").parse::<u32>().is_ok();
+    let numbers = words.iter().filter(|text| is_number(text)).count();
+    assert_eq!(numbers, 3 + 3 * 3, "{words:?}");
     assert!(
         !bars.contains("no netem")
             && fs::read_to_string(&drawn.html)
