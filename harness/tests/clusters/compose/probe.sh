@@ -6,7 +6,10 @@ describe() { stat -c '%n %F %a %u:%g %t,%T' "$@"; }
 mounts() { cut -d ' ' -f 2-4 /proc/mounts | sed -E 's/,(relatime|inode64)//g'; }
 recent='interrupts|thermal_throttle|powercap'
 
-for descriptor in 0 3 4 5 6 7 8 9; do readlink "/proc/1/fd/$descriptor"; done | say descriptors
+# This shell may be the first process itself, so it must not look from within a pipeline, whose pipe it holds for a moment.
+open=
+for descriptor in 3 4 5 6 7 8 9; do [ ! -L "/proc/1/fd/$descriptor" ] || open="$open $descriptor"; done
+echo "$(readlink /proc/1/fd/0)$open" | say descriptors
 stat -L -c %F /proc/1/fd/1 | say output
 { id; umask; pwd; grep -E '^(Sig(Blk|Ign)|NoNewPrivs|Seccomp):' /proc/self/status; } | say process
 tr '\0' '\n' </proc/1/environ | grep -v ^HOSTNAME= | say environment
