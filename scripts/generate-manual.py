@@ -7,35 +7,16 @@ import sys
 from pathlib import Path
 
 from manual import audits, fields, markdown, papers
-from manual.measurement import DATA, Measurement, number
+from manual.measurement import DATA, Measurement
 
 ROOT = Path(__file__).resolve().parent.parent
-
-
-def speed_headline() -> str:
-    speed = Measurement.read("speed")
-
-    def ratio(load: str) -> str:
-        """Compares with whichever of etcd's settings was faster."""
-        cells = [row[-1] for row in speed.rows if row[0] == load and "etcd" in str(row[1])]
-        values = [cell[0] for cell in cells if isinstance(cell, list) and cell[0]]
-        if not values:
-            raise ValueError(f"speed.json has no ratio to etcd for {load}")
-        return number(min(values))
-
-    return (
-        f"With synced writes, DepFast-Raft of {speed.build()} has {ratio('1 client')} times the throughput of etcd "
-        f"with one client,\n{ratio('64 clients')} times with 64 clients, and {ratio('512 clients')} times with 512."
-    )
-
 
 PARTS = {
     "audits-headline": audits.headline,
     "fields": lambda: fields.reference(json.loads((ROOT / "experiments/depbench.schema.json").read_text("utf-8"))),
     "papers": papers.overview,
     "papers-claims": papers.claims,
-    "papers-headline": papers.totals,
-    "speed-headline": speed_headline,
+    "papers-headline": papers.headline,
 }
 
 

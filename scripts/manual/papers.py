@@ -14,6 +14,17 @@ from .measurement import DATA, Cell, Measurement, estimate, shown
 COLUMNS = ["minutes", "same shape", "confirmed", "failed", "undecided"]
 VERDICTS = [("holds", "better than published"), ("does not hold",), ("undecided",)]
 MAIN_FIGURES = ["atc22-fig5", "atc22-fig6", "raft-and-etcd", "both-copilots"]
+# The claims that the README shows: the figure, how its claim begins, and a wording that stands without the figure.
+HEADLINES = [
+    ("atc22-fig5", "With three replicas", "DepFast-Raft's peak throughput, against that of etcd"),
+    ("atc22-fig5", "With one slow follower of three", "DepFast-Raft's throughput with a slow follower"),
+    ("atc22-fig5", "With slow followers, p99", "DepFast-Raft's p99 latency with slow followers"),
+    ("atc22-fig8", "With one slow follower of three", "etcd's throughput with a slow follower"),
+    ("atc22-fig6", "With a slow follower, throughput", "DepFast-Copilot's throughput with a slow follower"),
+    ("atc22-fig6", "With a slow pilot, throughput", "DepFast-Copilot's throughput with a slow leader"),
+    ("both-copilots", "The reference Copilot crashes", "the reference Copilot, when a follower's CPU is slow"),
+    ("both-copilots", "Under the other faults", "the reference Copilot's throughput with other faults on a follower"),
+]
 # The answers to a claim, from the best to the worst.
 ANSWERS = ["better than published", "holds as published", "holds within the wider margin", "cannot run here", "undecided", "does not hold"]
 
@@ -57,22 +68,33 @@ def answer(row: dict[str, str]) -> str:
     return "holds as published" if row["bound_met"] == "published" else "holds within the wider margin"
 
 
-def claim_row(name: str, cases: list[dict[str, str]]) -> list[str]:
-    """Shows a claim by its least favourable case."""
+def outcome(cases: list[dict[str, str]]) -> list[str]:
+    """Shows a claim by its published bound, its least favourable case, and the verdict of that case."""
     bound = re.search(r"at (least|most) \S+", cases[0]["needs"])
     sign = -1 if bound and bound[1] == "least" else 1
     worst = max(cases, key=lambda row: (ANSWERS.index(answer(row)), sign * float(row["ratio"] or 0)))
     ratio = shown(estimate(worst["ratio"], worst["ratio_low"], worst["ratio_high"])) if worst["ratio_low"] else ""
-    return [f"`{name}`", worst["claim"], bound[0] if bound else worst["needs"], ratio, answer(worst)]
+    return [bound[0] if bound else worst["needs"], ratio, answer(worst)]
+
+
+def cases_by_claim(name: str) -> dict[str, list[dict[str, str]]]:
+    with (DATA / f"papers/{name}.csv").open(newline="", encoding="utf-8") as file:
+        return {claim: list(cases) for claim, cases in groupby(csv.DictReader(file), key=lambda row: row["claim"])}
 
 
 def claims() -> str:
-    rows = []
-    for name in MAIN_FIGURES:
-        with (DATA / f"papers/{name}.csv").open(newline="", encoding="utf-8") as file:
-            by_claim = groupby(csv.DictReader(file), key=lambda row: row["claim"])
-            rows += [claim_row(name, list(cases)) for _, cases in by_claim]
+    rows = ([f"`{name}`", claim, *outcome(cases)] for name in MAIN_FIGURES for claim, cases in cases_by_claim(name).items())
     return table(["figure", "claim", "published", "worst case here", "verdict"], rows)
+
+
+def headline() -> str:
+    rows = []
+    for name, beginning, wording in HEADLINES:
+        found = [cases for claim, cases in cases_by_claim(name).items() if claim.startswith(beginning)]
+        if len(found) != 1:
+            raise ValueError(f"{len(found)} claims of {name} begin with `{beginning}`")
+        rows.append([wording, *outcome(found[0])])
+    return table(["claim", "published", "worst case here", "verdict"], rows)
 
 
 def totals() -> str:

@@ -24,6 +24,30 @@ fn every_experiment_of_the_documentation_is_valid() {
     assert!(count > 0, "the examples are not found");
 }
 
+/// The README shows an inventory, followed by an experiment that names it.
+#[test]
+fn the_experiment_and_the_inventory_of_the_readme_are_valid() {
+    let page = std::fs::read_to_string(repository("README.md")).unwrap();
+    let blocks = page.split("```yaml\n").skip(1);
+    let blocks: Vec<&str> = blocks
+        .map(|rest| rest.split_once("```").unwrap().0)
+        .collect();
+    let [inventory, experiment] = blocks[..] else {
+        panic!("expected two blocks of YAML: {blocks:?}");
+    };
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("machines.yml"), inventory).unwrap();
+    std::fs::write(folder.path().join("slow-follower.yaml"), experiment).unwrap();
+    let output = std::process::Command::new(env!("CARGO_BIN_EXE_depbench"))
+        .args(["plan", "slow-follower.yaml"])
+        .current_dir(&folder)
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{output:?}");
+    let plan = String::from_utf8(output.stdout).unwrap();
+    assert_has(&plan, &["etcd", "depfast-raft", "cpu.quota"]);
+}
+
 /// The reference of the experiment file shows an invalid file, followed by its error message.
 #[test]
 fn the_error_that_is_shown_is_what_is_printed() {
