@@ -14,8 +14,8 @@ Cell = str | list[float | None]
 
 @dataclass
 class Measurement:
-    # A trailing `+` marks a development build after that version.
-    version: str
+    # A trailing `+` marks a development build after that version. Without a version, each row names its own.
+    version: str | None
     commit: str | None
     machine: str
     command: str
@@ -35,6 +35,8 @@ class Measurement:
         (DATA / f"{name}.json").write_text(f"{{\n{text}\n}}\n", "utf-8")
 
     def build(self) -> str:
+        if self.version is None:
+            return "the versions that the rows name"
         return f"a development build after {self.version[:-1]}" if self.version.endswith("+") else f"version {self.version}"
 
     def markdown(self, name: str) -> str:
