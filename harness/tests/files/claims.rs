@@ -254,6 +254,72 @@ fn cells_are_compared_with_others_with_peaks_and_with_a_line() {
 }
 
 #[test]
+fn a_claim_does_not_hold_by_some_of_its_cells_if_the_others_have_nothing_to_compare_with() {
+    let against = "where: {target: depfast-raft}, against: {target: etcd}, at_least: 0.2x";
+    let line = "linear_in: replicas, at_least: 0.2x, at_most: 5x";
+    for (claim, why) in [
+        (against, "no cell has the labels of `against`"),
+        (line, "a line needs three cells"),
+    ] {
+        // etcd lacks a cell with seven replicas.
+        let text = with_claim(claim).replace(
+            "sweep: {replicas: [3, 5, 7]}",
+            "cases:
+  - {labels: {kind: plain}, targets: [depfast-raft], set: {sweep.replicas: [3, 5, 7]}}
+  - {labels: {kind: plain}, targets: [etcd], set: {sweep.replicas: [3, 5]}}",
+        );
+        let analysis = run(&text, |_| TOLERANT).2.analysis;
+        let found = &analysis.figures[0].claims[0];
+        assert_eq!(found.verdict(), Undecided, "{claim}");
+        assert_has(&found.sentences(), &[why]);
+        assert_eq!(analysis.planned, Some(5 * 3), "more trials cannot help");
+    }
+}
+
+#[test]
+fn published_data_needs_no_column_for_a_label_that_only_selects_the_cells() {
+    let text = with_claim("at_least: 0.1x")
+        .replace("claims: [{says: It is so., at_least: 0.1x}]", "")
+        .replace("measure: {until: claims}", "")
+        .replace("by: [replicas]", "where: {replicas: 3}");
+    for (left, expected) in [
+        (0.6, "1 of 1 comparison confirmed"),
+        (0.1, "1 contradicted"),
+    ] {
+        let analysis = run(&text, |_| Behaviour {
+            trials: 5,
+            ..leaves(left)
+        })
+        .2
+        .analysis;
+        assert_has(&analysis.figures[0].sentence().unwrap(), &[expected]);
+    }
+}
+
+#[test]
+fn the_headline_is_that_of_the_worst_figure() {
+    let text = with_claim("at_least: 0.1x").replace("[3, 5, 7]", "[3]")
+        + "
+  - name: g
+    panels: [{draw: bars, by: [target]}]
+    published: {source: somebody}
+    claims: [{says: It is not so., at_least: 4x}]";
+    let digest = run(&text, |_| TOLERANT).2.digest("run".as_ref());
+    assert_has(&digest.headline, &["g: same shape: no"]);
+    assert_has(&digest.text(None, false), &["f: same shape: yes"]);
+}
+
+#[test]
+fn a_cell_without_a_fault_has_no_proof() {
+    let text = with_claim("shows: proof")
+        .replace(", fault: 3s", "")
+        .replace("faults: [{name", "# [{name");
+    let found = &run(&text, |_| TOLERANT).2.analysis.figures[0].claims[0];
+    assert_eq!(found.verdict(), Undecided);
+    assert_has(&found.sentences(), &["no fault took effect"]);
+}
+
+#[test]
 fn a_cell_with_a_crash_meets_no_bound_and_gets_no_bar() {
     let crashing = Behaviour {
         trials: 4,

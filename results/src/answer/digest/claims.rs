@@ -1,5 +1,7 @@
 //! The table and the notes of a run that is compared with a publication.
 
+use std::cmp::Reverse;
+
 use sheet::Sheet;
 use verdict::Analysis;
 use verdict::figure::{ClaimResult, ClaimVerdict, FigureData};
@@ -22,13 +24,16 @@ pub(super) fn table(analysis: &Analysis) -> Option<Sheet> {
     (!sheet.rows.is_empty()).then_some(sheet)
 }
 
-/// Returns the verdicts on the figures after the first, and what the table does not say about a claim.
+/// Returns the verdict on each figure. The worst comes first, because it becomes the headline.
+pub(super) fn verdicts(analysis: &Analysis) -> impl Iterator<Item = String> {
+    let mut figures = Vec::from_iter(&analysis.figures);
+    figures.sort_by_cached_key(|figure| Reverse(figure.verdict()));
+    figures.into_iter().filter_map(FigureData::sentence)
+}
+
+/// Returns the verdicts on the figures that the headline leaves out, and what the table does not say about a claim.
 pub(super) fn notes(analysis: &Analysis) -> Vec<String> {
-    let others = analysis
-        .figures
-        .iter()
-        .filter_map(FigureData::sentence)
-        .skip(1);
+    let others = verdicts(analysis).skip(1);
     let grounds = numbered(analysis).filter_map(|(number, result)| {
         let open = result
             .worst()

@@ -22,11 +22,7 @@ pub(super) fn of(analysis: &Analysis, findings: &[Finding]) -> String {
     {
         return worst.sentence();
     }
-    if let Some(words) = analysis
-        .figures
-        .iter()
-        .find_map(verdict::figure::FigureData::sentence)
-    {
+    if let Some(words) = super::claims::verdicts(analysis).next() {
         return format!("Figure {words}.");
     }
     let cell = |finding: &Finding| &analysis.cells[finding.cell];

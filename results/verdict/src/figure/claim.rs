@@ -43,7 +43,7 @@ pub struct ClaimSpec {
     /// Selects the cells with these labels. Each label takes one value or a list.
     #[serde(default, skip_serializing_if = "Parameters::is_empty")]
     pub r#where: Parameters,
-    /// The metric that is compared.
+    /// The metric that is compared, which cannot be `errors`.
     #[serde(default)]
     pub of: Metric,
     /// The lowest ratio that the publication allows.
@@ -61,17 +61,17 @@ pub struct ClaimSpec {
     /// With `against`: of the cells that differ only in this label, the one with the highest value stands for all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub peak_over: Option<String>,
-    /// Of the cells that differ only in this label, one that meets the bound is enough.
+    /// Of the cells that differ only in this label, one that meets the bound is enough. This cannot be combined with `against` or `linear_in`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub for_some: Option<String>,
-    /// Compares each cell with the straight line between those with the least and the greatest number in this label. Give both
-    /// bounds, because growth that speeds up lies below the line. A flat or falling line passes too.
+    /// Compares each cell with the straight line between those with the least and the greatest number or quantity in this label. Give both
+    /// bounds, because growth that speeds up lies below the line. A straight line passes even if it is flat or falls.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub linear_in: Option<String>,
     /// Selects other cells as `where` does. Their ratio is shown beside the verdict, and is not judged.
     #[serde(default, skip_serializing_if = "Parameters::is_empty")]
     pub beside: Parameters,
-    /// For a claim of harm or of a crash: how long the faults must last before the absence of harm refutes it.
+    /// For a claim of harm or of a crash: how long the faults must last before the absence of harm refutes it. Shorter faults leave it undecided.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub min_fault: Option<Span>,
     /// What the cells must show, for a claim without a bound.

@@ -12,7 +12,7 @@ use super::subject::{
 };
 use super::{
     Chart, ClaimComparison, ClaimResult, ClaimSpec, ClaimTally, ClaimVerdict, FigureSpec,
-    PanelKind, PanelSpec, proofs, published, waits,
+    PanelKind, PanelSpec, labels, proofs, published, waits,
 };
 use crate::bound::BoundVerdict;
 
@@ -93,9 +93,13 @@ impl FigureData {
         let both: [Vec<_>; 2] = [ours, theirs.collect()];
         let (mut panels, mut claims) = (Vec::new(), Vec::new());
         for (letter, panel) in ('a'..).zip(&spec.panels) {
-            let [ours, theirs] = both.each_ref().map(|all| {
-                Vec::from_iter(all.iter().filter(|subject| panel.selects(&subject.labels)))
-            });
+            let [ours, theirs] = &both;
+            let ours = Vec::from_iter(ours.iter().filter(|cell| panel.selects(&cell.labels)));
+            // Published data needs no column for a label that is the same in all its rows, such as the target.
+            let mut wanted = panel.r#where.clone();
+            wanted.retain(|label, _| rows.iter().any(|row| row.labels.contains_key(label)));
+            let theirs = theirs.iter();
+            let theirs = Vec::from_iter(theirs.filter(|row| labels::select(&wanted, &row.labels)));
             panels.push(PanelData::of(panel, &spec.claims, &ours, &theirs)?);
             if spec.claims.is_empty() && spec.published.is_some() {
                 claims.extend(ImpliedClaim::result(letter, panel, &ours, &theirs)?);

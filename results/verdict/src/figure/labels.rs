@@ -3,11 +3,32 @@
 use records::Parameters;
 use serde_json::Value;
 use vocab::problem::{FieldPath, Problems, nearest};
+use vocab::units::{ByteRate, Bytes, Cpus, Factor, Rate, Share, Span};
 
 pub(super) fn label_text(value: &Value) -> String {
     value
         .as_str()
         .map_or_else(|| value.to_string(), str::to_owned)
+}
+
+/// Reads a number, or a quantity such as `900us` in its basic unit.
+pub(super) fn quantity(value: &Value) -> Option<f64> {
+    let text = label_text(value);
+    let bytes = |bytes: Bytes| bytes.0 as f64;
+    let readings = [
+        text.parse().ok(),
+        text.parse().ok().map(Span::as_secs_f64),
+        text.parse().ok().map(bytes),
+        text.parse().ok().map(ByteRate::per_second).map(bytes),
+        text.parse().ok().map(Rate::per_second),
+        text.parse().ok().map(Share::fraction),
+        text.parse().ok().map(Factor::ratio),
+        text.parse().ok().map(Cpus::get),
+    ];
+    readings
+        .into_iter()
+        .flatten()
+        .find(|at| f64::is_finite(*at))
 }
 
 /// Whether `labels` matches every label in `wanted`. A list matches any of its values.
@@ -45,4 +66,30 @@ pub(super) fn check_known(
         }
     }
     true
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_quantity_is_read_in_its_basic_unit() {
+        for (label, expected) in [
+            (json!(3), Some(3.0)),
+            (json!("500us"), Some(0.0005)),
+            (json!("2s"), Some(2.0)),
+            (json!("4KB"), Some(4000.0)),
+            (json!("1MB/s"), Some(1e6)),
+            (json!("500/s"), Some(500.0)),
+            (json!("25%"), Some(0.25)),
+            (json!("15x"), Some(15.0)),
+            (json!("0.5cpu"), Some(0.5)),
+            (json!("etcd"), None),
+            (json!("NaN"), None),
+        ] {
+            assert_eq!(quantity(&label), expected, "{label}");
+        }
+    }
 }

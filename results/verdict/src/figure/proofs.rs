@@ -39,8 +39,13 @@ impl Proof {
             of_fault(EventKind::FaultEffective),
             of_fault(EventKind::Warning),
         );
+        let doubt = doubt.or_else(|| {
+            effective
+                .is_none()
+                .then(|| "no fault took effect".to_owned())
+        });
         Ok(Proof {
-            verdict: if effective.is_some() && doubt.is_none() {
+            verdict: if doubt.is_none() {
                 BoundVerdict::Inside
             } else {
                 BoundVerdict::Undecided

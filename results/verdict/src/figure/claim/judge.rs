@@ -8,9 +8,8 @@ use records::{Ops, ResultsError};
 use super::grade::{grade, is_between};
 use super::{ClaimComparison, ClaimResult, ClaimSpec, ClaimVerdict, Observation, caveat};
 use crate::bound::{Bound, BoundVerdict};
-use crate::figure::labels::{self, label_text};
 use crate::figure::subject::Subject;
-use crate::figure::{proofs, waits};
+use crate::figure::{labels, proofs, waits};
 use crate::judge::judge;
 use crate::outcome::{ComparisonOutcome, FailureComparison};
 
@@ -213,7 +212,7 @@ impl<'a> ClaimJudge<'a> {
         comparison
     }
 
-    /// Compares a group with the cell that `against` selects. Returns `None` if the experiment has no such cell.
+    /// Compares a group with the cell that `against` selects. Returns `None` if that is the group's own cell.
     fn to_other(&self, group: &[&'a Subject<'a>]) -> Option<ClaimComparison> {
         let claim = self.claim;
         let mut wanted = group[0].labels.clone();
@@ -222,7 +221,11 @@ impl<'a> ClaimJudge<'a> {
         let others = self.ours.iter();
         let others =
             Vec::from_iter(others.filter(|subject| labels::select(&wanted, &subject.labels)));
-        let (subject, other) = (self.peak(group)?, self.peak(&others)?);
+        let subject = self.peak(group)?;
+        let Some(other) = self.peak(&others) else {
+            let why = "no cell has the labels of `against` and is otherwise the same";
+            return Some(self.incomparable(subject, why.to_owned()));
+        };
         let published = claim.sides().0.map(vocab::units::Factor::ratio);
         (!std::ptr::eq(subject, other)).then(|| {
             self.bounded(
@@ -248,15 +251,18 @@ impl<'a> ClaimJudge<'a> {
     }
 
     fn to_line(&self, group: &[&Subject<'_>], label: &str) -> Vec<ClaimComparison> {
-        let mut points = Vec::from_iter(group.iter().filter_map(|subject| {
-            Some((
-                label_text(subject.labels.get(label)?).parse::<f64>().ok()?,
-                *subject,
-            ))
-        }));
+        let mut points = Vec::new();
+        for subject in group {
+            let Some(at) = subject.labels.get(label).and_then(labels::quantity) else {
+                let why = format!("its label `{label}` is not a number or a quantity");
+                return vec![self.incomparable(subject, why)];
+            };
+            points.push((at, *subject));
+        }
         points.sort_by(|a, b| a.0.total_cmp(&b.0));
-        let [(start, first), between @ .., (end, last)] = points.as_slice() else {
-            return Vec::new();
+        let [(start, first), _, .., (end, last)] = points.as_slice() else {
+            let why = format!("a line needs three cells that differ only in `{label}`");
+            return vec![self.incomparable(group[0], why)];
         };
         let compare = |(at, subject): &(f64, &Subject<'_>)| {
             let part = (at - start) / (end - start);
@@ -272,7 +278,17 @@ impl<'a> ClaimJudge<'a> {
             let bend = caveat::unbounded_bend(self.claim, comparison.ratio);
             comparison.with_caveat(bend)
         };
-        between.iter().map(compare).collect()
+        points[1..points.len() - 1].iter().map(compare).collect()
+    }
+
+    /// Creates the comparison for a selected cell that the experiment gives nothing to compare with. Leaving it out would let the
+    /// claim hold by its other cells. It is based on no cell, because further trials cannot decide it.
+    fn incomparable(&self, subject: &Subject<'_>, why: String) -> ClaimComparison {
+        ClaimComparison {
+            cells: Vec::new(),
+            found: why,
+            ..self.open(&[subject])
+        }
     }
 
     /// Judges the evidence on the first of these cells.
