@@ -13,6 +13,8 @@ from .measurement import DATA, Cell, Measurement, estimate, shown
 
 COLUMNS = ["minutes", "same shape", "confirmed", "failed", "undecided"]
 VERDICTS = [("holds", "better than published"), ("does not hold",), ("undecided",)]
+# These targets run only from a build that the command names.
+OWN_BUILDS = ["libpaxos", "s-paxos"]
 MAIN_FIGURES = ["atc22-fig5", "atc22-fig6", "raft-and-etcd", "both-copilots"]
 # The claims that the README shows: the figure, how its claim begins, and a wording that stands without the figure.
 HEADLINES = [
@@ -44,6 +46,7 @@ def record(series: Path, commit: str) -> None:
         version, command = origin.version(environment["program"]["version"], commit), f"depbench reproduce {name}"
         if "changed-build" in environment["topics"]:
             command += " --set 'targets.reference-copilot.build={sleeping: FOLDER}'"
+        command += "".join(f" --set targets.{target}.path=FOLDER" for target in OWN_BUILDS if any(run.glob(f"trials/{target},*")))
         Measurement(version, commit, origin.machine(), command, COLUMNS, [summary]).write(f"papers/{name}")
         with (DATA / f"papers/{name}.csv").open("w", newline="", encoding="utf-8") as file:
             writer = csv.DictWriter(file, list(rows[0]), lineterminator="\n")
