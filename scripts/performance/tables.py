@@ -43,7 +43,7 @@ def add_effect(table: Table, run: Run, cell: str, row: Row) -> None:
     if "pairs" in row and times:
         throughput = shown(throughput) + " " + table.note("The leader changed, so the windows are not comparable.")
     elif "pairs" in row and float(row["rps_ratio_low"]) == 0 < float(row["rps_ratio"]):
-        link = "[outlasted its windows](../method/measuring.md#when-a-fault-outlasts-its-window)"
+        link = "[outlasted its windows](../method/metrics.md#when-a-fault-outlasts-its-window)"
         throughput = shown(throughput) + " " + table.note(f"The interval is open: the fault may have {link}.")
     table.add(throughput)
     table.add(with_interval(row, "p99_ratio", "p99_ratio_"))
