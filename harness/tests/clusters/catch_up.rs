@@ -1,5 +1,8 @@
 //! Tests whether a follower has caught up, on real servers.
 
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt;
+
 use crate::support::lab::Lab;
 use crate::support::needs_program;
 
@@ -51,6 +54,16 @@ fn a_follower_that_has_caught_up_passes() {
 }
 
 #[test]
+fn a_single_stall_neither_blames_nor_clears_a_follower() {
+    let Some(lab) = Lab::as_root("hiccup") else {
+        return;
+    };
+    let (answer, test) = run(&lab, "--hiccups", 2);
+    assert_eq!(test["outcome"], "unknown");
+    assert!(answer.contains("stalled once"), "{answer}");
+}
+
+#[test]
 fn a_follower_is_not_blamed_for_a_member_that_was_always_needed() {
     let Some(lab) = Lab::as_root("needed") else {
         return;
@@ -63,14 +76,18 @@ fn clients_that_use_all_members_in_turn_do_not_stall_the_test() {
     let Some(lab) = Lab::as_root("in-turn").filter(|_| needs_program("in-turn", "etcd")) else {
         return;
     };
-    lab.run_valid(
-        "cluster: {local: {servers: 3, disk: shared, budget: none}}
-targets: [{etcd: {}}]
-workload: {clients: 4, mode: {open: {rate: 50/s}}}
-phases: {warmup: 0s, baseline: 2s, fault: 6s, recovery: 6s}
-faults: [{name: slow, type: {net.delay: {delay: 20ms}}, on: {role: follower}}]
-expect: [{never: stays-behind}]",
-    );
+    // Other tests can stall the shared disk for seconds. With `durability: memory`, no outcome would be recorded.
+    let etcd = lab.path().join("etcd");
+    std::fs::write(&etcd, "#!/bin/sh\nexec etcd --unsafe-no-fsync \"$@\"\n").unwrap();
+    std::fs::set_permissions(&etcd, Permissions::from_mode(0o755)).unwrap();
+    lab.run_valid(&format!(
+        "cluster: {{local: {{servers: 3, disk: shared, budget: none}}}}
+targets: [{{etcd: {{path: {etcd:?}}}}}]
+workload: {{clients: 4, mode: {{open: {{rate: 50/s}}}}}}
+phases: {{warmup: 0s, baseline: 2s, fault: 6s, recovery: 6s}}
+faults: [{{name: slow, type: {{net.delay: {{delay: 20ms}}}}, on: {{role: follower}}}}]
+expect: [{{never: stays-behind}}]"
+    ));
     let trial = &lab.results().trials().unwrap()[0];
     assert_eq!(
         trial.record().quorum_test,

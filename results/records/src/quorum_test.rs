@@ -17,7 +17,7 @@ pub enum QuorumTest {
         /// The time that it was given.
         waited: Span,
     },
-    /// The test could not be completed.
+    /// The test could not be completed, or its stall did not repeat.
     Unknown {
         /// What prevented it.
         reason: String,

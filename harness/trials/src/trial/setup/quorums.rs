@@ -23,6 +23,10 @@ use crate::trial::roles::Roles;
 /// busy machine.
 const PATIENCE: Duration = Duration::from_secs(1);
 
+/// A majority must stall this often to be blamed, because a busy disk can stall any majority once. After a single stall it is not
+/// cleared either, because a member that lagged has used that time to catch up.
+const STALLS: usize = 2;
+
 /// The time in which the whole group must have the usual speed, before any member is paused.
 const SETTLING: Duration = Duration::from_secs(3);
 
@@ -141,30 +145,33 @@ impl Quorums<'_> {
     ) -> Result<QuorumTest, TrialError> {
         let limit = MAX_SLOWDOWN * self.usual + SLACK;
         let within = PATIENCE + STREAK as u32 * self.usual;
-        for minority in minorities {
-            if serves(client, STREAK, limit, SETTLING).await?.is_none() {
-                let reason = client.with_last_error(
-                    "writes were slow after the load even with no follower paused",
-                );
-                return Ok(QuorumTest::Unknown { reason });
-            }
-            let paused = minority
-                .iter()
-                .map(|member| member.node().name().clone())
-                .collect();
+        let mut outcome = QuorumTest::Served;
+        'minorities: for minority in minorities {
+            let paused = Vec::from_iter(minority.iter().map(|member| member.node().name().clone()));
             let pause = Pause::of(self.setup, minority).await?;
-            if pause
-                .during(serves(client, STREAK, limit, within))
-                .await?
-                .is_none()
-            {
-                return Ok(QuorumTest::Stalled {
-                    paused,
-                    waited: within.into(),
-                });
+            for _ in 0..STALLS {
+                if serves(client, STREAK, limit, SETTLING).await?.is_none() {
+                    let reason = client.with_last_error(
+                        "writes were slow after the load even with no follower paused",
+                    );
+                    return Ok(QuorumTest::Unknown { reason });
+                }
+                let served = pause.during(serves(client, STREAK, limit, within));
+                if served.await?.is_some() {
+                    continue 'minorities;
+                }
+                outcome = QuorumTest::Unknown {
+                    reason: "with a follower paused, writes stalled once but not again, so either \
+                             another follower had a short lag or the machine stalled"
+                        .to_owned(),
+                };
             }
+            return Ok(QuorumTest::Stalled {
+                paused,
+                waited: within.into(),
+            });
         }
-        Ok(QuorumTest::Served)
+        Ok(outcome)
     }
 }
 
