@@ -31,39 +31,48 @@ impl Exchange {
     }
 
     /// Connects, and starts TLS, if there is any, in the way of a protocol.
-    pub(crate) async fn before_login<P: WireProtocol>(
+    pub(crate) async fn before_login(
         server: Destination,
-    ) -> io::Result<(Exchange, P)> {
+        protocol: &mut dyn WireProtocol,
+    ) -> io::Result<Exchange> {
         let Destination { address, connector } = server;
         let mut exchange = Exchange::over(Stream::plain(address).await?);
-        let mut protocol = P::new(&connector, None);
         if connector.encrypts() {
             let mut out = Vec::new();
             while !protocol.request_tls(&mut out) {
-                exchange.advance(&mut protocol, &mut out).await?;
+                exchange.advance(protocol, &mut out).await?;
             }
             exchange.send(&out).await?;
             exchange = Exchange::over(connector.encrypt(exchange.stream, None, None).await?);
         }
-        Ok((exchange, protocol))
+        Ok(exchange)
     }
 
     /// Connects, and goes through the handshake of a protocol, which includes the login.
     pub(crate) async fn open<P: WireProtocol>(server: Destination) -> io::Result<(Exchange, P)> {
-        let (mut exchange, mut protocol) = Exchange::before_login::<P>(server).await?;
+        let mut protocol = P::new(&server.connector, None);
+        Ok((Exchange::log_in(server, &mut protocol).await?, protocol))
+    }
+
+    /// Like [`Exchange::open`], for a protocol that the caller has created.
+    pub(crate) async fn log_in(
+        server: Destination,
+        protocol: &mut dyn WireProtocol,
+    ) -> io::Result<Exchange> {
+        let mut exchange = Exchange::before_login(server, protocol).await?;
         let mut out = Vec::new();
         protocol.greet(&mut out);
         while !protocol.is_open() {
             protocol.respond(&mut out);
-            exchange.advance(&mut protocol, &mut out).await?;
+            exchange.advance(protocol, &mut out).await?;
         }
-        Ok((exchange, protocol))
+        Ok(exchange)
     }
 
     /// Sends and empties `out`, and passes the next message of a handshake to the protocol.
     async fn advance(
         &mut self,
-        protocol: &mut impl WireProtocol,
+        protocol: &mut dyn WireProtocol,
         out: &mut Vec<u8>,
     ) -> io::Result<()> {
         let read = |bytes: &[u8]| {

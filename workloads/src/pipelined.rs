@@ -14,6 +14,7 @@ pub(crate) mod testing;
 use std::rc::Rc;
 
 use self::clients::PipelinedClients;
+use self::protocol::{NewProtocol, boxed};
 pub(crate) use self::protocol::{ServerAnswer, ServerMessage, WireProtocol};
 pub(crate) use self::reader::{PipelinedReader, serves};
 use crate::clock;
@@ -29,13 +30,23 @@ pub(crate) fn run<P: WireProtocol>(
     watch: Option<LeaderWatch>,
     reporter: &Rc<Reporter>,
 ) -> Result<Recorder, LoadError> {
+    run_with(boxed::<P>, job, watch, reporter)
+}
+
+fn run_with(
+    new_protocol: NewProtocol,
+    job: &LoadJob,
+    watch: Option<LeaderWatch>,
+    reporter: &Rc<Reporter>,
+) -> Result<Recorder, LoadError> {
     let now = clock::now();
     let mut first = job.servers.iter().cycle();
     let new_group = |clients| {
         let next = first
             .next()
             .filter(|_| job.driver.capabilities().any_member_serves && !job.to_leader);
-        PipelinedClients::<P>::new(
+        PipelinedClients::new(
+            new_protocol,
             *next.unwrap_or(&job.servers[0]),
             clients,
             &job.settings.connector,

@@ -45,9 +45,9 @@ pub(crate) struct MongodbProtocol {
 }
 
 impl WireProtocol for MongodbProtocol {
-    type Malformed = io::Error;
-
-    const HANDSHAKE: bool = false;
+    fn has_handshake(&self) -> bool {
+        false
+    }
 
     fn new(connector: &Connector, timeout: Option<Duration>) -> Self {
         let database = connector.login().database.as_deref();

@@ -39,9 +39,9 @@ pub(crate) struct Mysql {
 }
 
 impl WireProtocol for Mysql {
-    type Malformed = io::Error;
-
-    const HANDSHAKE: bool = true;
+    fn has_handshake(&self) -> bool {
+        true
+    }
 
     fn new(connector: &Connector, _: Option<Duration>) -> Mysql {
         let database = connector.login().database.as_deref().unwrap_or("depbench");

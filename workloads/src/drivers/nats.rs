@@ -83,9 +83,9 @@ impl Nats {
 }
 
 impl WireProtocol for Nats {
-    type Malformed = io::Error;
-
-    const HANDSHAKE: bool = true;
+    fn has_handshake(&self) -> bool {
+        true
+    }
 
     fn new(connector: &Connector, _: Option<Duration>) -> Nats {
         Nats {

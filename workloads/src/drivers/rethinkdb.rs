@@ -52,9 +52,9 @@ struct ReqlResponse {
 }
 
 impl WireProtocol for RethinkdbProtocol {
-    type Malformed = io::Error;
-
-    const HANDSHAKE: bool = true;
+    fn has_handshake(&self) -> bool {
+        true
+    }
 
     fn new(connector: &Connector, _: Option<Duration>) -> RethinkdbProtocol {
         RethinkdbProtocol {

@@ -7,10 +7,12 @@ mod driver;
 
 use std::hash::{DefaultHasher, Hasher as _};
 use std::io;
+use std::time::Duration;
 
 use records::ErrorKind;
 
 pub(super) use self::driver::SPaxosDriver;
+use crate::connector::Connector;
 use crate::exchange::{invalid, unsolicited};
 use crate::load::Access;
 use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
@@ -44,9 +46,13 @@ impl SPaxos {
 }
 
 impl WireProtocol for SPaxos {
-    type Malformed = io::Error;
+    fn new(_: &Connector, _: Option<Duration>) -> SPaxos {
+        SPaxos::default()
+    }
 
-    const HANDSHAKE: bool = true;
+    fn has_handshake(&self) -> bool {
+        true
+    }
 
     fn is_open(&self) -> bool {
         self.client.is_some()

@@ -29,8 +29,8 @@ pub(crate) trait ClientGroup {
     /// How many connections a group may have.
     const MAX_CONNECTIONS: usize;
 
-    /// Whether a server must answer on a new connection before requests are sent.
-    const HANDSHAKE: bool;
+    /// Returns whether a server must answer on a new connection before requests are sent.
+    fn has_handshake(&self) -> bool;
 
     /// Returns the number of connections in the group.
     fn connections(&self) -> usize;

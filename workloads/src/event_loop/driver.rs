@@ -109,7 +109,7 @@ impl<G: ClientGroup> EventLoop<'_, G> {
             }
             tokens.clear();
             self.poller.wait(TICK, &mut tokens)?;
-            if G::HANDSHAKE || !job.settings.connector.is_plain() {
+            if self.groups.iter().any(G::has_handshake) || !job.settings.connector.is_plain() {
                 tokens.iter().for_each(|token| self.on_io(*token));
             }
         }

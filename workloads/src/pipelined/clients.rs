@@ -6,19 +6,20 @@ use records::ErrorKind;
 use vocab::time::Monotonic;
 
 use super::pipeline::Pipeline;
-use super::protocol::{ServerAnswer, WireProtocol};
+use super::protocol::{NewProtocol, ServerAnswer};
 use crate::connector::Connector;
 use crate::event_loop::client_group::{ClientGroup, Context};
 use crate::event_loop::connection::ClientConnection;
+use crate::exchange::invalid;
 use crate::load::{InFlight, LoadRequest, OperationOutcome, Requests, ServiceRecord};
 
 /// Clients that share a connection.
 #[derive(Debug)]
-pub(super) struct PipelinedClients<P> {
+pub(super) struct PipelinedClients {
     /// The index of the connection, which is also that of its first client.
     index: u32,
     connection: ClientConnection,
-    pipeline: Pipeline<P>,
+    pipeline: Pipeline,
     service: ServiceRecord,
     /// Whether the last reply was a success. While it is false, only one request is sent at a time.
     trusted: bool,
@@ -28,19 +29,20 @@ pub(super) struct PipelinedClients<P> {
     moving_to: Option<SocketAddr>,
 }
 
-impl<P: WireProtocol> PipelinedClients<P> {
+impl PipelinedClients {
     /// Clients whose connection connects at `now`.
     pub(super) fn new(
+        new_protocol: NewProtocol,
         server: SocketAddr,
         clients: Vec<u32>,
         connector: &Connector,
         timeout: Duration,
         now: Monotonic,
-    ) -> PipelinedClients<P> {
+    ) -> PipelinedClients {
         PipelinedClients {
             index: clients.first().copied().unwrap_or(0),
             connection: ClientConnection::new(server, now),
-            pipeline: Pipeline::new(clients, connector, timeout),
+            pipeline: Pipeline::new(new_protocol, clients, connector, timeout),
             service: ServiceRecord::default(),
             trusted: false,
             is_served: false,
@@ -66,9 +68,12 @@ impl<P: WireProtocol> PipelinedClients<P> {
     }
 }
 
-impl<P: WireProtocol> ClientGroup for PipelinedClients<P> {
+impl ClientGroup for PipelinedClients {
     const MAX_CONNECTIONS: usize = 1;
-    const HANDSHAKE: bool = P::HANDSHAKE;
+
+    fn has_handshake(&self) -> bool {
+        self.pipeline.has_handshake()
+    }
 
     fn connections(&self) -> usize {
         1
@@ -186,7 +191,7 @@ impl<P: WireProtocol> ClientGroup for PipelinedClients<P> {
             }
             (None, None) => {}
         }
-        result.map_err(|malformed| io::Error::new(io::ErrorKind::InvalidData, malformed))
+        result.map_err(invalid)
     }
 
     fn reconnect(&mut self, _: usize, server: SocketAddr, now: Monotonic) -> Vec<InFlight> {

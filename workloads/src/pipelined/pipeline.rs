@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use vocab::time::Monotonic;
 
-use super::protocol::{ServerAnswer, ServerMessage, WireProtocol};
+use super::protocol::{NewProtocol, ServerAnswer, ServerMessage, WireProtocol};
 use crate::connector::Connector;
 use crate::event_loop::buffers::Buffers;
 use crate::event_loop::connection::ClientConnection;
@@ -13,11 +13,12 @@ use crate::load::{InFlight, LoadRequest, Requests};
 
 /// The requests and replies of one connection.
 #[derive(Debug)]
-pub(super) struct Pipeline<P> {
+pub(super) struct Pipeline {
     idle: Vec<u32>,
     in_flight: VecDeque<InFlight>,
     pub(super) buffers: Buffers,
-    protocol: P,
+    protocol: Box<dyn WireProtocol>,
+    new_protocol: NewProtocol,
     timeout: Duration,
     connector: Connector,
     stage: Stage,
@@ -33,18 +34,28 @@ enum Stage {
     Greeted,
 }
 
-impl<P: WireProtocol> Pipeline<P> {
-    pub(super) fn new(clients: Vec<u32>, connector: &Connector, timeout: Duration) -> Pipeline<P> {
+impl Pipeline {
+    pub(super) fn new(
+        new_protocol: NewProtocol,
+        clients: Vec<u32>,
+        connector: &Connector,
+        timeout: Duration,
+    ) -> Pipeline {
         Pipeline {
             idle: clients,
             in_flight: VecDeque::new(),
             buffers: Buffers::default(),
-            protocol: P::new(connector, Some(timeout)),
+            protocol: new_protocol(connector, Some(timeout)),
+            new_protocol,
             timeout,
             connector: connector.clone(),
             stage: Stage::New,
             connected: None,
         }
+    }
+
+    pub(super) fn has_handshake(&self) -> bool {
+        self.protocol.has_handshake()
     }
 
     /// Whether the server takes requests on this connection.
@@ -143,7 +154,7 @@ impl<P: WireProtocol> Pipeline<P> {
         &mut self,
         bytes: &[u8],
         mut answered: impl FnMut(InFlight, ServerAnswer<'_>),
-    ) -> Result<(), P::Malformed> {
+    ) -> io::Result<()> {
         let Pipeline {
             idle,
             in_flight,
@@ -165,7 +176,7 @@ impl<P: WireProtocol> Pipeline<P> {
                 idle.push(flight.client);
                 answered(flight, answer);
             }
-            Ok(Some(length))
+            io::Result::Ok(Some(length))
         })?;
         Ok(())
     }
@@ -180,7 +191,7 @@ impl<P: WireProtocol> Pipeline<P> {
     /// Resets the connection's state, and returns the requests that will not be answered.
     pub(super) fn abandon(&mut self) -> Vec<InFlight> {
         self.buffers.clear();
-        self.protocol = P::new(&self.connector, Some(self.timeout));
+        self.protocol = (self.new_protocol)(&self.connector, Some(self.timeout));
         self.stage = Stage::New;
         self.connected = None;
         let lost = Vec::from(std::mem::take(&mut self.in_flight));
@@ -195,13 +206,18 @@ mod tests {
 
     use super::*;
     use crate::drivers::redis::Resp;
+    use crate::pipelined::protocol::boxed;
     use crate::spec::Workload;
 
     fn answers(chunks: &[&[u8]]) -> (Vec<(u32, String)>, Result<(), String>) {
         let workload = Workload::default();
         let mut requests = Requests::new(&workload, 1);
-        let mut pipeline =
-            Pipeline::<Resp>::new(vec![3, 2, 1], &Connector::default(), Duration::MAX);
+        let mut pipeline = Pipeline::new(
+            boxed::<Resp>,
+            vec![3, 2, 1],
+            &Connector::default(),
+            Duration::MAX,
+        );
         let at = Monotonic::from_nanos(0);
         for _ in 0..3 {
             let request = requests.next();
@@ -251,7 +267,8 @@ mod tests {
     #[test]
     fn requests_are_written_once() {
         let mut requests = Requests::new(&Workload::default(), 1);
-        let mut pipeline = Pipeline::<Resp>::new(vec![1], &Connector::default(), Duration::MAX);
+        let mut pipeline =
+            Pipeline::new(boxed::<Resp>, vec![1], &Connector::default(), Duration::MAX);
         let at = Monotonic::from_nanos(0);
         let request = requests.next();
         pipeline.send(request, at, at, &mut requests);

@@ -1,5 +1,5 @@
-use std::error::Error;
 use std::fmt::Debug;
+use std::io;
 use std::time::Duration;
 
 use records::ErrorKind;
@@ -8,23 +8,21 @@ use vocab::time::Monotonic;
 use crate::connector::{Connector, Destination};
 use crate::load::{Access, Found};
 
-/// A protocol in which the server replies in request order. A value holds the state of one connection, and the default is the
-/// state of a new connection without credentials.
-pub(crate) trait WireProtocol: Debug + Default {
-    /// The error for a malformed message.
-    type Malformed: Error + Send + Sync + 'static;
+/// A protocol in which the server replies in request order. A value holds the state of one connection.
+///
+/// The code that all protocols share takes it as a trait object, so that it is compiled only once.
+pub(crate) trait WireProtocol: Debug + Send + 'static {
+    /// Creates the state of a new connection. Some protocols pass the timeout of the load's requests to the server.
+    fn new(connector: &Connector, timeout: Option<Duration>) -> Self
+    where
+        Self: Sized;
 
-    /// Whether a server must answer on a new connection before requests are sent, even without TLS and a login.
-    const HANDSHAKE: bool;
+    /// Returns whether a server must answer on a new connection before requests are sent, even without TLS and a login.
+    fn has_handshake(&self) -> bool;
 
     /// Returns whether the handshake, if there is one, is complete.
     fn is_open(&self) -> bool {
         true
-    }
-
-    /// Creates the state of a new connection. Some protocols pass the timeout of the load's requests to the server.
-    fn new(_connector: &Connector, _timeout: Option<Duration>) -> Self {
-        Self::default()
     }
 
     /// Encodes what the client says before TLS, and returns whether TLS starts after it. Until then, it is called again
@@ -59,7 +57,17 @@ pub(crate) trait WireProtocol: Debug + Default {
         &mut self,
         bytes: &'b [u8],
         oldest: Option<Access>,
-    ) -> Result<Option<ServerMessage<'b>>, Self::Malformed>;
+    ) -> io::Result<Option<ServerMessage<'b>>>;
+}
+
+/// The constructor of some protocol, which [`boxed`] provides.
+pub(super) type NewProtocol = fn(&Connector, Option<Duration>) -> Box<dyn WireProtocol>;
+
+pub(super) fn boxed<P: WireProtocol>(
+    connector: &Connector,
+    timeout: Option<Duration>,
+) -> Box<dyn WireProtocol> {
+    Box::new(P::new(connector, timeout))
 }
 
 /// A message from the server.

@@ -2,7 +2,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use super::{ServerAnswer, WireProtocol};
+use super::{NewProtocol, ServerAnswer, WireProtocol, boxed};
 use crate::connector::{Connector, Destination};
 use crate::driver::KeyReader;
 use crate::exchange::{Blocking, Exchange, invalid};
@@ -13,30 +13,32 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Reads one value at a time, and switches to the next member after a failure.
 #[derive(Debug)]
-pub(crate) struct PipelinedReader<'s, P> {
+pub(crate) struct PipelinedReader<'s> {
     servers: &'s [SocketAddr],
     connector: Connector,
     at: usize,
-    open: Option<(Exchange, P)>,
+    open: Option<(Exchange, Box<dyn WireProtocol>)>,
+    new_protocol: NewProtocol,
     blocking: Blocking,
 }
 
-impl<'s, P: WireProtocol> PipelinedReader<'s, P> {
-    pub(crate) fn new(
+impl<'s> PipelinedReader<'s> {
+    pub(crate) fn new<P: WireProtocol>(
         servers: &'s [SocketAddr],
         connector: &Connector,
-    ) -> io::Result<PipelinedReader<'s, P>> {
+    ) -> io::Result<PipelinedReader<'s>> {
         Ok(PipelinedReader {
             servers,
             connector: connector.clone(),
             at: 0,
             open: None,
+            new_protocol: boxed::<P>,
             blocking: Blocking::new()?,
         })
     }
 }
 
-impl<P: WireProtocol> KeyReader for PipelinedReader<'_, P> {
+impl KeyReader for PipelinedReader<'_> {
     fn server(&mut self) -> SocketAddr {
         self.servers[self.at]
     }
@@ -46,9 +48,15 @@ impl<P: WireProtocol> KeyReader for PipelinedReader<'_, P> {
         let found = self.blocking.within(limit.min(ATTEMPT_TIMEOUT), async {
             let (mut exchange, mut protocol) = match self.open.take() {
                 Some(open) => open,
-                None => Exchange::open(self.connector.to(server)).await?,
+                None => {
+                    let mut protocol = (self.new_protocol)(&self.connector, None);
+                    (
+                        Exchange::log_in(self.connector.to(server), &mut *protocol).await?,
+                        protocol,
+                    )
+                }
             };
-            let value = read(&mut exchange, &mut protocol, key).await?;
+            let value = read(&mut exchange, &mut *protocol, key).await?;
             self.open = Some((exchange, protocol));
             Ok(value)
         });
@@ -67,7 +75,7 @@ pub(crate) async fn serves<P: WireProtocol>(server: Destination) -> io::Result<(
 
 async fn read(
     exchange: &mut Exchange,
-    protocol: &mut impl WireProtocol,
+    protocol: &mut dyn WireProtocol,
     key: &[u8],
 ) -> io::Result<Option<Found>> {
     let mut out = Vec::new();

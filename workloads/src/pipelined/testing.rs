@@ -8,7 +8,7 @@ use crate::load::Access;
 
 /// Parses one complete message with a clone of `state`. Also checks that no prefix of it parses as a message, and that corrupted
 /// copies are handled safely.
-pub(crate) fn answer<'b, P: WireProtocol + Clone>(
+pub(crate) fn answer<'b, P: WireProtocol + Clone + Default>(
     state: &P,
     bytes: &'b [u8],
     op: Access,

@@ -131,7 +131,10 @@ impl ReplicaClients {
 
 impl ClientGroup for ReplicaClients {
     const MAX_CONNECTIONS: usize = 7;
-    const HANDSHAKE: bool = false;
+
+    fn has_handshake(&self) -> bool {
+        false
+    }
 
     fn connections(&self) -> usize {
         self.connections.len()

@@ -33,7 +33,7 @@ impl Driver for MongodbDriver {
         servers: &'s [SocketAddr],
         settings: &DriverSettings,
     ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
-        Ok(Box::new(PipelinedReader::<MongodbProtocol>::new(
+        Ok(Box::new(PipelinedReader::new::<MongodbProtocol>(
             servers,
             &settings.connector,
         )?))

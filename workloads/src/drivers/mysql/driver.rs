@@ -32,7 +32,7 @@ impl Driver for MysqlDriver {
         servers: &'s [SocketAddr],
         settings: &DriverSettings,
     ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
-        Ok(Box::new(PipelinedReader::<Mysql>::new(
+        Ok(Box::new(PipelinedReader::new::<Mysql>(
             servers,
             &settings.connector,
         )?))

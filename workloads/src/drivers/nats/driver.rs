@@ -31,7 +31,7 @@ impl Driver for NatsDriver {
         servers: &'s [SocketAddr],
         settings: &DriverSettings,
     ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
-        Ok(Box::new(PipelinedReader::<Nats>::new(
+        Ok(Box::new(PipelinedReader::new::<Nats>(
             servers,
             &settings.connector,
         )?))

@@ -14,6 +14,7 @@ use super::messages::{self, BackendKey};
 use super::session::PostgresSession;
 use crate::connector::Destination;
 use crate::exchange::Exchange;
+use crate::pipelined::WireProtocol as _;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -35,7 +36,8 @@ pub(super) fn request(server: Destination, key: BackendKey) {
 async fn send(server: Destination, key: BackendKey) -> io::Result<()> {
     let mut message = Vec::new();
     messages::cancel_request(&mut message, key);
-    let (mut exchange, _) = Exchange::before_login::<PostgresSession>(server).await?;
+    let mut session = PostgresSession::new(&server.connector, None);
+    let mut exchange = Exchange::before_login(server, &mut session).await?;
     // Wait for the server to close the connection, because a reset could discard the request.
     exchange
         .ask(&message, |bytes| Ok(Some(((), bytes.len()))))

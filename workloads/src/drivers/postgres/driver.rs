@@ -42,7 +42,7 @@ impl Driver for PostgresDriver {
                 .unwrap_or(false)
         });
         let index = primary.unwrap_or(0);
-        Ok(Box::new(PipelinedReader::<PostgresSession>::new(
+        Ok(Box::new(PipelinedReader::new::<PostgresSession>(
             &servers[index..=index],
             &settings.connector,
         )?))

@@ -45,9 +45,9 @@ impl PostgresSession {
 }
 
 impl WireProtocol for PostgresSession {
-    type Malformed = io::Error;
-
-    const HANDSHAKE: bool = true;
+    fn has_handshake(&self) -> bool {
+        true
+    }
 
     fn new(connector: &Connector, _: Option<Duration>) -> PostgresSession {
         PostgresSession {

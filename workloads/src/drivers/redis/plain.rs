@@ -21,9 +21,9 @@ pub(crate) struct Resp {
 }
 
 impl WireProtocol for Resp {
-    type Malformed = io::Error;
-
-    const HANDSHAKE: bool = false;
+    fn has_handshake(&self) -> bool {
+        false
+    }
 
     fn new(connector: &Connector, _: Option<Duration>) -> Resp {
         let login = connector.login().pair("").map(|_| connector.clone());

@@ -32,7 +32,7 @@ impl Driver for RethinkdbDriver {
         servers: &'s [SocketAddr],
         settings: &DriverSettings,
     ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
-        Ok(Box::new(PipelinedReader::<RethinkdbProtocol>::new(
+        Ok(Box::new(PipelinedReader::new::<RethinkdbProtocol>(
             servers,
             &settings.connector,
         )?))

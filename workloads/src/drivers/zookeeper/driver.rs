@@ -35,7 +35,7 @@ impl Driver for ZookeeperDriver {
         servers: &'s [SocketAddr],
         settings: &DriverSettings,
     ) -> Result<Box<dyn KeyReader + 's>, LoadError> {
-        Ok(Box::new(PipelinedReader::<ZookeeperSession>::new(
+        Ok(Box::new(PipelinedReader::new::<ZookeeperSession>(
             servers,
             &settings.connector,
         )?))

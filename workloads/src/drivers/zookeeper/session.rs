@@ -1,3 +1,4 @@
+use std::io;
 use std::time::Duration;
 
 use vocab::time::Monotonic;
@@ -33,9 +34,9 @@ fn next(last: i32) -> i32 {
 }
 
 impl WireProtocol for ZookeeperSession {
-    type Malformed = MalformedJute;
-
-    const HANDSHAKE: bool = true;
+    fn has_handshake(&self) -> bool {
+        true
+    }
 
     fn new(connector: &Connector, _: Option<Duration>) -> ZookeeperSession {
         let mut session = ZookeeperSession::default();
@@ -83,7 +84,7 @@ impl WireProtocol for ZookeeperSession {
         &mut self,
         bytes: &'b [u8],
         oldest: Option<Access>,
-    ) -> Result<Option<ServerMessage<'b>>, MalformedJute> {
+    ) -> io::Result<Option<ServerMessage<'b>>> {
         let Some((content, length)) = first_message(bytes)? else {
             return Ok(None);
         };
@@ -164,7 +165,11 @@ mod tests {
         let (mut oldest, mut answers) = (asked.next(), Vec::new());
         while !rest.is_empty() {
             for cut in 0..rest.len().min(20) {
-                assert_eq!(session.read(&rest[..cut], oldest), Ok(None), "not complete");
+                assert_eq!(
+                    session.read(&rest[..cut], oldest).unwrap(),
+                    None,
+                    "not complete"
+                );
             }
             let message = session.read(rest, oldest).unwrap().unwrap();
             rest = &rest[message.length..];
@@ -209,20 +214,26 @@ mod tests {
     fn rejects_replies_that_match_no_request() {
         let mut session = ZookeeperSession::default();
         let closed = format!("00000025{}", "0".repeat(74));
+        let refusal = |read: io::Result<Option<ServerMessage<'_>>>| {
+            read.unwrap_err().downcast::<MalformedJute>().unwrap()
+        };
         assert_eq!(
-            session.read(&hex(&closed), None),
-            Err(MalformedJute::NoSession)
+            refusal(session.read(&hex(&closed), None)),
+            MalformedJute::NoSession
         );
         session.read(&hex(OPENED), None).unwrap();
         assert_eq!(
-            session.read(&hex(WRITTEN), None),
-            Err(MalformedJute::Unasked)
+            refusal(session.read(&hex(WRITTEN), None)),
+            MalformedJute::Unasked
         );
         let other = MalformedJute::Order {
             expected: 1,
             found: 2,
         };
-        assert_eq!(session.read(&hex(FOUND), Some(Access::Read)), Err(other));
+        assert_eq!(
+            refusal(session.read(&hex(FOUND), Some(Access::Read))),
+            other
+        );
     }
 
     #[test]

@@ -1,5 +1,9 @@
 //! Jute, ZooKeeper's wire format. Integers are big-endian, and strings, byte arrays and whole messages have a length prefix.
 
+use std::io;
+
+use crate::exchange::invalid;
+
 /// The maximum length of a message in bytes. A value is at most 1 MiB long.
 const MAX_MESSAGE: usize = 4 << 20;
 
@@ -18,6 +22,12 @@ pub(crate) enum MalformedJute {
     NoSession,
     #[error("the server refused the login, because it does not accept the scheme `digest`")]
     NoDigest,
+}
+
+impl From<MalformedJute> for io::Error {
+    fn from(malformed: MalformedJute) -> io::Error {
+        invalid(malformed)
+    }
 }
 
 /// Appends a message, whose content `write` appends.

@@ -87,7 +87,10 @@ impl SessionClients {
 
 impl ClientGroup for SessionClients {
     const MAX_CONNECTIONS: usize = 2;
-    const HANDSHAKE: bool = true;
+
+    fn has_handshake(&self) -> bool {
+        true
+    }
 
     fn connections(&self) -> usize {
         self.connections.len()
