@@ -57,13 +57,23 @@ pub enum LoadReport {
     },
 }
 
+impl LoadReport {
+    /// Parses a worker's line. There may be one for every request, so the reader is compiled in this optimised crate.
+    ///
+    /// # Errors
+    /// Fails if the line is not a report.
+    pub fn parse(line: &[u8]) -> serde_json::Result<LoadReport> {
+        serde_json::from_slice(line)
+    }
+}
+
 /// A writer that sends the reports of an in-process worker to a channel.
 pub struct ReportSender(pub Sender<LoadReport>);
 
 impl Write for ReportSender {
     /// Expects one complete report per call, which is how a worker writes them.
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
-        let report = serde_json::from_slice(line)?;
+        let report = LoadReport::parse(line)?;
         self.0.send(report).map_err(|_| io::ErrorKind::BrokenPipe)?;
         Ok(line.len())
     }

@@ -78,6 +78,11 @@ impl Operation {
         }
     }
 
+    /// Returns its line of a history file. There may be one for every request, so the writer is compiled in this optimised crate.
+    pub fn to_json(&self) -> String {
+        serde_json::to_string(self).expect("an operation is plain values")
+    }
+
     fn new(client: u32, key: u64, input: Input, output: Output) -> Operation {
         Operation {
             client,

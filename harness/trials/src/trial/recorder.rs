@@ -70,8 +70,7 @@ impl TrialRecorder {
 
     /// Records an operation on a sampled key.
     pub(super) fn operation(&mut self, operation: Operation) -> Result<(), ResultsError> {
-        let line = serde_json::to_string(&operation).expect("an operation is plain values");
-        self.writer.history(&line)?;
+        self.writer.history(&operation.to_json())?;
         self.history.add(operation);
         Ok(())
     }

@@ -362,7 +362,7 @@ fn share(whole: &Workload, index: u32, count: u32) -> Workload {
 
 /// Parses a line of a worker, and masks what it quotes of servers and programs.
 fn parse(line: &str) -> Result<LoadReport, TrialError> {
-    let mut report = serde_json::from_slice(line.as_bytes()).map_err(|error| {
+    let mut report = LoadReport::parse(line.as_bytes()).map_err(|error| {
         TrialError::Load(format!("the load worker printed invalid output: {error}"))
     })?;
     if let LoadReport::Failed { message: text }
