@@ -14,7 +14,7 @@ Cell = str | list[float | None]
 
 @dataclass
 class Measurement:
-    # A trailing `+` marks a development build after that version. Without a version, each row names its own.
+    # A trailing `+` marks a build between releases, which its commit identifies. Without a version, each row names its own.
     version: str | None
     commit: str | None
     machine: str
@@ -37,7 +37,7 @@ class Measurement:
     def build(self) -> str:
         if self.version is None:
             return "the versions that the rows name"
-        return f"a development build after {self.version[:-1]}" if self.version.endswith("+") else f"version {self.version}"
+        return f"commit {self.commit}" if self.version.endswith("+") else f"version {self.version}"
 
     def markdown(self, name: str) -> str:
         body = table(self.columns, ([shown(cell) for cell in row] for row in self.rows))

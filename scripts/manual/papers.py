@@ -16,17 +16,34 @@ VERDICTS = [("holds", "better than published"), ("does not hold",), ("undecided"
 # These targets run only from a build that the command names.
 OWN_BUILDS = ["libpaxos", "s-paxos"]
 MAIN_FIGURES = ["atc22-fig5", "atc22-fig6", "raft-and-etcd", "both-copilots"]
-# The claims that the README shows: the figure, how its claim begins, and a wording that stands without the figure.
-HEADLINES = [
-    ("atc22-fig5", "With three replicas", "DepFast-Raft's peak throughput, against that of etcd"),
-    ("atc22-fig5", "With one slow follower of three", "DepFast-Raft's throughput with a slow follower"),
-    ("atc22-fig5", "With slow followers, p99", "DepFast-Raft's p99 latency with slow followers"),
-    ("atc22-fig8", "With one slow follower of three", "etcd's throughput with a slow follower"),
-    ("atc22-fig6", "With a slow follower, throughput", "DepFast-Copilot's throughput with a slow follower"),
-    ("atc22-fig6", "With a slow pilot, throughput", "DepFast-Copilot's throughput with a slow leader"),
-    ("both-copilots", "The reference Copilot crashes", "the reference Copilot, when a follower's CPU is slow"),
-    ("both-copilots", "Under the other faults", "the reference Copilot's throughput with other faults on a follower"),
-]
+# The claims that the README shows, in words that stand without a figure. Each lists every figure that measures it, with the
+# beginning of its claim there, and the beginning of the cases that concern it.
+HEADLINES = {
+    "DepFast-Raft's peak throughput, against that of etcd": [("atc22-fig5", "With three replicas", "")],
+    "DepFast-Raft's throughput with a slow follower": [
+        ("atc22-fig5", "With one slow follower of three", ""),
+        ("raft-and-etcd", "With a slow follower in either system, throughput", "depfast-raft"),
+    ],
+    "DepFast-Raft's p99 latency with slow followers": [
+        ("atc22-fig5", "With slow followers, p99", ""),
+        ("raft-and-etcd", "With a slow follower in either system, p99", "depfast-raft"),
+    ],
+    "etcd's throughput with a slow follower": [
+        ("atc22-fig8", "With one slow follower of three", ""),
+        ("raft-and-etcd", "With a slow follower in either system, throughput", "etcd"),
+    ],
+    "DepFast-Copilot's throughput with a slow follower": [
+        ("atc22-fig6", "With a slow follower, throughput", ""),
+        ("both-copilots", "With a slow follower, DepFast-Copilot", ""),
+    ],
+    "DepFast-Copilot's throughput with a slow leader": [
+        ("atc22-fig6", "With a slow pilot, throughput", ""),
+        ("both-copilots", "With a slow pilot, DepFast-Copilot", ""),
+    ],
+    "DepFast-Copilot's median latency with two slow followers of five": [("atc22-fig10", "With two slow followers, the median", "")],
+    "the reference Copilot, when a follower's CPU is slow": [("both-copilots", "The reference Copilot crashes", "")],
+    "the reference Copilot's throughput with other faults on a follower": [("both-copilots", "Under the other faults", "")],
+}
 # The answers to a claim, from the best to the worst.
 ANSWERS = ["better than published", "holds as published", "holds within the wider margin", "cannot run here", "undecided", "does not hold"]
 
@@ -72,12 +89,13 @@ def answer(row: dict[str, str]) -> str:
 
 
 def outcome(cases: list[dict[str, str]]) -> list[str]:
-    """Shows a claim by its published bound, its least favourable case, and the verdict of that case."""
+    """Shows a claim by its published bound, its least favourable case, and the worst verdict of any case."""
     bound = re.search(r"at (least|most) \S+", cases[0]["needs"])
     sign = -1 if bound and bound[1] == "least" else 1
-    worst = max(cases, key=lambda row: (ANSWERS.index(answer(row)), sign * float(row["ratio"] or 0)))
+    # Among the cases that hold as published or better, only the ratio counts.
+    worst = max(cases, key=lambda row: (max(ANSWERS.index(answer(row)), 1), sign * float(row["ratio"] or 0)))
     ratio = shown(estimate(worst["ratio"], worst["ratio_low"], worst["ratio_high"])) if worst["ratio_low"] else ""
-    return [bound[0] if bound else worst["needs"], ratio, answer(worst)]
+    return [bound[0] if bound else worst["needs"], ratio, max(map(answer, cases), key=ANSWERS.index)]
 
 
 def cases_by_claim(name: str) -> dict[str, list[dict[str, str]]]:
@@ -90,13 +108,17 @@ def claims() -> str:
     return table(["figure", "claim", "published", "worst case here", "verdict"], rows)
 
 
+def cases_of(name: str, beginning: str, case: str) -> list[dict[str, str]]:
+    found = [cases for claim, cases in cases_by_claim(name).items() if claim.startswith(beginning)]
+    if len(found) != 1:
+        raise ValueError(f"{len(found)} claims of {name} begin with `{beginning}`")
+    if not (cases := [row for row in found[0] if row["case"].startswith(case)]):
+        raise ValueError(f"no case of {name} begins with `{case}`")
+    return cases
+
+
 def headline() -> str:
-    rows = []
-    for name, beginning, wording in HEADLINES:
-        found = [cases for claim, cases in cases_by_claim(name).items() if claim.startswith(beginning)]
-        if len(found) != 1:
-            raise ValueError(f"{len(found)} claims of {name} begin with `{beginning}`")
-        rows.append([wording, *outcome(found[0])])
+    rows = ([wording, *outcome([row for source in sources for row in cases_of(*source)])] for wording, sources in HEADLINES.items())
     return table(["claim", "published", "worst case here", "verdict"], rows)
 
 
