@@ -39,6 +39,7 @@ const CIRCUMSTANTIAL: &[&str] = &[
     ".earlier_attempts",
     "attempts/",
     ".limitations[]",
+    ".server_cpus.",
     "environment.json: .nodes[].",
     "environment.json: .machines[].",
     "members.jsonl: .activity.",
