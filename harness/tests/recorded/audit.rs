@@ -9,7 +9,7 @@ use crate::support::{Records, snapshot};
 /// both, so a full connection slows every write down, which a dead follower does not.
 #[test]
 fn an_audit_tells_a_weakness_from_a_harmless_fault() {
-    let records = Records::of("audit-backlog");
+    let records = Records::of("audit-backlog").with_stand_in("python3");
     // The recorded trials have used up this time limit, so no further one can start.
     let text = records.depbench(&["audit", "--resume=.", "--within=1s", "--quiet"], 1);
     let audit: Audit = serde_json::from_str(&records.read("audit.json")).unwrap();

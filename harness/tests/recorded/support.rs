@@ -47,12 +47,26 @@ impl Records {
         self
     }
 
+    /// Provides a program that depbench looks for but must not run, so that the test does not need the real one.
+    pub(crate) fn with_stand_in(self, program: &str) -> Records {
+        let bin = self.path().join("bin");
+        fs::create_dir_all(&bin).unwrap();
+        std::os::unix::fs::symlink("/bin/false", bin.join(program)).unwrap();
+        self
+    }
+
     /// Runs the program in the directory of the records, asserts its exit code, and returns its standard output.
     #[track_caller]
     pub(crate) fn depbench(&self, arguments: &[&str], code: i32) -> String {
+        let path = format!(
+            "{}/bin:{}",
+            self.path().display(),
+            std::env::var("PATH").unwrap()
+        );
         let ended = Command::new(env!("CARGO_BIN_EXE_depbench"))
             .args(arguments)
             .env("DEPBENCH_STATE_DIR", self.path().join("state"))
+            .env("PATH", path)
             .current_dir(self.path())
             .output()
             .unwrap();
