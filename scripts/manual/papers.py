@@ -16,7 +16,7 @@ VERDICTS = [("holds", "better than published"), ("does not hold",), ("undecided"
 # These targets run only from a build that the command names.
 OWN_BUILDS = ["libpaxos", "s-paxos"]
 MAIN_FIGURES = ["atc22-fig5", "atc22-fig6", "raft-and-etcd", "both-copilots"]
-# The claims that the README shows, in words that stand without a figure. Each lists every figure that measures it, with the
+# The claims that the README shows, in words that stand without a figure. Each lists the figures that it draws on, with the
 # beginning of its claim there, and the beginning of the cases that concern it.
 HEADLINES = {
     "DepFast-Raft's peak throughput, against that of etcd": [("atc22-fig5", "With three replicas", "")],
