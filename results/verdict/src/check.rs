@@ -81,7 +81,7 @@ impl fmt::Display for Check {
                  `phases.warmup`"
             }
             Check::EnoughClients => "requests waited inside depbench for a free client, so deciding it takes more clients",
-            Check::SettledHarm => "the harm grew the longer the fault lasted, or was far worse at the end of one trial, so deciding it takes longer faults",
+            Check::SettledHarm => "the harm grew the longer the fault lasted, or one trial was far worse than the others, so deciding it takes longer faults",
         })
     }
 }

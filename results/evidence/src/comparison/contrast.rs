@@ -136,7 +136,7 @@ impl<'a> Contrast<'a> {
                 harm.and_then(|harm| ratio.worsened(harm, self.metric));
         }
         ratio.doubts.growing_harm = self.if_harm_grows(&ratio, |trial| {
-            Some(self.corrected(trial)? / self.further_drift(trial))
+            Some(self.corrected_whole(trial)? / self.further_drift(trial))
         });
         Some(ratio)
     }
@@ -144,6 +144,13 @@ impl<'a> Contrast<'a> {
     /// Returns the ratio of one trial, allowing for the gauge and the controls.
     pub(crate) fn corrected(&self, trial: &TrialAnalysis) -> Option<f64> {
         Some(self.pair(trial).filter(TrialPair::has_reference)?.ratio() / self.drift())
+    }
+
+    /// Like [`Contrast::corrected`], but with the disturbed seconds of the phase. Only one trial shows what a longer fault does in
+    /// those seconds, so leaving them out could hide brief harm.
+    fn corrected_whole(&self, trial: &TrialAnalysis) -> Option<f64> {
+        let reference = self.reference(trial).filter(|value| value.is_normal())?;
+        Some(value(trial, self.phase, self.metric, self.ops)? / reference / self.drift())
     }
 
     fn drift(&self) -> f64 {

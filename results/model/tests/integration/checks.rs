@@ -8,7 +8,7 @@ use verdict::{Bound, BoundVerdict, Check};
 use vocab::ids::Phase;
 use vocab::units::Span;
 
-use crate::measure::{Method, judged, plain_trial};
+use crate::measure::{Method, START, judged, plain_trial};
 use crate::verdicts::allowing;
 
 /// Runs nine trials of a store that the fault slows by a factor of 1.4, in circumstances that only this check notices.
@@ -67,4 +67,36 @@ fn without_any_one_check_some_harm_passes() {
         ];
         assert_eq!(found, expected, "{check:?}: {ratio:.3?}");
     }
+}
+
+/// Returns the verdict on five trials, of which the last has a longer fault. Other work disturbs that fault from 8 to 11 s.
+fn verdict_beside_other_work(store: Store) -> BoundVerdict {
+    let mut simulation = Simulation::new(store, Machine::Quiet, StdRng::seed_from_u64(1));
+    let [baseline, usual] = Method::Plain.lengths();
+    let mut trial = |cell, number, fault, disturbed: std::ops::Range<usize>| {
+        let first = (simulation.now + START + baseline.duration()).as_millis() as usize / 500;
+        let steps = first + 2 * disturbed.start..first + 2 * disturbed.end;
+        simulation.disturbed = Vec::from_iter((0..steps.end).map(|step| steps.contains(&step)));
+        plain_trial(&mut simulation, cell, number, [baseline, fault])
+    };
+    let mut trials = Vec::from_iter((1..=4).map(|number| trial("model", number, usual, 0..0)));
+    trials.push(trial("model", 5, Span::seconds(20), 8..11));
+    trials.extend((1..=3).map(|number| trial("control", number, usual, 4..5)));
+    let cell = judged(trials, &allowing(&Metric::Throughput, 1.08));
+    assert!(cell.leaves_out_disturbances(Phase::Fault));
+    cell.expectations[0].judgement.verdict
+}
+
+#[test]
+fn other_work_does_not_hide_brief_harm_in_the_longer_trial() {
+    let sound = Store::sound(2000.0);
+    // Over 20 s, this store keeps 0.88 of its throughput.
+    let harmed = Store {
+        onset: 80,
+        adapts_after: Some(110),
+        slowdown: 5.0,
+        ..sound.clone()
+    };
+    assert_eq!(verdict_beside_other_work(sound), BoundVerdict::Inside);
+    assert_eq!(verdict_beside_other_work(harmed), BoundVerdict::Undecided);
 }

@@ -12,7 +12,7 @@ use vocab::time::Wall;
 use vocab::units::Span;
 
 /// The time for starting servers and warming them up.
-const START: Duration = Duration::from_millis(2500);
+pub(crate) const START: Duration = Duration::from_millis(2500);
 
 /// How a file asks to be measured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
