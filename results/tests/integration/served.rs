@@ -171,6 +171,29 @@ fn windows_without_service_are_not_better_than_others() {
 }
 
 #[test]
+fn a_p99_that_is_not_served_without_the_fault_is_no_reference_for_windows() {
+    for failed in [500, 0] {
+        let run = run();
+        let mut seconds = vec![(Baseline, 980, 20, 0); 2];
+        let mut names = Vec::new();
+        for pair in 1..=5 {
+            names.extend([format!("fault-free {pair}"), format!("fault {pair}")]);
+            seconds.extend([(Fault, 980, 20, 0); 2]);
+            seconds.extend([(Fault, 1000 - failed, failed as u64, 0); 2]);
+        }
+        let events = (2..).step_by(2).zip(&names);
+        let events = Vec::from_iter(
+            events.map(|(at, name)| (f64::from(at), EventKind::WindowStarted, name.as_str())),
+        );
+        write(&run, 1, &seconds, &events);
+        let analysis = analyse(&run, &[P99_AT_MOST_TWICE]);
+        let result = &analysis.cells[0].expectations[0];
+        assert_eq!(result.verdict, BoundVerdict::Undecided, "{result}");
+        assert_eq!(analysis.cells[0].ratio(&Metric::P99, Fault), None);
+    }
+}
+
+#[test]
 fn trials_with_few_requests_cannot_keep_a_bound_on_p99() {
     let with = |fault| judged(&[served(Baseline, 100), fault], &[], P99_AT_MOST_TWICE);
     assert_eq!(with(served(Fault, 123)).1, BoundVerdict::Inside);

@@ -120,6 +120,10 @@ impl WindowLog {
         let mut references = Vec::from_iter(baseline.into_iter().chain(free).chain(better));
         references.sort_by(|a, b| metric.harm(a.value).total_cmp(&metric.harm(b.value)));
         let (held, better, worse) = (held.or(briefly)?, *references.first()?, *references.last()?);
+        // Any harm would look mild beside a system that did not serve its requests without the faults either.
+        if !better.value.is_normal() {
+            return None;
+        }
         let (low, high) = held.over(worse).interval?;
         // A slow spell of the machine may account for the difference between the references, so the better end allows for both.
         let at_best = if metric.more_is_better() { high } else { low };
