@@ -27,6 +27,8 @@ line ~ /^skipped: / && outcome != "failed" { outcome = ""; print "skipped", test
 line ~ /^repeated: / { print "repeated", test, unescape(substr(line, 11)) }
 # The summary quotes the first panic, because a log may keep only the end of the output. The report's own excerpt has the last.
 /<system-err>/ { quoted = 0 }
+# Between an assertion and the value that broke it lies its message, which may be the whole output of a run.
+outcome == "failed" && quoted == 3 && line ~ /^(why:|  left:) / { reason = reason " " substr(unescape(line), 1, 300); quoted++ }
 outcome == "failed" && quoted < 3 && (quoted || sub(/.*panicked at /, "", line)) {
     reason = (quoted++ ? reason " " : "") substr(unescape(line), 1, 300)
 }

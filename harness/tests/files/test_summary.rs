@@ -70,3 +70,13 @@ fn quotes_the_panic_of_a_failure() {
         "{summary}"
     );
 }
+
+#[test]
+fn quotes_the_value_that_broke_an_assertion_after_a_long_message() {
+    let body = "<failure/>\n<system-err>panicked at a.rs:7:1:\none\ntwo\nthree\n  left: late\n right: none\n</system-err>";
+    let (_, summary) = summarize(&[body], false);
+    assert!(
+        summary.contains("a.rs:7:1: one two   left: late\n"),
+        "{summary}"
+    );
+}
