@@ -7,6 +7,7 @@ use results::EventKind;
 use crate::databases::assert_linearizable;
 use crate::support::lab::{LIGHT, Lab};
 use crate::support::program::Ended;
+use crate::support::repeat::until_conclusive;
 use crate::support::{PROGRAM, needs_program};
 
 /// Returns the text of a committed experiment without its name.
@@ -267,9 +268,20 @@ fn sticky_clients_expose_the_two_primaries_of_a_partitioned_sentinel() {
         "--set=workload={clients: 8, connections: 8, sticky: true, think: 50ms, write: 20%, keys: {uniform: {count: 2}}, sample_keys: 2}",
         "--set=faults=[{name: cut, type: {net.partition: {}}, on: {role: leader, clients: exempt}}]",
     ];
-    lab.until_valid(|| lab.start_with(&options, &committed("sentinel")).end())
-        .expect(1)
-        .says(&["not linearizable"]);
+    let is_promoted = |node| {
+        let log = format!("trials/sentinel/1/logs/{node}-sentinel-out.log");
+        fs::read_to_string(lab.out().join(log)).is_ok_and(|log| log.contains("MASTER MODE enabled"))
+    };
+    let ended = until_conclusive(&lab.out(), || {
+        let ended = lab.start_with(&options, &committed("sentinel")).end();
+        let ended = ended.decided()?;
+        // A Sentinel that has stalled for two seconds starts no failover for the next thirty, so there is only one primary.
+        if ended.status.success() && !["s2", "s3"].into_iter().any(is_promoted) {
+            return Err("Sentinel promoted no replica".to_owned());
+        }
+        Ok(ended)
+    });
+    ended.expect(1).says(&["not linearizable"]);
 }
 
 /// A description of one member that starts a shell.

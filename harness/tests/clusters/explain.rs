@@ -10,7 +10,8 @@ use results::WaitGraph;
 
 use crate::support::lab::{LIGHT, Lab};
 use crate::support::needs_program;
-use crate::support::program::Program;
+use crate::support::program::{Ended, Program};
+use crate::support::repeat::until_conclusive;
 use crate::support::store::{REDIS, describe_store, install_store};
 
 const CLUSTER: &str = "cluster: {local: {servers: 3, budget: none, pin: none, disk: shared}}\n";
@@ -27,6 +28,18 @@ fn explain(lab: &Lab, body: &str) -> Program {
         "--delay=100ms",
         "--within=4m",
     ])
+}
+
+/// Explains a system, and does so again if a stall of the machine left too many windows without an answer.
+fn explained(lab: &Lab, body: &str) -> Ended {
+    const STALLED: &str = "too few requests were answered";
+    until_conclusive(&lab.path().join("why"), || {
+        let ended = explain(lab, body).end();
+        match ended.out.lines().find(|line| line.contains(STALLED)) {
+            Some(line) => Err(line.trim().to_owned()),
+            None => Ok(ended),
+        }
+    })
 }
 
 fn with_store(test: &str) -> Option<Lab> {
@@ -63,7 +76,7 @@ fn the_inferred_waits_of_raft_match_its_trace() {
     // The trace counts the leader's own flush as a vote.
     let links = format!(" to {} of {} followers", needed - 1, total - 1);
     let flushes = format!(" of {needed} of {total} members");
-    let ended = explain(&lab, &body).end();
+    let ended = explained(&lab, &body);
     ended
         .expect(0)
         .says(&[&links, &flushes, "`fsync` is confirmed"])
@@ -76,7 +89,7 @@ fn reports_a_fixed_standby_and_a_false_durability_claim() {
     let Some(lab) = with_store("whyflaws") else {
         return;
     };
-    let ended = explain(&lab, &store("--waits-for=last, --rounds=2, --sync=leader")).end();
+    let ended = explained(&lab, &store("--waits-for=last, --rounds=2, --sync=leader"));
     ended.expect(1).says(&[
         "round trips to the follower s3",
         "<- one slow member",
@@ -124,7 +137,7 @@ fn flushes_outside_the_data_directory_are_unknown() {
     // The folder for temporary files may be in memory.
     let elsewhere = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let switches = format!("--sync=all, --log, {:?}", elsewhere.path());
-    let ended = explain(&lab, &store(&switches)).end();
+    let ended = explained(&lab, &store(&switches));
     ended
         .expect(2)
         .says(&[
@@ -160,7 +173,7 @@ fn a_store_that_never_syncs_has_no_flush_beside_a_busy_disk() {
         return;
     };
     let _writer = steady_writer();
-    let ended = explain(&lab, &single_store("none")).end();
+    let ended = explained(&lab, &single_store("none"));
     ended.expect(1).says(&["no flush", "does NOT hold"]);
     lab.assert_clean();
 }
@@ -174,7 +187,7 @@ fn a_write_beside_a_background_sync_does_not_pass_for_durable() {
         let Some(lab) = with_store(&format!("why{sync}")) else {
             return;
         };
-        let ended = explain(&lab, &single_store(&format!("background-{sync}"))).end();
+        let ended = explained(&lab, &single_store(&format!("background-{sync}")));
         ended.expect(code).says(&[phrase]);
         lab.assert_clean();
     }

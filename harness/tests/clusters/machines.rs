@@ -250,7 +250,7 @@ fn latencies_of_the_machine_and_of_a_fault_add_up_and_healthy_nodes_are_measured
     lab.run_valid(&format!(
         "cluster: {{local: {{servers: 3, disk: {{own: 128MiB}}, machine: {{disk_latency: 10ms, link_latency: 5ms}}}}}}
 targets: [{{depfast-raft: {{}}}}]
-{LIGHT}phases: {{warmup: 0s, baseline: 2s, fault: 3s}}
+{LIGHT}phases: {{warmup: 0s, baseline: 2s, fault: 6s}}
 faults: [{{name: slow, type: {{net.delay: {{delay: 20ms}}}}, on: {{role: leader}}}}]
 "
     ));

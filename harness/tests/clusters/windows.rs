@@ -10,6 +10,7 @@ use vocab::units::Span;
 use crate::runs::stretches;
 use crate::support::lab::Lab;
 use crate::support::needs_program;
+use crate::support::repeat::until_conclusive;
 use crate::support::store::{REDIS, describe_store, install_store};
 
 #[test]
@@ -17,8 +18,7 @@ fn paired_windows_give_a_ratio_with_its_interval() {
     let Some(lab) = Lab::as_root("paired") else {
         return;
     };
-    let ended = lab.run_valid(
-        "cluster: {local: {servers: 3, clients: 1}}
+    let body = "cluster: {local: {servers: 3, clients: 1}}
 targets: [{depfast-raft: {}}]
 workload: {clients: 8, connections: 4, mode: {open: {rate: 200/s}}}
 phases: {warmup: 0s, baseline: 2s, paired: {windows: 3, on: 2s, off: 2s, hold: 0s}}
@@ -29,20 +29,20 @@ faults:
 expect:
   - {of: throughput, at_most: 1000x}
   - {of: p99, at_most: 0x}
-",
-    );
-    ended.expect(1);
-    let analysis = Analysis::of(&lab.results()).unwrap();
-    let ratios = analysis.cells[0].tolerance.as_ref().unwrap();
-    assert!(
-        ratios.pairs == 3
-            && ratios
-                .ratio(&results::Metric::Throughput)
-                .unwrap()
-                .interval
-                .is_some(),
-        "{ratios:?}"
-    );
+";
+    let ratios = until_conclusive(&lab.out(), || {
+        lab.start(body).end().decided()?.expect(1);
+        let analysis = Analysis::of(&lab.results()).unwrap();
+        let ratios = analysis.cells[0].tolerance.clone().unwrap();
+        // A window is lost if a stall of the machine delays the switch to it.
+        match ratios.pairs {
+            3 => Ok(ratios),
+            pairs => Err(format!("only {pairs} of 3 pairs were measured")),
+        }
+    });
+    lab.assert_clean();
+    let throughput = ratios.ratio(&results::Metric::Throughput).unwrap();
+    assert!(throughput.interval.is_some(), "{ratios:?}");
     let trial = &lab.results().trials().unwrap()[0];
     let windows = trial.windows().unwrap().unwrap();
     assert_eq!(windows.len(), 6);

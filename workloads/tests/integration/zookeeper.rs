@@ -39,8 +39,9 @@ fn start_ensemble(dir: &Path, members: usize) -> Option<Vec<Server>> {
         let data = dir.join(id.to_string());
         fs::create_dir(&data).unwrap();
         fs::write(data.join("myid"), id.to_string()).unwrap();
+        // With a shorter `syncLimit`, a stall of the disk that the tests share would end the leader's term.
         let configuration = format!(
-            "tickTime=200\ninitLimit=20\nsyncLimit=10\ndataDir={}\nclientPortAddress=127.0.0.1\nclientPort={}\n\
+            "tickTime=200\ninitLimit=20\nsyncLimit=50\ndataDir={}\nclientPortAddress=127.0.0.1\nclientPort={}\n\
              admin.enableServer=false\n4lw.commands.whitelist=srvr\nforceSync=no\n{servers}",
             data.display(),
             client.port()

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 use crate::support::leftovers::{pids, texts};
 use crate::support::program::{Ended, Program};
-use crate::support::repeat::{MAX_ATTEMPTS, report_repeat};
+use crate::support::repeat::until_conclusive;
 use crate::support::{
     PROGRAM, install_program, needs_program, needs_root, wait_until, wait_until_none,
 };
@@ -142,20 +142,8 @@ impl Hosts {
     /// Runs an experiment until all its trials are valid, and returns the results.
     pub(crate) fn run_valid(&self, file: &Path) -> RunDir {
         let out = file.with_extension("out");
-        let mut left = MAX_ATTEMPTS;
-        loop {
-            let ended = self.start_run(file).end();
-            if ended.status.success() {
-                return RunDir::open(&out).unwrap();
-            }
-            assert_eq!(ended.status.code(), Some(2), "{ended}");
-            println!("{ended}");
-            let reason = ended.why();
-            report_repeat(&out, &reason);
-            left -= 1;
-            assert!(left > 0, "{MAX_ATTEMPTS} runs were invalid: {reason}");
-            fs::remove_dir_all(&out).unwrap();
-        }
+        until_conclusive(&out, || self.start_run(file).end().decided()).expect(0);
+        RunDir::open(&out).unwrap()
     }
 
     /// Runs `depbench heal` on the named experiment and returns all output. The hosts share this machine's cgroups, so each also

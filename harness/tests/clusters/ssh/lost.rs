@@ -5,11 +5,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use results::RunDir;
+use results::{InvalidCause, RunDir, Validity};
 
 use super::hosts::{Hosts, change};
-use super::{reasons, slow};
+use super::slow;
 use crate::support::program::{Ended, Program};
+use crate::support::repeat::until_conclusive;
 use crate::support::wait_until;
 
 /// This is far enough below the lease of 15 s to be survived on a busy machine.
@@ -49,31 +50,45 @@ fn assert_repeated(mut run: Program, out: &Path, slow: usize) -> Ended {
     ended
 }
 
-/// Asserts that the node was lost in the first trial and has a new agent in the second. Returns the run's output, and what the
-/// second trial's events record about the node.
-fn assert_lost_once(run: Program, out: &Path, slow: usize) -> (String, String) {
-    let ended = assert_repeated(run, out, slow);
-    assert_eq!(reasons(out)[1], None, "{ended}");
+/// Lets `lose` take away the slow host of the first trial and bring it back, and asserts that the second trial is valid. Returns
+/// that host, the run's output, and what the second trial's events record about the node.
+fn lose_once(hosts: &Hosts, name: &str, lose: impl Fn(usize)) -> (usize, String, String) {
+    let file = experiment(hosts, name);
+    let out = file.with_extension("out");
+    let (slow, ended) = until_conclusive(&out, || {
+        let mut run = hosts.start_run(&file);
+        let slow = slow_host(&mut run);
+        lose(slow);
+        let ended = assert_repeated(run, &out, slow);
+        let trials = RunDir::open(&out).unwrap().trials().unwrap();
+        match trials[1].record().validity() {
+            Validity::Valid => Ok((slow, ended)),
+            // A stall of the disk that all tests share has these causes. A node that does not work again has others.
+            Validity::Invalid {
+                cause: InvalidCause::FaultLate | InvalidCause::Unhealthy,
+                reason,
+            } => Err(reason),
+            invalid => panic!("{invalid}: {ended}"),
+        }
+    });
     let events = fs::read_to_string(out.join("trials/depfast-raft,fault=3s/1/events.csv")).unwrap();
     let rebuilt = format!("node-rebuilt,h{slow},");
     let rebuilt = events.lines().find(|line| line.contains(&rebuilt));
     let rebuilt = rebuilt.unwrap_or_else(|| panic!("{events}"));
-    (ended.said(), rebuilt.to_owned())
+    (slow, ended.said(), rebuilt.to_owned())
 }
 
 #[test]
 fn a_link_is_cut_for_longer_than_the_lease() {
     let Some(hosts) = Hosts::up(4) else { return };
-    let file = experiment(&hosts, "cut");
-    let mut run = hosts.start_run(&file);
-    let slow = slow_host(&mut run);
-    hosts.link("cut", slow);
-    // The node is unreachable, so it must detect the loss of its controller by itself.
-    wait_until("the cut-off host healed itself", || {
-        hosts.left().len() == hosts.leftovers_except_on(slow).len()
+    let (slow, said, noted) = lose_once(&hosts, "cut", |slow| {
+        hosts.link("cut", slow);
+        // The node is unreachable, so it must detect the loss of its controller by itself.
+        wait_until("the cut-off host healed itself", || {
+            hosts.left().len() == hosts.leftovers_except_on(slow).len()
+        });
+        hosts.link("join", slow);
     });
-    hosts.link("join", slow);
-    let (said, noted) = assert_lost_once(run, &file.with_extension("out"), slow);
     assert!(noted.contains("it has a new agent"), "{noted}");
     assert!(said.contains(&format!("rebuilt node h{slow}")), "{said}");
     assert!(!said.contains("rebooted"), "{said}");
@@ -118,19 +133,17 @@ fn a_run_is_interrupted_while_a_host_is_unreachable() {
 #[test]
 fn a_host_loses_its_power_and_starts_again() {
     let Some(hosts) = Hosts::up(4) else { return };
-    let file = experiment(&hosts, "power");
-    let mut run = hosts.start_run(&file);
-    let slow = slow_host(&mut run);
-    hosts.link("crash", slow);
-    assert!(
-        hosts.left().len() > hosts.leftovers_except_on(slow).len(),
-        "nothing could undo anything there"
-    );
-    // The cgroups belong to this machine, so they survive the host's simulated power loss.
-    hosts.remove_groups("power", slow);
-    hosts.next_boot(slow);
-    hosts.link("boot", slow);
-    let (said, noted) = assert_lost_once(run, &file.with_extension("out"), slow);
+    let (slow, said, noted) = lose_once(&hosts, "power", |slow| {
+        hosts.link("crash", slow);
+        assert!(
+            hosts.left().len() > hosts.leftovers_except_on(slow).len(),
+            "nothing could undo anything there"
+        );
+        // The cgroups belong to this machine, so they survive the host's simulated power loss.
+        hosts.remove_groups("power", slow);
+        hosts.next_boot(slow);
+        hosts.link("boot", slow);
+    });
     assert!(noted.contains("its machine has rebooted"), "{noted}");
     let told = format!("node h{slow} is back: its machine has rebooted");
     assert!(said.contains(&told), "{said}");

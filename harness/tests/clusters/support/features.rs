@@ -11,7 +11,7 @@ use trials::run::RunReport;
 
 use super::needs_program;
 use super::program::Ended;
-use super::repeat::{MAX_ATTEMPTS, report_repeat};
+use super::repeat::until_conclusive;
 
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../experiments");
 
@@ -181,18 +181,9 @@ impl Testbed<'_> {
     }
 
     fn until_decided(&self, arguments: &[&str]) -> Ended {
-        let (out, mut reason) = (self.dir.join("out"), String::new());
-        for _ in 0..MAX_ATTEMPTS {
-            let ended = self.call(&[arguments, &["--out=out"]].concat());
-            if ended.status.code() != Some(2) {
-                return ended;
-            }
-            println!("{ended}");
-            reason = ended.why();
-            report_repeat(&out, &reason);
-            fs::remove_dir_all(&out).unwrap();
-        }
-        panic!("{MAX_ATTEMPTS} runs were inconclusive: {reason}; the arguments were {arguments:?}");
+        until_conclusive(&self.dir.join("out"), || {
+            self.call(&[arguments, &["--out=out"]].concat()).decided()
+        })
     }
 
     fn results(&self) -> RunDir {

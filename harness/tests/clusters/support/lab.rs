@@ -11,7 +11,7 @@ use testenv::MachineLock;
 
 use super::leftovers::{self, Leftovers};
 use super::program::{Ended, Program};
-use super::repeat::{MAX_ATTEMPTS, report_repeat};
+use super::repeat::until_conclusive;
 use super::{NOBODY, PROGRAM, install_program, needs_root, wait_until_none};
 
 /// A load that leaves most of a CPU to the tests beside it.
@@ -132,21 +132,17 @@ impl Lab {
         })
     }
 
-    /// Repeats a run whose trials are invalid, [`MAX_ATTEMPTS`] times at most; then the test fails with the reasons.
+    /// Repeats a run whose trials are invalid.
     pub fn until_valid<T>(&self, run: impl Fn() -> T) -> T {
-        let mut left = MAX_ATTEMPTS;
-        loop {
-            // Remove the results of the previous attempt.
-            let _none = fs::remove_dir_all(self.out());
+        until_conclusive(&self.out(), || {
             let done = run();
             let reasons = self.reasons();
             if reasons.is_empty() {
-                return done;
+                Ok(done)
+            } else {
+                Err(reasons.join("; "))
             }
-            report_repeat(self.path(), &reasons.join("; "));
-            left -= 1;
-            assert!(left > 0, "{MAX_ATTEMPTS} runs were invalid: {reasons:#?}");
-        }
+        })
     }
 
     /// Resumes the run.

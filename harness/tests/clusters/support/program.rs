@@ -186,6 +186,15 @@ impl Ended {
         why.unwrap_or("the run was inconclusive").trim().to_owned()
     }
 
+    /// Returns the reason for the verdict instead, if that is "undecided".
+    pub fn decided(self) -> Result<Ended, String> {
+        if self.status.code() != Some(2) {
+            return Ok(self);
+        }
+        println!("{self}");
+        Err(self.why())
+    }
+
     /// Asserts that the program exited with `code`.
     pub fn expect(&self, code: i32) -> &Ended {
         assert_eq!(self.status.code(), Some(code), "{self}");

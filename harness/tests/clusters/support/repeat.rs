@@ -8,6 +8,21 @@ use results::{HistoryVerdict, TrialRecord};
 /// How often an inconclusive experiment is run before its test fails. A wrong verdict is never repeated.
 pub const MAX_ATTEMPTS: usize = 3;
 
+/// Makes an attempt again while it returns a reason why it was inconclusive, [`MAX_ATTEMPTS`] times at most. Each attempt
+/// starts without the folder `results`.
+pub fn until_conclusive<T>(results: &Path, attempt: impl Fn() -> Result<T, String>) -> T {
+    let mut reason = String::new();
+    for _ in 0..MAX_ATTEMPTS {
+        let _none = fs::remove_dir_all(results);
+        match attempt() {
+            Ok(done) => return done,
+            Err(why) => reason = why,
+        }
+        report_repeat(results, &reason);
+    }
+    panic!("{MAX_ATTEMPTS} runs were inconclusive: {reason}");
+}
+
 /// Reports that the inconclusive run below `results` is repeated, in the form that `scripts/test.sh` lists in its summary.
 ///
 /// # Panics
