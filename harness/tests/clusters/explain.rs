@@ -30,12 +30,17 @@ fn explain(lab: &Lab, body: &str) -> Program {
     ])
 }
 
-/// Explains a system, and does so again if a stall of the machine left too many windows without an answer.
-fn explained(lab: &Lab, body: &str) -> Ended {
+/// Explains a system, and asserts the exit code. It tries again if a stall of the machine left too many windows without an answer.
+fn explained(lab: &Lab, body: &str, code: i32) -> Ended {
     const STALLED: &str = "too few requests were answered";
     until_conclusive(&lab.path().join("why"), || {
         let ended = explain(lab, body).end();
-        match ended.out.lines().find(|line| line.contains(STALLED)) {
+        let stalled = ended.out.lines().find(|line| line.contains(STALLED));
+        // A stall may leave the verdict undecided, but does not excuse a wrong one.
+        if stalled.is_none() || ended.status.code() != Some(2) {
+            ended.expect(code);
+        }
+        match stalled {
             Some(line) => Err(line.trim().to_owned()),
             None => Ok(ended),
         }
@@ -76,9 +81,8 @@ fn the_inferred_waits_of_raft_match_its_trace() {
     // The trace counts the leader's own flush as a vote.
     let links = format!(" to {} of {} followers", needed - 1, total - 1);
     let flushes = format!(" of {needed} of {total} members");
-    let ended = explained(&lab, &body);
+    let ended = explained(&lab, &body, 0);
     ended
-        .expect(0)
         .says(&[&links, &flushes, "`fsync` is confirmed"])
         .never_says(&["one slow", "at the follower"]);
     lab.assert_clean();
@@ -89,8 +93,12 @@ fn reports_a_fixed_standby_and_a_false_durability_claim() {
     let Some(lab) = with_store("whyflaws") else {
         return;
     };
-    let ended = explained(&lab, &store("--waits-for=last, --rounds=2, --sync=leader"));
-    ended.expect(1).says(&[
+    let ended = explained(
+        &lab,
+        &store("--waits-for=last, --rounds=2, --sync=leader"),
+        1,
+    );
+    ended.says(&[
         "round trips to the follower s3",
         "<- one slow member",
         " of the leader s1",
@@ -137,9 +145,8 @@ fn flushes_outside_the_data_directory_are_unknown() {
     // The folder for temporary files may be in memory.
     let elsewhere = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let switches = format!("--sync=all, --log, {:?}", elsewhere.path());
-    let ended = explained(&lab, &store(&switches));
+    let ended = explained(&lab, &store(&switches), 2);
     ended
-        .expect(2)
         .says(&[
             "to 1 of 2 followers",
             "It is undecided which flushes",
@@ -173,8 +180,8 @@ fn a_store_that_never_syncs_has_no_flush_beside_a_busy_disk() {
         return;
     };
     let _writer = steady_writer();
-    let ended = explained(&lab, &single_store("none"));
-    ended.expect(1).says(&["no flush", "does NOT hold"]);
+    let ended = explained(&lab, &single_store("none"), 1);
+    ended.says(&["no flush", "does NOT hold"]);
     lab.assert_clean();
 }
 
@@ -187,8 +194,8 @@ fn a_write_beside_a_background_sync_does_not_pass_for_durable() {
         let Some(lab) = with_store(&format!("why{sync}")) else {
             return;
         };
-        let ended = explained(&lab, &single_store(&format!("background-{sync}")));
-        ended.expect(code).says(&[phrase]);
+        let ended = explained(&lab, &single_store(&format!("background-{sync}")), code);
+        ended.says(&[phrase]);
         lab.assert_clean();
     }
 }

@@ -6,7 +6,7 @@ use vocab::ids::Phase;
 
 use crate::support::lab::{LIGHT, Lab};
 use crate::support::needs_program;
-use crate::support::repeat::{MAX_ATTEMPTS, report_repeat};
+use crate::support::repeat::until_conclusive;
 
 fn never(never: Symptom, cell: &CellAnalysis) -> BoundVerdict {
     let expectation = Absence {
@@ -22,7 +22,7 @@ fn fails_only_where_affected(test: &str, program: &str, file: &str, symptom: Sym
         return;
     };
     let body = Vec::from_iter(file.lines().filter(|line| !line.starts_with("name:"))).join("\n");
-    for _ in 0..MAX_ATTEMPTS {
+    until_conclusive(&lab.out(), || {
         let ended = lab.run_valid(&body);
         let analysis = Analysis::of(&lab.results()).unwrap();
         let verdict = |case| {
@@ -37,12 +37,11 @@ fn fails_only_where_affected(test: &str, program: &str, file: &str, symptom: Sym
         assert_ne!(control, BoundVerdict::Outside, "{ended}");
         if [affected, control] == [BoundVerdict::Outside, BoundVerdict::Inside] {
             ended.expect(1).says(&[symptom.as_str()]);
-            return;
+            return Ok(());
         }
         println!("{ended}");
-        report_repeat(&lab.out(), "a verdict was inconclusive");
-    }
-    panic!("{MAX_ATTEMPTS} runs were inconclusive");
+        Err("a verdict was undecided".to_owned())
+    });
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::fs;
 use crate::support::lab::Lab;
 use crate::support::needs_program;
 use crate::support::program::Ended;
-use crate::support::repeat::{MAX_ATTEMPTS, report_repeat};
+use crate::support::repeat::until_conclusive;
 use crate::support::store::install_store;
 
 const EXPERIMENT: &str = include_str!("../explain/flaws.yaml");
@@ -43,17 +43,16 @@ fn diagnose(lab: &Lab, flaw: &str, more: &str) -> (Vec<String>, Ended) {
 
 /// Other work on the machine may leave the cause of one run unknown, but it must never lead to a wrong one.
 fn assert_named(lab: &Lab, flaw: &str, more: &str) -> Ended {
-    for _ in 0..MAX_ATTEMPTS {
+    until_conclusive(&lab.out(), || {
         let (named, ended) = diagnose(lab, flaw, more);
         // A symptom is also reported when the cause is unknown.
         if let Some(first) = named.first().filter(|name| *name != "memory-growth") {
             assert_eq!(first, flaw, "{ended}");
-            return ended;
+            return Ok(ended);
         }
         println!("{ended}");
-        report_repeat(&lab.out(), &format!("the cause of {flaw} was unknown"));
-    }
-    panic!("{flaw} was not named");
+        Err(format!("the cause of {flaw} was unknown"))
+    })
 }
 
 /// The recorded runs check how causes are told apart. These two flaws show that the evidence for them is still gathered.

@@ -1,6 +1,5 @@
 //! The files that only a measurement writes, and that can therefore not be computed again from a stored run.
 
-use std::fs;
 use std::path::Path;
 
 use results::record::{MemberObservation, TrialRecord};
@@ -13,7 +12,7 @@ use vocab::time::Wall;
 use super::fixtures::{Release, files, json, names, read, words};
 use super::formats::Formats;
 use crate::support::lab::Lab;
-use crate::support::repeat::{MAX_ATTEMPTS, report_repeat};
+use crate::support::repeat::until_conclusive;
 use crate::support::{Missing, skip};
 
 /// Returns the formats of what runs have recorded, with the files of all their trials merged by name.
@@ -136,12 +135,12 @@ fn own_metrics_and_the_samples_of_twins_have_the_same_columns() {
 fn an_explanation_has_the_same_files_and_keys() {
     let releases = Release::with_command("explain");
     let lab = releases[0].unpack("results");
-    for attempt in 1..=MAX_ATTEMPTS {
+    let obstacle = until_conclusive(&lab.out(), || {
         let ended = lab
             .depbench(&words("explain experiments/explained.yaml --out out"))
             .end();
         if ended.status.success() {
-            break;
+            return Ok(None);
         }
         ended.expect(2);
         let found = json(&lab.out().join("explanation.json"));
@@ -149,11 +148,13 @@ fn an_explanation_has_the_same_files_and_keys() {
         let reason = flushes["unknown"].to_string();
         // Nothing is measured on a machine that cannot delay flushes.
         if flushes["gradients"] == json!([]) {
-            return skip("the files of explain", Missing::Setup(&reason));
+            return Ok(Some(reason));
         }
-        assert!(attempt < MAX_ATTEMPTS, "{ended}");
-        report_repeat(&lab.out(), &reason);
-        fs::remove_dir_all(lab.out()).unwrap();
+        println!("{ended}");
+        Err(reason)
+    });
+    if let Some(reason) = obstacle {
+        return skip("the files of explain", Missing::Setup(&reason));
     }
     let today = Formats::of_folder(&lab.out());
     for release in releases {

@@ -186,7 +186,7 @@ impl Ended {
         why.unwrap_or("the run was inconclusive").trim().to_owned()
     }
 
-    /// Returns the reason for the verdict instead, if that is "undecided".
+    /// Returns this run, or as an error the reason why its verdict is undecided.
     pub fn decided(self) -> Result<Ended, String> {
         if self.status.code() != Some(2) {
             return Ok(self);
