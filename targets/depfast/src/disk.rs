@@ -14,18 +14,20 @@ pub(crate) type Done<T> = Box<dyn FnOnce(io::Result<T>)>;
 
 /// A data directory of the real or the simulated environment. Operations are carried out in the order of submission.
 pub(crate) trait DiskBackend {
-    fn open(&self, name: String, missing: Missing, done: Done<OpenFile>);
+    fn open(&self, name: String, mode: OpenMode, done: Done<OpenFile>);
     fn list(&self, done: Done<Vec<String>>);
     fn change(&self, change: DirectoryChange, done: Done<()>);
 }
 
-/// The behaviour when a file to be opened does not exist.
+/// How a file is opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Missing {
-    /// Create the file and make its directory entry durable.
+pub(crate) enum OpenMode {
+    /// For reading and writing. A missing file is created, and its directory entry is made durable.
     Create,
-    /// Return an error instead of creating the file.
-    Refuse,
+    /// For reading and writing. A missing file is an error.
+    Existing,
+    /// For reading only. A missing file is an error.
+    ReadOnly,
 }
 
 /// A change of a directory. It is durable when it is done.
@@ -76,32 +78,50 @@ pub enum Flush {
 pub struct Disk {
     backend: Rc<dyn DiskBackend>,
     env: Env,
+    is_read_only: bool,
 }
 
 impl Disk {
     pub(crate) const fn new(backend: Rc<dyn DiskBackend>, env: Env) -> Self {
-        Self { backend, env }
+        Self {
+            backend,
+            env,
+            is_read_only: false,
+        }
+    }
+
+    /// The same directory, which may now be on a read-only file system. Files are opened for reading only and are never
+    /// created. Renaming or removing one is an error.
+    #[must_use]
+    pub const fn read_only(mut self) -> Self {
+        self.is_read_only = true;
+        self
     }
 
     /// Opens `name` for reading and writing; a new file is durable before the event is triggered.
     pub fn open(&self, name: &str) -> DiskEvent<File> {
-        self.open_or(Missing::Create, name)
+        self.open_or(OpenMode::Create, name)
     }
 
     /// Opens `name` for reading and writing; the error is of kind [`NotFound`](io::ErrorKind::NotFound) if there is no
     /// such file.
     pub fn open_existing(&self, name: &str) -> DiskEvent<File> {
-        self.open_or(Missing::Refuse, name)
+        self.open_or(OpenMode::Existing, name)
     }
 
-    fn open_or(&self, missing: Missing, name: &str) -> DiskEvent<File> {
+    fn open_or(&self, mode: OpenMode, name: &str) -> DiskEvent<File> {
         let env = self.env.clone();
         let (done, event) = self.event(move |(backend, length)| File {
             backend,
             length,
             env,
         });
-        self.backend.open(name.to_owned(), missing, done);
+        let mode = if self.is_read_only {
+            OpenMode::ReadOnly
+        } else {
+            mode
+        };
+        self.backend.open(name.to_owned(), mode, done);
         event
     }
 
@@ -129,7 +149,11 @@ impl Disk {
 
     fn change(&self, change: DirectoryChange) -> DiskEvent<()> {
         let (done, event) = self.event(|()| ());
-        self.backend.change(change, done);
+        if self.is_read_only {
+            done(Err(io::ErrorKind::ReadOnlyFilesystem.into()));
+        } else {
+            self.backend.change(change, done);
+        }
         event
     }
 

@@ -52,6 +52,9 @@ pub struct Identity {
     /// The node that this one is adding to the group, and the ID of its log, which is zero until they have met. That
     /// node may talk to this one even if it is known by another log.
     pub invited: Option<(NodeId, u64)>,
+    /// The least epoch with which a log can take the place of one that has an ID. This is a rule of the protocol, so it is not
+    /// sent to peers.
+    pub least_successor_epoch: u64,
 }
 
 impl Default for Identity {
@@ -73,6 +76,7 @@ impl Identity {
             peer_logs: BTreeMap::new(),
             is_replacement: false,
             invited: None,
+            least_successor_epoch: 0,
         }
     }
 
@@ -167,6 +171,7 @@ impl Wire for Party {
             is_replacement: Wire::take(from)?,
             invited: Wire::take(from)?,
             has_history: Wire::take(from)?,
+            least_successor_epoch: 0,
         };
         Some(Self { id, identity })
     }

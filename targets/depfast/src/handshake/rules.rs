@@ -135,7 +135,11 @@ impl Meeting<'_> {
 
     fn wrong_log(&self) -> Option<Mismatch> {
         let (member, epoch) = (self.own.id, self.own_log().epoch);
-        let known = self.other_log().filter(|known| known.epoch >= epoch)?;
+        let is_successor = [self.own, self.peer]
+            .iter()
+            .all(|end| epoch >= end.identity.least_successor_epoch);
+        let stays = |known: &Incarnation| known.epoch >= epoch || (known.has_id() && !is_successor);
+        let known = self.other_log().filter(stays)?;
         let is_member = self.peer.identity.members.contains(&member);
         Some(match (is_member, self.are_related()) {
             (false, false) => Mismatch::OtherGroup,

@@ -5,17 +5,22 @@ use std::io;
 use std::path::Path;
 
 use super::disk::IoOutput;
-use crate::disk::{DirectoryChange, Missing};
+use crate::disk::{DirectoryChange, OpenMode};
 
 pub(super) enum IoOperation {
-    Open(String, Missing),
+    Open(String, OpenMode),
     List,
     Change(DirectoryChange),
 }
 
 pub(super) fn perform(directory: &Path, operation: IoOperation) -> io::Result<IoOutput> {
     match operation {
-        IoOperation::Open(name, missing) => open_durably(directory, &name, missing),
+        IoOperation::Open(name, OpenMode::ReadOnly) => {
+            let file = fs::File::open(directory.join(name))?;
+            let length = file.metadata()?.len();
+            Ok(IoOutput::Opened(file, length))
+        }
+        IoOperation::Open(name, mode) => open_durably(directory, &name, mode),
         IoOperation::List => list(directory).map(IoOutput::Names),
         IoOperation::Change(change) => {
             match change {
@@ -35,12 +40,12 @@ pub(super) fn perform(directory: &Path, operation: IoOperation) -> io::Result<Io
 
 /// Opens a file and flushes any data that an earlier process left in the page cache, because readers assume that it is
 /// durable.
-fn open_durably(directory: &Path, name: &str, missing: Missing) -> io::Result<IoOutput> {
+fn open_durably(directory: &Path, name: &str, mode: OpenMode) -> io::Result<IoOutput> {
     fs::create_dir_all(directory)?;
     let file = OpenOptions::new()
         .read(true)
         .write(true)
-        .create(missing == Missing::Create)
+        .create(mode == OpenMode::Create)
         .truncate(false)
         .open(directory.join(name))?;
     file.sync_all()?;

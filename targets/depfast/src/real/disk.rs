@@ -12,7 +12,7 @@ use bytes::Bytes;
 use tokio::sync::mpsc as completion;
 
 use super::{directory, file};
-use crate::disk::{DirectoryChange, DiskBackend, Done, FileBackend, FileOp, Missing, OpenFile};
+use crate::disk::{DirectoryChange, DiskBackend, Done, FileBackend, FileOp, OpenFile, OpenMode};
 
 pub(super) enum IoOutput {
     Bytes(Bytes),
@@ -128,9 +128,9 @@ impl RealDisk {
 }
 
 impl DiskBackend for RealDisk {
-    fn open(&self, name: String, missing: Missing, done: Done<OpenFile>) {
+    fn open(&self, name: String, mode: OpenMode, done: Done<OpenFile>) {
         let shared = Rc::clone(&self.shared);
-        let operation = directory::IoOperation::Open(name.clone(), missing);
+        let operation = directory::IoOperation::Open(name.clone(), mode);
         let opened = move |outcome: io::Result<IoOutput>| {
             done(outcome.and_then(|outcome| {
                 let IoOutput::Opened(file, length) = outcome else {

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use super::content::{FileContent, write_at};
 use super::world::{SimAction, World};
 use crate::disk::{
-    DirectoryChange, DiskBackend, Done, FileBackend, FileOp, Flush, Missing, OpenFile,
+    DirectoryChange, DiskBackend, Done, FileBackend, FileOp, Flush, OpenFile, OpenMode,
 };
 use crate::id::NodeId;
 use crate::rng::Rng;
@@ -124,6 +124,21 @@ impl SimDisk {
         }
     }
 
+    pub(super) fn copy_from(&self, other: &Self, is_chosen: impl Fn(&str) -> bool) {
+        let theirs = other.files.borrow().clone();
+        let mut files = self.files.borrow_mut();
+        files.retain(|name, _| !is_chosen(name));
+        for (name, file) in theirs.into_iter().filter(|(name, _)| is_chosen(name)) {
+            let stable = file.borrow().stable.clone();
+            let copy = FileContent {
+                live: stable.clone(),
+                stable,
+                ..FileContent::default()
+            };
+            files.insert(name, Rc::new(RefCell::new(copy)));
+        }
+    }
+
     pub(super) fn flip_bit(&self, suffix: &str, rng: &mut Rng) -> bool {
         let files = self.files.borrow();
         let mut files: Vec<_> = files
@@ -161,14 +176,14 @@ pub(super) struct NodeDisk {
 }
 
 impl DiskBackend for NodeDisk {
-    fn open(&self, name: String, missing: Missing, done: Done<OpenFile>) {
+    fn open(&self, name: String, mode: OpenMode, done: Done<OpenFile>) {
         let (world, node, epoch) = (self.world.clone(), self.node, self.epoch);
         self.perform(None, move |disk| {
             if disk.fault.get() == DiskFault::Dead {
                 return done(Err(io::ErrorKind::Other.into()));
             }
             let mut files = disk.files.borrow_mut();
-            if missing == Missing::Refuse && !files.contains_key(&name) {
+            if mode != OpenMode::Create && !files.contains_key(&name) {
                 return done(Err(io::ErrorKind::NotFound.into()));
             }
             let content = Rc::clone(files.entry(name).or_default());

@@ -269,6 +269,15 @@ impl Sim {
         one.files.swap(&other.files);
     }
 
+    /// Crashes `to`, and makes its files with the chosen names equal to the durable ones of `from`. A file that `from` lacks is
+    /// removed.
+    pub fn copy_files(&self, from: NodeId, to: NodeId, is_chosen: impl Fn(&str) -> bool) {
+        self.crash(to);
+        self.world
+            .disk(to)
+            .copy_from(&self.world.disk(from), is_chosen);
+    }
+
     /// Calls `see` with each file of a node, in the order of their names, and with the bytes that would survive any crash.
     pub fn inspect_durable(&self, node: NodeId, mut see: impl FnMut(&str, &[u8])) {
         for (name, file) in self.world.disk(node).files.borrow().iter() {
