@@ -112,7 +112,8 @@ install_for() {
     fi
 
     if [[ $* =~ servers ]]; then
-        { build_release 0.2.0 f1fe223ad182 && build_release 0.3.0 f800064e26e0 && build_release 0.4.0 a4cc51fdad92; } ||
+        { build_release 0.2.0 f1fe223ad182 && build_release 0.3.0 f800064e26e0 && build_release 0.4.0 a4cc51fdad92 &&
+            build_release 0.5.0 e22816f6916f; } ||
             echo "Cannot build the earlier releases, which needs a clone with the whole history." >&2
     fi
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use targets::{DepfastCopilot, DepfastRaft, TargetSpec};
@@ -13,7 +13,7 @@ use vocab::ids::Role;
 use crate::support::lab::Lab;
 use crate::support::program::Program;
 use crate::support::replicas::Group;
-use crate::support::wait_for;
+use crate::support::{is_root, wait_for};
 
 /// The inode and the content of each file.
 fn contents(directory: &Path) -> BTreeMap<PathBuf, (u64, Vec<u8>)> {
@@ -179,4 +179,94 @@ fn raft_is_rebuilt_from_one_directory() {
 fn copilot_is_rebuilt_from_one_directory() {
     let target = TargetSpec::DepfastCopilot(DepfastCopilot::default());
     is_rebuilt_from_one_directory("copilot", target, Role::Pilot);
+}
+
+/// Kills a group whose members all have the key `needle`, and returns the `--member` options for a new one.
+fn survivors(lab: &Lab, system: &'static str, target: TargetSpec) -> Vec<String> {
+    let mut group = Group::start(lab, system, target);
+    let clients = Vec::from_iter(group.clients().iter().map(ToString::to_string));
+    for key in ["needle", "later"] {
+        assert_eq!(ask(&clients, &["SET", key, "v"]), "OK");
+    }
+    for (index, client) in clients.iter().enumerate() {
+        wait_for("the member has logged the keys", || {
+            let info = Client::connect(client)?.try_ask(&["INFO"])?;
+            let files = contents(&lab.path().join(format!("replica-{index}")));
+            let has_key = files
+                .values()
+                .any(|(_, bytes)| find(bytes, b"later").is_some());
+            (info.contains("keys:2\r\n") && has_key).then_some(())
+        });
+    }
+    (0..3).for_each(|index| group.kill(index));
+    members(&[1, 2, 3]).0
+}
+
+fn find(bytes: &[u8], word: &[u8]) -> Option<usize> {
+    // Most of a log is empty.
+    let mut used = bytes[..bytes.len().min(1 << 16)].windows(word.len());
+    used.position(|part| part == word)
+}
+
+fn sources_are_only_read(system: &'static str, target: &TargetSpec, log: &str) {
+    let (lab, other) = (
+        Lab::new(&format!("sources-{system}")),
+        Lab::new("other-group"),
+    );
+    let members = survivors(&lab, system, target.clone());
+    survivors(&other, system, target.clone());
+    let rebuild = |from: &str| {
+        let line = format!("serve rebuild --into=new --from {from}");
+        let words = Vec::from_iter(line.split(' ').chain(members.iter().map(String::as_str)));
+        // Permissions do not bind root.
+        if is_root() {
+            lab.as_nobody(&words)
+        } else {
+            lab.depbench(&words)
+        }
+        .end()
+    };
+    fs::rename(other.path().join("replica-1"), lab.path().join("other")).unwrap();
+    let damaged = lab.path().join("replica-2").join(log);
+    let mut bytes = fs::read(&damaged).unwrap();
+    let place = find(&bytes, b"needle").unwrap();
+    bytes[place] = b'X';
+    fs::write(damaged, bytes).unwrap();
+    let sources = ["replica-0", "replica-1", "replica-2"].map(|name| lab.path().join(name));
+    let before = sources.each_ref().map(|source| contents(source));
+    for file in before.iter().flat_map(BTreeMap::keys) {
+        fs::set_permissions(file, fs::Permissions::from_mode(0o444)).unwrap();
+    }
+
+    let refused = rebuild("replica-0 replica-2");
+    refused
+        .expect(4)
+        .says(&["replica-2", "damaged", "Keep this directory"])
+        .never_says(&["empty"]);
+    rebuild("replica-0 other")
+        .expect(4)
+        .says(&["the same group"]);
+    let merged = rebuild("replica-0 --from replica-1");
+    merged
+        .expect(0)
+        .says(&["has 2 keys", "members 1 and 2", "every acknowledged write"]);
+    assert!(sources.each_ref().map(|source| contents(source)) == before);
+}
+
+#[test]
+fn raft_is_rebuilt_from_read_only_directories_of_one_group() {
+    sources_are_only_read(
+        "raft",
+        &TargetSpec::DepfastRaft(DepfastRaft::default()),
+        "0000000001.log",
+    );
+}
+
+#[test]
+fn copilot_is_rebuilt_from_read_only_directories_of_one_group() {
+    sources_are_only_read(
+        "copilot",
+        &TargetSpec::DepfastCopilot(DepfastCopilot::default()),
+        "copilot.log",
+    );
 }

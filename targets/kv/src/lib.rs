@@ -8,7 +8,7 @@
 //! | [`front`] | the Redis protocol: connections, commands, replies in order |
 //! | [`health`] | the detectors that raise a replica's alerts |
 //! | [`owner`] | the ownership of a data directory |
-//! | [`rebuild`] | a new group from the one directory that has survived |
+//! | [`rebuild`] | a new group from the directories that have survived |
 //! | [`server`] | the set-up of a replica's process |
 //! | [`wal`] | what the write-ahead logs of the protocols have in common |
 //!

@@ -145,6 +145,15 @@ pub async fn admit(
     }
 }
 
+/// The bits of a log's ID that come from the address at which it began.
+pub const ADDRESS_BITS: u64 = 0xff_ffff << 40;
+
+/// Makes the ID of a log that begins at the peer address `address`.
+pub fn log_id(address: &str, number: u64) -> u64 {
+    let place = u64::from(crc32fast::hash(address.as_bytes())) << 32;
+    (place & ADDRESS_BITS) | (number & !ADDRESS_BITS) | 1
+}
+
 /// Begins a replica's identity for the handshake. Stores with different limits on sessions would diverge, and a write is not
 /// durable if one member of its majority has it only in memory.
 pub fn identity(

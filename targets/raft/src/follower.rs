@@ -1,5 +1,7 @@
 //! How a follower appends its leader's entries.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use depfast::Responder;
 use depfast::wire::Wire;
@@ -26,10 +28,12 @@ impl Raft {
             // The disk is full or far behind, so there is no reply. The leader sends the entries again.
             return self.accept_leader(&mut state, from, request.term);
         }
+        let mut promise = Duration::ZERO;
         let held = if request.term < state.term() {
             FollowerLog::LacksFrom(LogIndex::ZERO)
         } else {
             self.accept_leader(&mut state, from, request.term);
+            promise = self.make_promise(from, request.lease);
             self.append_entries(&mut state, &request, batches)
         };
         let reply = AppendReply {
@@ -38,7 +42,7 @@ impl Raft {
             held,
             full: self.wal.space().get() == DiskSpace::Full,
             promise: (self.rpc.handshake().version_of(from) >= Some(PROMISE_VERSION))
-                .then(|| self.promise.length()),
+                .then_some(promise),
         };
         drop(state);
         self.reply_when_durable(respond, reply.encode());

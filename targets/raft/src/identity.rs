@@ -12,34 +12,35 @@
 //!   that still counts that one. Until then only its leader talks to it. The epoch grows with the leader's term, so a
 //!   deposed leader cannot displace a member that a later one has added.
 //! - A log that holds a term takes the place of the mere record that its member had one, which is all that version 0.3.0 keeps.
+//!   It takes the place of no log with an ID, because an old log whose ID is lost looks the same.
 //!
 //! # Who stops
 //!
-//! A refused replica stops only if no group can depend on it. Either it has never entered a term, or it has never had a peer
-//! and has founded its group at the very address at which the expected log began.
+//! A refused replica stops only if no group can depend on it. Either it is a founder that has never entered a term, or it has never
+//! had a peer and has founded an empty group at the very address at which the expected log began. A replica that waits to be added
+//! goes on waiting, because the caller may be a former member that has missed the removal of its predecessor.
 
 use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use depfast::Env;
 use depfast::handshake::{Identity, Incarnation, Mismatch, Observer};
 use depfast::wire::fields;
-use kv::owner::Protocol;
-use kv::rebuild::NewLogs;
+use depfast::{Disk, Env};
+use kv::owner::{NotTheOwner, Owner, Protocol, check_peers};
+use kv::server::{ADDRESS_BITS, log_id};
 use kv::wal::Sidecar;
 
 use crate::config::{Config, Durability};
-use crate::membership::{self, GroupMembers};
+use crate::manifest::Manifest;
+use crate::membership::{self, GroupMembers, Membership};
 use crate::message::VERSIONS;
 use crate::replica::Raft;
-use crate::types::{ReplicaId, Term};
+use crate::types::{LogIndex, ReplicaId, Term};
 
 const FILE: &str = "raft.identity";
 /// The least epoch of a log that peers may know without its ID.
 pub(crate) const LISTED_EPOCH: u64 = 1;
-/// The bits of a log's ID that come from the address at which it began.
-const ADDRESS_BITS: u64 = 0xff_ffff << 40;
 /// A lone founder delays its first election by this time, in which any former peers dial it at least once.
 pub(crate) const FOUNDING_DELAY: Duration = Duration::from_millis(600);
 
@@ -60,11 +61,12 @@ impl From<LostLog> for io::Error {
     }
 }
 
-/// The content of the file `raft.identity`. A replica that keeps its log in memory has no file.
+/// The content of the file `raft.identity`. Its logs are a copy of those in the [manifest](crate::manifest), for versions 0.4.0 and
+/// 0.5.0. A replica that keeps its log in memory has no file.
 #[derive(Clone, Default, PartialEq)]
 pub(crate) struct StoredIdentity {
-    log: Incarnation,
-    peer_logs: Vec<(ReplicaId, Incarnation)>,
+    pub(crate) log: Incarnation,
+    pub(crate) peer_logs: Vec<(ReplicaId, Incarnation)>,
     /// Whether the log is known to hold a durable term.
     pub(crate) has_term: bool,
     /// The peers that may run version 0.2.0 or earlier.
@@ -74,22 +76,49 @@ pub(crate) struct StoredIdentity {
 fields!(StoredIdentity: log, peer_logs, has_term, outdated);
 
 impl StoredIdentity {
-    /// Reads or creates the identity of a log that holds `term`.
+    /// Reads or creates the identity of a log that holds `term`. The file and the manifest then agree about the logs.
     pub(crate) async fn open(
         env: &Env,
         config: &Config,
         term: Term,
-        group: &GroupMembers,
+        members: &Membership,
+        manifest: &mut Manifest,
     ) -> io::Result<Sidecar<Self>> {
-        if config.durability == Durability::Memory {
-            let stored = Sidecar::in_memory(env);
-            stored.set(Self::first(env, config, false, group, &[]));
-            return Ok(stored);
-        }
-        let roster = Sidecar::<Vec<ReplicaId>>::open(env, "raft.roster")
+        let stored = match config.durability {
+            Durability::Fsync => Self::open_file(env, config, term, members, manifest).await?,
+            Durability::Memory => {
+                let stored = Sidecar::in_memory(env);
+                stored.set(Self::first(env, config, false, members.group(), &[]));
+                stored
+            }
+        };
+        // Either one may be ahead, after a crash or a downgrade.
+        stored.update(|stored| {
+            let mut known = Identity::default();
+            for (id, log) in manifest.peer_logs.iter().chain(&stored.peer_logs) {
+                known.learn(*id, *log);
+            }
+            stored.log.epoch = stored.log.epoch.max(manifest.log.epoch);
+            stored.peer_logs = Vec::from_iter(known.peer_logs);
+            (manifest.log, manifest.peer_logs) = (stored.log, stored.peer_logs.clone());
+        });
+        Ok(stored)
+    }
+
+    async fn open_file(
+        env: &Env,
+        config: &Config,
+        term: Term,
+        members: &Membership,
+        manifest: &Manifest,
+    ) -> io::Result<Sidecar<Self>> {
+        let roster: Vec<ReplicaId> = Sidecar::read(&env.disk(), "raft.roster")
             .await?
-            .get();
-        let first = Self::first(env, config, term > Term(0), group, &roster);
+            .unwrap_or_default();
+        let mut first = Self::first(env, config, term > Term(0), members.group(), &roster);
+        if manifest.log.has_id() {
+            first.log = manifest.log;
+        }
         let stored = Sidecar::open_or_create(env, FILE, first).await?;
         // Version 0.3.0 may also have run on this log after it got its ID.
         if roster.contains(&config.id) {
@@ -98,19 +127,37 @@ impl StoredIdentity {
                 stored.log.epoch = stored.log.epoch.max(LISTED_EPOCH);
             });
         }
-        if stored.get().has_term && term == Term(0) {
+        let found = stored.get();
+        if found.has_term && term == Term(0) {
             return Err(LostLog { witness: config.id }.into());
+        }
+        if manifest.log.has_id() && manifest.log.id != found.log.id {
+            return Err(NotTheOwner::ForeignFile(FILE).into());
+        }
+        // Neither the log nor a snapshot nor an owner file names the founders, so the options have.
+        let is_guess = !manifest.log.has_id()
+            && members.first_index() == LogIndex::ZERO
+            && !members.group().is_empty();
+        if is_guess && Owner::read(&env.disk(), Protocol::Raft).await?.is_none() {
+            check_peers(
+                config.id,
+                &members.all_members(),
+                found.peer_logs.iter().map(|(id, _)| *id),
+            )?;
         }
         Ok(stored)
     }
 
-    /// Writes the identity of a member of a rebuilt group.
-    pub(crate) async fn create(env: &Env, id: ReplicaId, logs: &NewLogs) -> io::Result<()> {
-        let mut peer_logs = Vec::from_iter(logs.clone());
-        peer_logs.retain(|(peer, _)| *peer != id);
+    /// Reads the file, if there is one, and changes nothing.
+    pub(crate) async fn read(disk: &Disk) -> io::Result<Option<Self>> {
+        Sidecar::read(disk, FILE).await
+    }
+
+    /// Writes the file of a member of a rebuilt group.
+    pub(crate) async fn create(env: &Env, manifest: &Manifest) -> io::Result<()> {
         let identity = Self {
-            log: logs[&id],
-            peer_logs,
+            log: manifest.log,
+            peer_logs: manifest.peer_logs.clone(),
             ..Self::default()
         };
         Sidecar::open_or_create(env, FILE, identity).await.map(drop)
@@ -125,7 +172,6 @@ impl StoredIdentity {
         roster: &[ReplicaId],
     ) -> Self {
         let address = config.members.get(&config.id).map_or("", |own| &own.peer);
-        let place = u64::from(crc32fast::hash(address.as_bytes())) << 32;
         let peers = group.keys().copied().filter(|id| *id != config.id);
         // Experiments restart founders that keep their logs in memory. Their IDs therefore depend on nothing but their members,
         // which still tells one group from another.
@@ -138,7 +184,7 @@ impl StoredIdentity {
         };
         Self {
             log: Incarnation {
-                id: (place & ADDRESS_BITS) | (number & !ADDRESS_BITS) | 1,
+                id: log_id(address, number),
                 epoch: if has_term { LISTED_EPOCH } else { 0 },
             },
             peer_logs: (peers.clone().filter(|id| roster.contains(id)))
@@ -158,6 +204,7 @@ impl StoredIdentity {
         );
         identity.members.extend(group.keys());
         identity.has_history = term > Term(0);
+        identity.least_successor_epoch = LISTED_EPOCH + 1;
         identity.log = self.log;
         identity.peer_logs.extend(self.peer_logs);
         identity
@@ -194,6 +241,7 @@ impl Raft {
         let log = Incarnation { id, epoch };
         self.rpc.handshake().update(|own| own.learn(learner, log));
         // Otherwise a power cut could leave the group with a member that everybody refuses.
+        self.wal.flushed("accepted learner").await;
         self.identity
             .flushed(|stored| stored.peer_logs.contains(&(learner, log)))
             .await;
@@ -211,6 +259,10 @@ impl Observer for Raft {
             stored.log = identity.log;
             stored.peer_logs = Vec::from_iter(identity.peer_logs.clone());
         });
+        let stored = self.identity.get();
+        self.update_manifest(|manifest| {
+            (manifest.log, manifest.peer_logs) = (stored.log, stored.peer_logs);
+        });
     }
 
     fn refused(&self, peer: ReplicaId, why: &Mismatch, is_own_choice: bool) {
@@ -222,9 +274,11 @@ impl Observer for Raft {
         };
         let own = self.identity();
         let is_lost = if own.members.iter().eq([&self.me]) {
-            own.peer_logs.is_empty() && (known.id ^ own.log.id) & ADDRESS_BITS == 0
+            own.peer_logs.is_empty()
+                && !self.manifest.borrow().is_rebuilt
+                && (known.id ^ own.log.id) & ADDRESS_BITS == 0
         } else {
-            self.state.borrow().term() == Term(0) && (is_own_choice || own.members.is_empty())
+            self.state.borrow().term() == Term(0) && is_own_choice
         };
         if member == self.me && is_lost {
             self.stop_without_log(peer);

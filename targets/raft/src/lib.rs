@@ -12,10 +12,11 @@
 //! | `clients`, `peers`, `apply` | requests of clients, calls of peers, applying committed entries |
 //! | `election`, `follower`, `leader` | the three parts of the protocol |
 //! | `promise` | how long a follower refuses to vote, on which leases rest |
+//! | `manifest` | what a log says about itself, so that no other file is needed for safety |
 //! | `identity`, `older_peers` | the handshake with peers, and working with versions that have none |
 //! | `mitigation` | a slow leader transfers its leadership |
 //! | `snapshot`, `install` | snapshots and log compaction; installing a leader's snapshot |
-//! | [`rebuild`] | reading an old log, and writing the directories of a rebuilt group |
+//! | [`rebuild`] | choosing among old logs, and writing the directories of a rebuilt group |
 //! | [`server`] | a replica with its client port, as a process runs it |
 
 mod apply;
@@ -27,6 +28,7 @@ mod identity;
 mod install;
 mod invariants;
 mod leader;
+mod manifest;
 mod membership;
 pub mod message;
 mod mitigation;

@@ -122,6 +122,11 @@ impl Membership {
         self.groups.last().expect("never empty").0
     }
 
+    /// The index from which the groups are known. It is zero unless they begin with those of a snapshot.
+    pub(crate) fn first_index(&self) -> LogIndex {
+        self.groups[0].0
+    }
+
     /// Whether a replica is a member that votes.
     pub(crate) fn is_voter(&self, id: ReplicaId) -> bool {
         self.group().contains_key(&id)

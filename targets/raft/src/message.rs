@@ -10,9 +10,13 @@ use crate::storage::SnapshotMeta;
 use crate::types::{LogIndex, Term};
 
 /// The versions of the messages and entries that this replica speaks.
-pub(crate) const VERSIONS: std::ops::RangeInclusive<u32> = 1..=PROMISE_VERSION;
+pub(crate) const VERSIONS: std::ops::RangeInclusive<u32> = 1..=LEASE_VERSION;
 /// The first version that can read [`AppendReply::promise`].
 pub(crate) const PROMISE_VERSION: u32 = 2;
+/// The first version that can read [`AppendRequest::lease`].
+pub(crate) const LEASE_VERSION: u32 = 3;
+/// Precedes that field. No batch of entries begins with a length of zero.
+const LEASE_MARK: [u8; 4] = [0; 4];
 
 /// The number of the call that carries a [`VoteRequest`].
 pub const VOTE: u8 = 1;
@@ -85,6 +89,8 @@ pub struct AppendRequest {
     pub commit: LogIndex,
     /// The leader's latest round; an answer shows that it still led when that round began.
     pub round: u64,
+    /// For how long the follower should promise not to vote, if the leader uses leases.
+    pub lease: Option<Duration>,
 }
 
 /// The answer to an [`AppendRequest`].
@@ -98,7 +104,7 @@ pub struct AppendReply {
     pub held: FollowerLog,
     /// Whether the follower's disk is full.
     pub full: bool,
-    /// For how long the follower now refuses to vote. It is missing if either side runs version 0.4.0 or earlier.
+    /// For how long the follower promises not to vote. It is missing if either side runs version 0.4.0 or earlier.
     pub promise: Option<Duration>,
 }
 
@@ -154,8 +160,36 @@ pub enum SnapshotGap {
 fields!(VoteRequest: term, ballot, last_index, last_term);
 fields!(VoteReply: term, granted);
 fields!(TimeoutNow: term, slow_leaders);
-fields!(AppendRequest: term, previous, previous_term, commit, round);
 fields!(SnapshotReply: term, expects);
+
+impl Wire for AppendRequest {
+    fn put(&self, out: &mut BytesMut) {
+        (self.term, self.previous, self.previous_term).put(out);
+        (self.commit, self.round).put(out);
+        if let Some(lease) = self.lease {
+            out.put_slice(&LEASE_MARK);
+            out.put_u64_le(u64::try_from(lease.as_nanos()).unwrap_or(u64::MAX));
+        }
+    }
+
+    fn take(from: &mut Bytes) -> Option<Self> {
+        let (term, previous, previous_term) = Wire::take(from)?;
+        let (commit, round) = Wire::take(from)?;
+        let mut lease = None;
+        if from.starts_with(&LEASE_MARK) {
+            from.advance(LEASE_MARK.len());
+            lease = Some(Duration::from_nanos(from.try_get_u64_le().ok()?));
+        }
+        Some(Self {
+            term,
+            previous,
+            previous_term,
+            commit,
+            round,
+            lease,
+        })
+    }
+}
 
 impl Wire for AppendReply {
     fn put(&self, out: &mut BytesMut) {
@@ -293,13 +327,16 @@ mod tests {
             term,
             slow_leaders: 5,
         });
-        expect_read(AppendRequest {
-            term,
-            previous: LogIndex(6),
-            previous_term: Term(7),
-            commit: LogIndex(8),
-            round,
-        });
+        for lease in [None, Some(Duration::from_millis(500))] {
+            expect_read(AppendRequest {
+                term,
+                previous: LogIndex(6),
+                previous_term: Term(7),
+                commit: LogIndex(8),
+                round,
+                lease,
+            });
+        }
         for held in [
             FollowerLog::UpTo(LogIndex(9)),
             FollowerLog::LacksFrom(LogIndex(10)),

@@ -41,4 +41,21 @@ pub enum Mutation {
     PassOnAnyAddress,
     /// Goes on sending a snapshot after its member was removed, so that a learner with the same ID gets it.
     OutdatedSnapshot,
+    /// Keeps its lease when the members change.
+    LeaseOfFormerVoters,
+    /// Takes its ID, its founders and its known logs from the files beside its log, whatever the log says.
+    IgnoreManifest,
+}
+
+impl crate::Config {
+    /// Whether this deliberate violation is enabled, for steps that come before the replica exists.
+    pub(crate) fn mutates(&self, mutation: Mutation) -> bool {
+        #[cfg(feature = "mutations")]
+        return self.mutation == Some(mutation);
+        #[cfg(not(feature = "mutations"))]
+        {
+            let _never = (self, mutation);
+            false
+        }
+    }
 }

@@ -1,53 +1,124 @@
 //! How long a replica refuses to vote after it has answered a leader. A [lease](crate::Reads::Lease) rests on that promise.
 //!
-//! The promise is the replica's shortest election timeout, and each reply tells it to the leader. A restart may shorten the
-//! timeout while the leader still relies on the old one. So a replica promises no more than the file `raft.promise` holds, and
-//! after a start it takes part in no election for that long. Only then does it lower the value in the file.
+//! A leader with leases asks for a promise in each request. The follower grants at most its own shortest election timeout, for
+//! which it refuses to vote anyway. A restart may shorten that timeout while the leader still relies on the old one. So the
+//! [manifest](crate::manifest) holds the longest promise that may be in force, before any answer grants it, and a restarted
+//! replica takes part in no election for that long. The logged value is lowered only when such a promise has run out.
 
 use std::cell::Cell;
 use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use depfast::{Env, Instant};
+use depfast::{Env, Instant, ValueEvent};
 use kv::wal::Sidecar;
 
-use crate::config::{Config, Durability};
+use crate::manifest::Manifest;
+use crate::message::LEASE_VERSION;
+use crate::replica::Raft;
+use crate::types::ReplicaId;
+
+/// The file in which version 0.5.0 keeps its promise.
+const OLDER_FILE: &str = "raft.promise";
 
 pub(crate) struct Promise {
-    length: Rc<Cell<Duration>>,
+    /// The length that the manifest holds.
+    logged: ValueEvent<Duration>,
+    /// When the last promise of that length ends, and when all have ended.
+    logged_until: Cell<Instant>,
+    until: Cell<Instant>,
     /// The promises of earlier processes end here.
     pub(crate) inherited_until: Instant,
+    has_older_file: bool,
 }
 
 impl Promise {
-    pub(crate) async fn open(env: &Env, config: &Config) -> io::Result<Self> {
-        let file: Sidecar<u64> = match config.durability {
-            Durability::Fsync => Sidecar::open(env, "raft.promise").await?,
-            Durability::Memory => Sidecar::in_memory(env),
-        };
-        let inherited = Duration::from_nanos(file.get());
-        let (wanted, inherited_until) =
-            (config.timing.election_timeout.start, env.now() + inherited);
-        let length = Rc::new(Cell::new(wanted.min(inherited)));
-        let (promised, timer) = (Rc::clone(&length), env.clone());
-        // The file is written in the background, so that a replica with a full disk still starts.
-        env.spawn(async move {
-            if wanted < inherited {
-                timer.timeout_at("earlier promises", inherited_until).await;
-            }
-            let nanos = u64::try_from(wanted.as_nanos()).unwrap_or(u64::MAX);
-            file.set(nanos);
-            file.flushed(|stored| *stored == nanos).await;
-            promised.set(wanted);
-        });
+    /// Takes over the promises of earlier processes. The manifest then holds those of version 0.5.0 too.
+    pub(crate) async fn inherit(
+        env: &Env,
+        manifest: &mut Manifest,
+        is_persistent: bool,
+    ) -> io::Result<Self> {
+        let mut older = None;
+        if is_persistent {
+            older = Sidecar::<u64>::read(&env.disk(), OLDER_FILE).await?;
+        }
+        manifest.promise = manifest.promise.max(older.unwrap_or_default());
+        let inherited = Duration::from_nanos(manifest.promise);
+        let until = env.now() + inherited;
         Ok(Self {
-            length,
-            inherited_until,
+            logged: ValueEvent::new(env, inherited),
+            logged_until: Cell::new(until),
+            until: Cell::new(until),
+            inherited_until: until,
+            has_older_file: older.is_some(),
         })
     }
+}
 
-    pub(crate) fn length(&self) -> Duration {
-        self.length.get()
+impl Raft {
+    /// Makes the promise that a leader has `asked` for, and returns its length. Earlier versions cannot ask, and may need one.
+    pub(crate) fn make_promise(&self, leader: ReplicaId, asked: Option<Duration>) -> Duration {
+        let longest = self.timing.election_timeout.start;
+        let can_ask = self.rpc.handshake().version_of(leader) >= Some(LEASE_VERSION);
+        let Some(length) = asked.or((!can_ask).then_some(longest)) else {
+            return Duration::ZERO;
+        };
+        let (promise, length) = (&self.promise, length.min(longest));
+        let until = self.env.now() + length;
+        promise.until.set(promise.until.get().max(until));
+        if length >= promise.logged.get() {
+            self.log_promise(length, until);
+        }
+        length
+    }
+
+    fn log_promise(&self, length: Duration, until: Instant) {
+        self.promise.logged_until.set(until);
+        if self.promise.logged.get() != length {
+            self.promise.logged.set(length);
+            let nanos = u64::try_from(length.as_nanos()).unwrap_or(u64::MAX);
+            self.update_manifest(|manifest| manifest.promise = nanos);
+        }
+    }
+
+    /// Tells the operator if an earlier promise keeps this replica out of elections for longer than its options suggest.
+    pub(crate) fn announce_inherited_promise(&self) {
+        let left = self.promise.inherited_until.since(self.env.now());
+        if left > self.timing.election_timeout.start {
+            let text = format!(
+                "member {} takes part in no election for the next {:.1} s. It ran with a longer `--election-timeout` before, and a leader's lease may still rest on its promise not to vote for that long. Let it run, because a restart begins the wait again",
+                self.me.0,
+                left.as_secs_f64()
+            );
+            self.env.warn_once(&text, &text);
+        }
+    }
+
+    pub(crate) async fn expire_promises_forever(self: Rc<Self>) {
+        let promise = &self.promise;
+        if promise.has_older_file {
+            self.wal.flushed("logged promise").await;
+            // If the file stays, the next start only waits longer than it must.
+            let _removed = self
+                .env
+                .disk()
+                .remove(OLDER_FILE)
+                .wait("remove promise")
+                .await;
+        }
+        loop {
+            promise
+                .logged
+                .wait("a promise", |length| !length.is_zero())
+                .await;
+            self.env
+                .timeout_at("end of a promise", promise.logged_until.get())
+                .await;
+            let (now, until) = (self.env.now(), promise.until.get());
+            if now >= promise.logged_until.get() {
+                self.log_promise(until.since(now), until);
+            }
+        }
     }
 }

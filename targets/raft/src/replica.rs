@@ -6,6 +6,7 @@ use std::io;
 use std::rc::{Rc, Weak};
 
 use depfast::rpc::Promises;
+use depfast::wire::Wire;
 use depfast::{Endpoint, Env, Rpc, ValueEvent};
 use kv::Store;
 use kv::owner::Owner;
@@ -13,6 +14,7 @@ use kv::wal::Sidecar;
 
 use crate::config::{Config, MemberEndpoints, Reads, Timing};
 use crate::identity::{FOUNDING_DELAY, StoredIdentity};
+use crate::manifest::Manifest;
 use crate::membership::{self, GroupMembers, Membership};
 use crate::mutation::Mutation;
 use crate::peers::PeerService;
@@ -44,6 +46,7 @@ pub struct Raft {
     pub(crate) rpc: Rpc,
     pub(crate) wal: Rc<Wal>,
     pub(crate) snapshots: Rc<Snapshots>,
+    pub(crate) manifest: RefCell<Manifest>,
     pub(crate) identity: Sidecar<StoredIdentity>,
     pub(crate) promise: Promise,
     /// The older peers whose rosters this process has fetched.
@@ -74,7 +77,7 @@ impl Raft {
         Self::start_as(env, config, None).await
     }
 
-    /// Starts a replica. If its directory has an owner, that says how the replica began, whatever options it is given now.
+    /// Starts a replica. Its log or else its owner file says how the replica began, whatever options it is given now.
     pub(crate) async fn start_as(
         env: &Env,
         config: &Config,
@@ -93,23 +96,29 @@ impl Raft {
             None => Store::default(),
         };
         store.set_max_sessions(config.max_sessions);
-        let founders = match owner {
-            Some(owner) if !owner.has_joined(config.joins) => owner.members().clone(),
-            None if !config.joins => config.members.clone(),
-            _ => BTreeMap::new(),
-        };
-        let membership =
-            find_members(&wal, &recovered.log, latest.as_ref(), config, founders).await?;
+        let mut manifest = Manifest::at_start(config, owner, &recovered, latest.as_ref())?;
+        let membership = find_members(
+            &wal,
+            &recovered.log,
+            latest.as_ref(),
+            config,
+            manifest.founders(),
+        )
+        .await?;
         let (term, group) = (recovered.hard_state.term, membership.group());
-        let identity = StoredIdentity::open(env, config, term, group).await?;
-        let promise = Promise::open(env, config).await?;
+        let identity = StoredIdentity::open(env, config, term, &membership, &mut manifest).await?;
+        let promise = Promise::inherit(env, &mut manifest, wal.is_persistent()).await?;
         let endpoint = endpoint(config, &membership);
         // A log that peers have met must not be restarted with other founders. If the address is wrong, nothing is recorded,
         // so that it can still be corrected.
-        if let Some(owner) = owner.filter(|_| term == Term(0))
-            && env.listen(&endpoint.listen).await.is_ok()
-        {
-            owner.write(env).await?;
+        if term > Term(0) {
+            wal.set_manifest(manifest.encode());
+        } else if wal.is_persistent() && env.listen(&endpoint.listen).await.is_ok() {
+            wal.set_manifest(manifest.encode());
+            wal.flushed_or_failed("first manifest").await?;
+            if let Some(owner) = owner {
+                owner.write(env).await?;
+            }
         }
         let founds_alone = term == Term(0) && wal.is_persistent() && group.len() == 1;
         let applied = latest.map(|meta| meta.index).unwrap_or_default();
@@ -152,6 +161,7 @@ impl Raft {
             promises: Promises::new(env, wal.durable()),
             wal,
             snapshots,
+            manifest: RefCell::new(manifest),
             identity,
             promise,
             fetched_rosters: RefCell::default(),
@@ -164,10 +174,12 @@ impl Raft {
             stepped_down: ValueEvent::new(env, ()),
         });
         raft.enter_term_of_snapshot();
+        raft.announce_inherited_promise();
         raft.rpc.handshake().observe(raft.this.clone());
         raft.rpc.serve(Rc::new(PeerService(Rc::clone(&raft))));
         let this = || Rc::clone(&raft);
         env.spawn(this().elect_forever());
+        env.spawn(this().expire_promises_forever());
         env.spawn(this().apply_forever());
         env.spawn(this().compact_forever());
         env.spawn(this().free_disk_space_forever());

@@ -9,25 +9,25 @@ use copilot::FastQuorum;
 use depfast::real::{self, DirectoryLock};
 use depfast::{Env, NodeId, Rng};
 use kv::owner::Protocol;
-use kv::rebuild::{NewLogs, Salvage, new_logs};
+use kv::rebuild::{DifferentGroups, Logs, Merge, Salvage, Source, Survivors, new_logs};
 use kv::{MemberEndpoints, Store};
 
 use super::{CliError, MemberArg, expect_distinct, members};
 use crate::cli::output;
 
-/// Makes a new group from the data directory of one stopped member, after a group has lost its majority for good.
+/// Makes a new group from the data directories of stopped members, after a group has lost its majority for good.
 ///
-/// It writes one directory for each new member, and starts nothing. Writes that the stopped member had not received are missing
-/// from the new group. The members of the old group cannot join it.
+/// It only reads those directories, writes one for each new member, and starts nothing. Writes that none of the stopped members had
+/// received are missing from the new group. The members of the old group cannot join it.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Example:
-  depbench serve rebuild --from /tmp/r1 --into /tmp/new --member 1=127.0.0.1:7001,127.0.0.1:6381 \\
+  depbench serve rebuild --from /tmp/r1 /tmp/r2 --into /tmp/new --member 1=127.0.0.1:7001,127.0.0.1:6381 \\
     --member 2=127.0.0.1:7002,127.0.0.1:6382 --member 3=127.0.0.1:7003,127.0.0.1:6383")]
 pub(super) struct RebuildArgs {
-    /// The data directory of the surviving member, of either system.
-    #[arg(long, value_name = "DIR")]
-    from: PathBuf,
+    /// The data directories of all surviving members, or backups of them, of either system.
+    #[arg(long, value_name = "DIR", required = true, num_args = 1..)]
+    from: Vec<PathBuf>,
     /// A new or empty directory. It gets a data directory for each new member, named after its ID.
     #[arg(long, value_name = "DIR")]
     into: PathBuf,
@@ -47,14 +47,7 @@ enum Founder {
 }
 
 impl Founder {
-    async fn salvage(self, env: Env) -> io::Result<Salvage> {
-        match self {
-            Self::Raft(config) => raft::rebuild::salvage(&env, &config).await,
-            Self::Copilot(config) => copilot::rebuild::salvage(&env, &config).await,
-        }
-    }
-
-    async fn found(self, env: Env, store: Rc<Store>, logs: NewLogs) -> io::Result<()> {
+    async fn found(self, env: Env, store: Rc<Store>, logs: Logs) -> io::Result<()> {
         match self {
             Self::Raft(config) => raft::rebuild::found(&env, &config, &store, &logs).await,
             Self::Copilot(config) => copilot::rebuild::found(&env, &config, &store, &logs).await,
@@ -64,34 +57,24 @@ impl Founder {
 
 impl RebuildArgs {
     pub(super) fn execute(self) -> Result<(), CliError> {
-        let (from, into) = (&self.from, &self.into);
-        let reading = || CliError::system(format!("read the log in {}", from.display()));
+        let into = &self.into;
         let writing = || CliError::system(format!("write the new group to {}", into.display()));
         expect_distinct(&self.members)?;
-        let protocol = protocol_of(from).map_err(reading())?;
+        let protocol = common_protocol(&self.from)?;
         let founders = self.founders(protocol)?;
         expect_empty(into).map_err(writing())?;
-        let first = founders.values().next().expect("it is required").clone();
-        let Salvage {
-            store,
-            entries,
-            stranded,
-        } = salvage(from, first).map_err(reading())?;
-        let keys = store.len();
-        write_group(into, founders, store).map_err(writing())?;
-
-        let noun = if keys == 1 { "key" } else { "keys" };
-        let gap = if stranded > 0 {
-            format!(
-                " The log lacks the next entry, so {stranded} later ones with commands are left out."
-            )
-        } else {
-            String::new()
-        };
+        let salvage = match protocol {
+            Protocol::Raft => salvage::<raft::rebuild::OldLogs>(&self.from),
+            Protocol::Copilot => salvage::<copilot::rebuild::OldLogs>(&self.from),
+        }?;
+        let result = describe(protocol, &salvage);
+        let logs = new_logs(
+            &members(self.members.clone()),
+            &mut Rng::new(real::Options::new(into).seed),
+        );
+        write_group(into, founders, salvage.store, &logs).map_err(writing())?;
         output::print(&format!(
-            "The new {protocol} group has {keys} {noun}, from the old group's log up to entry {entries}.{gap}\n\
-             Writes that this member had not received are missing, even if they were acknowledged. Its last entries may also \
-             hold writes that were never acknowledged.\n\
+            "{result}\n\
              Make sure that no old member is running. Then move each directory in {} to the member with that ID, and start it \
              with these `--member` options.\n",
             into.display()
@@ -122,6 +105,71 @@ impl RebuildArgs {
     }
 }
 
+/// Says what the new group has, and what it may lack.
+fn describe(protocol: Protocol, salvage: &Salvage) -> String {
+    let (keys, entries) = (salvage.store.len(), salvage.entries);
+    let noun = if keys == 1 { "key" } else { "keys" };
+    let contents = format!(
+        "The new {protocol} group has {keys} {noun}, from the old group's log up to entry {entries}.\n"
+    );
+    let ids = Vec::from_iter(salvage.present.iter().map(|id| id.0.to_string()));
+    let whole = match &ids[..] {
+        [] => "No directory is known to hold the whole log of a voting member".to_owned(),
+        [id] => format!("The directories hold the whole log of member {id}"),
+        [others @ .., last] => format!(
+            "The directories hold the whole logs of members {} and {last}",
+            others.join(", ")
+        ),
+    };
+    let size = salvage.members.len();
+    let losses = if salvage.is_complete() {
+        format!(
+            "{whole}, which is a majority of the old group of {size}. So the new group has every acknowledged write, unless a directory is an earlier backup."
+        )
+    } else if ids.is_empty() {
+        format!(
+            "{whole}. Writes that are in none of them are missing, even if they were acknowledged."
+        )
+    } else {
+        format!(
+            "{whole}, which is no majority of the old group of {size}. Writes that only other members had received are missing, even if they were acknowledged."
+        )
+    };
+    let gaps = match salvage.gaps {
+        0 => String::new(),
+        gaps => format!(
+            " The logs lack {gaps} of those {entries} entries, and the later ones were applied without them."
+        ),
+    };
+    format!(
+        "{contents}{losses}{gaps} The last entries may hold writes that were never acknowledged."
+    )
+}
+
+fn reading(directory: &Path) -> impl FnOnce(io::Error) -> CliError {
+    CliError::system(format!("read the log in {}", directory.display()))
+}
+
+fn different_groups(one: &Path, other: &Path) -> CliError {
+    let text = "nothing shows that they belong to the same group. Give only directories of the group that you want to rebuild";
+    CliError::system(format!(
+        "combine {} with {}",
+        one.display(),
+        other.display()
+    ))(io::Error::other(text))
+}
+
+fn common_protocol(directories: &[PathBuf]) -> Result<Protocol, CliError> {
+    let first = &directories[0];
+    let protocol = protocol_of(first).map_err(reading(first))?;
+    for other in directories {
+        if protocol_of(other).map_err(reading(other))? != protocol {
+            return Err(different_groups(first, other));
+        }
+    }
+    Ok(protocol)
+}
+
 fn protocol_of(directory: &Path) -> io::Result<Protocol> {
     let name =
         |entry: io::Result<fs::DirEntry>| Ok(entry?.file_name().to_string_lossy().into_owned());
@@ -141,24 +189,42 @@ fn expect_empty(directory: &Path) -> io::Result<()> {
     }
 }
 
-fn salvage(directory: &Path, founder: Founder) -> io::Result<Salvage> {
-    let _lock = DirectoryLock::acquire(directory).map_err(|error| match error.kind() {
-        io::ErrorKind::ResourceBusy => io::Error::other("its replica is running. Stop it first"),
-        _ => error,
+fn salvage<M: Merge>(directories: &[PathBuf]) -> Result<Salvage, CliError> {
+    let mut survivors = Survivors::<M>::default();
+    for directory in directories {
+        survivors.add(read::<M>(directory).map_err(reading(directory))?);
+    }
+    let salvage = survivors.finish().map_err(|DifferentGroups(one, other)| {
+        different_groups(&directories[one], &directories[other])
     })?;
-    let salvage = real::run(real::Options::new(directory), |env| founder.salvage(env))??;
     if salvage.entries == 0 {
-        return Err(io::Error::other(
-            "it has no entries. Give the directory of another member",
-        ));
+        let text = "it has no entries. Give the directory of another member";
+        return Err(reading(&directories[0])(io::Error::other(text)));
     }
     Ok(salvage)
 }
 
+fn read<M: Merge>(directory: &Path) -> io::Result<(Source, M::Log)> {
+    let _lock = DirectoryLock::acquire(directory).map_err(|error| match error.kind() {
+        io::ErrorKind::ResourceBusy => io::Error::other("its replica is running. Stop it first"),
+        _ => error,
+    })?;
+    real::run(real::Options::new(directory), M::read)?.map_err(|error| match error.kind() {
+        io::ErrorKind::InvalidData => io::Error::other(format!(
+            "{error}. Keep this directory as it is. If it is a copy, copy all its files again. Otherwise leave it out, and give the directories of other members or a backup"
+        )),
+        _ => error,
+    })
+}
+
 /// A directory gets its name only when it is complete, so that an interruption leaves none that a replica would start on.
-fn write_group(into: &Path, founders: BTreeMap<NodeId, Founder>, store: Store) -> io::Result<()> {
-    let rng = &mut Rng::new(real::Options::new(into).seed);
-    let (store, logs) = (Rc::new(store), new_logs(founders.keys().copied(), rng));
+fn write_group(
+    into: &Path,
+    founders: BTreeMap<NodeId, Founder>,
+    store: Store,
+    logs: &Logs,
+) -> io::Result<()> {
+    let store = Rc::new(store);
     for (NodeId(id), founder) in founders {
         let unfinished = into.join(format!("{id}.unfinished"));
         fs::create_dir_all(&unfinished)?;

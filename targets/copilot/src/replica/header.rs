@@ -89,7 +89,10 @@ impl Wire for SnapshotHeader {
 
 impl SnapshotHeader {
     pub(crate) fn of(state: &CopilotState) -> Self {
-        let CopilotState { core, machine, .. } = state;
+        Self::new(&state.core, &state.machine, &state.last_change)
+    }
+
+    pub(super) fn new(core: &Acceptor, machine: &StateMachine, last_change: &LastChange) -> Self {
         Self {
             views: PerPilot::new(|role| *core.view_state(role)),
             executed: PerPilot::new(|role| core.log(role).executed()),
@@ -97,7 +100,7 @@ impl SnapshotHeader {
             executed_commands: machine.executed_commands.clone(),
             applied: machine.applied,
             digest: machine.digest,
-            last_change: state.last_change.clone(),
+            last_change: last_change.clone(),
             executed_deps: core.executed_deps().clone(),
         }
     }

@@ -1,81 +1,152 @@
 //! Copilot's part of [rebuilding a group](kv::rebuild).
+//!
+//! Each log is first executed as far as its replica could have done alone. All replicas make the same changes in the same order, so
+//! the store that is furthest ahead contains the others. `entries` then settles and orders the rest of both logs.
 
+mod entries;
+mod gaps;
+
+use std::collections::BTreeSet;
 use std::io;
 
 use depfast::Env;
 use kv::Store;
 use kv::owner::{Owner, Protocol};
-use kv::rebuild::{NewLogs, Salvage};
+use kv::rebuild::{Logs, Merge, Salvage, Source};
 
-use super::header::SnapshotHeader;
+use super::header::{LastChange, SnapshotHeader};
 use super::start::restore;
 use crate::config::{Config, Durability};
-use crate::core::{Acceptor, Choice, Commit, Entry, PilotRole, Record};
+use crate::core::{Acceptor, ReplicaId};
+use crate::machine::StateMachine;
 use crate::roster::Roster;
-use crate::wal::{Checkpoint, Wal};
+use crate::wal::{Checkpoint, LogOwner, Wal, read_log};
 use crate::wire::Wire;
+use entries::Rest;
 
-fn new_core(config: &Config) -> Acceptor {
-    let members = Vec::from_iter(config.members.keys().copied());
-    Acceptor::new(config.id, &members, false).with_fast_quorum(config.fast_quorum)
+/// A log whose decided beginning is executed.
+pub struct OldLog {
+    core: Acceptor,
+    /// This is empty if the directory is too old to tell.
+    members: BTreeSet<ReplicaId>,
+    header: SnapshotHeader,
+    machine: StateMachine,
 }
 
-/// The decision that an entry most likely had, if the log lacks the real one.
-fn likely_choice(entry: &Entry) -> Option<Choice> {
-    let voted = entry
-        .vote
-        .as_ref()
-        .map(|vote| (vote.ballot(), vote.proposal()));
-    let choices = voted.into_iter().chain(entry.accepted.clone());
-    let (_, choice) = choices.max_by_key(|(ballot, _)| *ballot)?;
-    entry.commit.is_none().then_some(choice)
+/// The entries of all logs so far, and the store that is furthest ahead.
+#[derive(Default)]
+pub struct OldLogs {
+    cores: Vec<(Acceptor, BTreeSet<ReplicaId>)>,
+    ahead: Option<(SnapshotHeader, StateMachine)>,
 }
 
-/// Executes the log in the environment's directory, up to the first entry that it lacks. The configuration is that of any
-/// member of the new group.
-///
-/// # Errors
-///
-/// Fails if the log cannot be read or is damaged.
-pub async fn salvage(env: &Env, config: &Config) -> io::Result<Salvage> {
-    let (_, recovered) = Wal::open(env, Durability::Fsync, config.log_bytes).await?;
-    let mut core = new_core(config);
-    let (mut machine, _) = restore(&mut core, recovered.state)?;
-    machine.store.set_max_sessions(config.sizes.sessions);
-    for record in recovered.records {
-        core.replay(record);
-    }
-    // Decisions are logged late, so the last acknowledged writes are often only votes.
-    for role in PilotRole::BOTH {
-        for index in core.log(role).executed().until(core.log(role).last()) {
-            if let Some(choice) = core.log(role).get(index).and_then(likely_choice) {
-                let dep_seen = None;
-                core.replay(Record::Committed(role, index, Commit { choice, dep_seen }));
+impl Merge for OldLogs {
+    type Log = OldLog;
+
+    async fn read(env: Env) -> io::Result<(Source, OldLog)> {
+        let disk = env.disk().read_only();
+        let (recovered, is_cut_short) = read_log(&disk).await?;
+        // An owner file that cannot be read must not keep the data from being saved.
+        let file = Owner::read(&disk, Protocol::Copilot)
+            .await
+            .unwrap_or_default();
+        let owner = recovered.owner.clone().or_else(|| {
+            let (id, members) = file.map(|file| (file.id(), file.members().clone()))?;
+            Some(LogOwner {
+                id,
+                members: members.into_keys().collect(),
+            })
+        });
+        let roster = recovered
+            .roster
+            .unwrap_or_else(|| Roster::new(0, false, false));
+        let mut core = old_core(owner.as_ref(), &roster);
+        let (mut machine, mut last_change) = restore(&mut core, recovered.state)?;
+        // A pilot that has never met a peer has only proposals that nobody received. It may be one that had lost its log.
+        if !roster.own.has_id() || !roster.peers.is_empty() {
+            recovered
+                .records
+                .into_iter()
+                .for_each(|record| core.replay(record));
+        }
+        while let Some((role, index)) =
+            core.next_ready(|_, _, batch| machine.is_batch_executed(batch))
+        {
+            let (decision, applied) = (core.decision(role, index), machine.applied);
+            if let Some(value) = decision.and_then(|commit| commit.choice.value.as_ref()) {
+                machine.execute(&value.batch, |_, _, _| {});
             }
+            if machine.applied > applied {
+                last_change = LastChange::at(role, index);
+            }
+            core.executed(role, index);
         }
+        let source = Source {
+            id: owner.as_ref().map(|owner| owner.id),
+            log: roster.own,
+            peer_logs: Logs::from_iter(roster.peers),
+            is_empty: Rest::new(&[&core], None).entries() == 0,
+            is_partial: is_cut_short || !roster.is_voter,
+        };
+        let log = OldLog {
+            members: owner.into_iter().flat_map(|owner| owner.members).collect(),
+            header: SnapshotHeader::new(&core, &machine, &last_change),
+            core,
+            machine,
+        };
+        Ok((source, log))
     }
-    while let Some((role, index)) = core.next_ready(|_, _, _| false) {
-        let decision = core.decision(role, index);
-        if let Some(value) = decision.and_then(|commit| commit.choice.value.as_ref()) {
-            machine.execute(&value.batch, |_, _, _| {});
+
+    fn add(&mut self, log: OldLog) {
+        if self
+            .ahead
+            .as_ref()
+            .is_none_or(|(header, _)| log.header.is_ahead_of(header))
+        {
+            self.ahead = Some((log.header, log.machine));
         }
-        core.executed(role, index);
+        self.cores.push((log.core, log.members));
     }
-    let (mut entries, mut stranded) = (0, 0);
-    for role in PilotRole::BOTH {
-        let log = core.log(role);
-        let rest = log.executed().until(log.last());
-        let values = rest.filter_map(|index| core.decision(role, index)?.choice.value.as_ref());
-        entries += log.executed().0;
-        stranded += values
-            .filter(|value| !machine.is_batch_executed(&value.batch))
-            .count() as u64;
+
+    fn finish(self, voters: &[Option<ReplicaId>]) -> Salvage {
+        let cores = Vec::from_iter(self.cores.iter().map(|(core, _)| core));
+        let counted = || {
+            voters
+                .iter()
+                .zip(&self.cores)
+                .filter_map(|(id, log)| Some(((*id)?, log)))
+        };
+        let any = counted().map(|(_, log)| log).chain(&self.cores).next();
+        let mut salvage = Salvage {
+            members: any.map(|(_, members)| members.clone()).unwrap_or_default(),
+            present: counted().map(|(id, _)| id).collect(),
+            ..Salvage::default()
+        };
+        let majority = Vec::from_iter(counted().map(|(_, (core, _))| core));
+        let rest = Rest::new(&cores, salvage.is_complete().then_some(&majority));
+        let mut machine = self.ahead.map(|(_, machine)| machine).unwrap_or_default();
+        let (certain, uncertain) = rest.in_order();
+        for batch in certain {
+            machine.execute(batch, |_, _, _| {});
+        }
+        salvage.store = gaps::execute(machine, &uncertain);
+        (salvage.entries, salvage.gaps) = (rest.entries(), rest.gaps());
+        salvage
     }
-    Ok(Salvage {
-        store: machine.store,
-        entries,
-        stranded,
-    })
+}
+
+/// Replaying a log does not depend on its members, so any will do if they are unknown.
+fn old_core(owner: Option<&LogOwner>, roster: &Roster) -> Acceptor {
+    let unknown = LogOwner {
+        id: ReplicaId(1),
+        members: (1..=5).map(ReplicaId).collect(),
+    };
+    let fits = |owner: &&LogOwner| {
+        owner.members.len() == 5 || (owner.members.len() > 2 && !roster.is_three_of_five)
+    };
+    let owner = owner.filter(fits).unwrap_or(&unknown);
+    Acceptor::new(owner.id, &owner.members, false)
+        .with_fast_quorum(Roster::setting(roster.is_three_of_five))
 }
 
 /// Makes the environment's empty directory that of a member whose group begins with `store`.
@@ -83,9 +154,11 @@ pub async fn salvage(env: &Env, config: &Config) -> io::Result<Salvage> {
 /// # Errors
 ///
 /// Fails on a disk error.
-pub async fn found(env: &Env, config: &Config, store: &Store, logs: &NewLogs) -> io::Result<()> {
+pub async fn found(env: &Env, config: &Config, store: &Store, logs: &Logs) -> io::Result<()> {
     let (wal, _) = Wal::open(env, Durability::Fsync, config.log_bytes).await?;
-    let (core, mut peers) = (new_core(config), Vec::from_iter(logs.clone()));
+    let (owner, mut peers) = (LogOwner::of(config), Vec::from_iter(logs.clone()));
+    let core = Acceptor::new(config.id, &owner.members, false).with_fast_quorum(config.fast_quorum);
+    wal.set_owner(owner).await?;
     peers.retain(|(peer, _)| *peer != config.id);
     let checkpoint = Checkpoint {
         head: SnapshotHeader::first(&core).encode(),

@@ -24,12 +24,16 @@
 //!   disregards its vote on a decided entry in the same way.
 
 use std::rc::Rc;
+use std::time::Duration;
 
 use super::Copilot;
 use crate::core::{Index, PerPilot, PilotRole, Rejection, ReplicaId, ViewState};
 use crate::message::{LOG_ENDS, VIEWS};
 use crate::mutation::Mutation;
 use crate::wire::Wire;
+
+/// A peer that runs has confirmed a replacement well within this time, so a longer wait is reported.
+const SILENCE: Duration = Duration::from_secs(5);
 
 impl Copilot {
     pub(super) async fn become_voter(self: Rc<Self>) {
@@ -69,7 +73,15 @@ impl Copilot {
     }
 
     async fn ask_until_answered<T: Wire>(&self, peer: ReplicaId, method: u8) -> T {
+        let began = self.env.now();
         loop {
+            if self.env.now().since(began) > SILENCE {
+                let text = format!(
+                    "member {} does not vote until all other members have answered it, and member {} has not. Start that member, or check its address",
+                    self.me.0, peer.0
+                );
+                self.env.warn_once(&text, &text);
+            }
             let answer = self
                 .ask_any(&[peer], method, ().encode(), self.timing.heartbeat, "views")
                 .await;

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use bytes::{Bytes, BytesMut};
 use depfast::rpc::Promises;
 use depfast::{Endpoint, Env, Rpc, ValueEvent};
+use kv::owner::{NotTheOwner, check_peers};
 use kv::{Command, Query, Replica, ReplicaStatus, Store, Ticket};
 
 use super::Copilot;
@@ -22,7 +23,7 @@ use crate::core::{Acceptor, PerPilot, PilotRole, ReplicaId, View};
 use crate::machine::StateMachine;
 use crate::mutation::Mutation;
 use crate::roster::{QuorumMismatch, Roster};
-use crate::wal::Wal;
+use crate::wal::{LogOwner, Recovered, Wal};
 use crate::wire::Wire;
 
 /// How many bytes may wait for one peer. Further messages are dropped, and the peer catches up later.
@@ -34,7 +35,7 @@ impl Copilot {
     ///
     /// # Errors
     ///
-    /// Fails if the log cannot be read, is damaged or has another fast quorum, or if the address for peers cannot be bound.
+    /// Fails if the log cannot be read, is damaged, or has another owner or fast quorum, or if the address for peers cannot be bound.
     pub async fn start(env: &Env, config: &Config) -> io::Result<Rc<Self>> {
         let (wal, recovered) = Wal::open(env, config.durability, config.log_bytes).await?;
         let members: Vec<ReplicaId> = config.members.keys().copied().collect();
@@ -55,6 +56,7 @@ impl Copilot {
             let mismatch = QuorumMismatch::Log(Roster::setting(logged));
             return Err(io::Error::new(io::ErrorKind::InvalidInput, mismatch));
         }
+        wal.set_owner(claim(config, &recovered)?).await?;
         let roster = match recovered.roster {
             Some(roster) => roster,
             None if !is_new => Roster::new(0, false, false),
@@ -195,6 +197,21 @@ impl Copilot {
     pub fn inspect<R>(&self, look: impl FnOnce(&Acceptor, &StateMachine) -> R) -> R {
         let state = self.state.borrow();
         look(&state.core, &state.machine)
+    }
+}
+
+/// Returns the owner that the options make of this replica. Fails if the log has had another one, unless it has never met a peer.
+fn claim(config: &Config, recovered: &Recovered) -> Result<LogOwner, NotTheOwner> {
+    let claimant = LogOwner::of(config);
+    let peers = recovered
+        .roster
+        .as_ref()
+        .map_or(&[][..], |roster| &roster.peers);
+    match recovered.owner.clone().filter(|_| !peers.is_empty()) {
+        Some(owner) if owner.id != claimant.id => Err(NotTheOwner::Member(owner.id.0)),
+        Some(owner) if owner != claimant => Err(NotTheOwner::Members(owner.members)),
+        _ => check_peers(config.id, &config.members, peers.iter().map(|(id, _)| *id))
+            .map(|()| claimant),
     }
 }
 

@@ -159,7 +159,14 @@ impl Wal {
     }
 
     async fn write_state(&self, state: Checkpoint) -> io::Result<LogFile> {
-        let file = LogFile::begin(&self.env, self.compaction.log_bytes).await?;
+        let (salt, owner) = (
+            self.position().0.wrapping_add(1),
+            self.owner.borrow().clone(),
+        );
+        let file = LogFile::begin(&self.env, self.compaction.log_bytes, salt).await?;
+        if let Some(owner) = owner {
+            file.write_owner(&owner).await?;
+        }
         let changes = state.records.into_iter().map(FramePart::Change);
         let mut pieces = std::iter::once(FramePart::Head(state.head))
             .chain(state.store.map(FramePart::Store))

@@ -3,6 +3,9 @@
 //! The length of the file is a multiple of a fixed step. The file is extended durably before a frame is written that would
 //! leave no room for the next frame's header. A truncated file is therefore always detected, either by its length or by a
 //! frame header.
+//!
+//! The header's page also names the log's [owner](LogOwner), at a place that versions up to 0.5.0 do not read. The salt of a file
+//! is that of the file which it has replaced plus one, so the salt in `copilot.end` shows whether the file is an earlier one.
 
 use std::cell::Cell;
 use std::io;
@@ -10,19 +13,44 @@ use std::io;
 use bytes::{Buf, Bytes};
 use depfast::disk::Flush;
 use depfast::disk::frame::{HEAD, aligned};
+use depfast::wire::fields;
 use depfast::{Env, File};
-use kv::wal::{DamageKind, FIRST, FrameBuilder, read_header, write_header, zeros_ahead};
+use kv::wal::{
+    DamageKind, FIRST, FrameBuilder, read_header, write_checked, write_header, zeros_ahead,
+};
 
 use super::NAME;
+use crate::config::Config;
+use crate::core::ReplicaId;
 
 /// The name of a file that is to take the log's place.
 const UNFINISHED: &str = "copilot.log.unfinished";
 /// The length of the file header.
 pub(super) const HEADER: usize = 28;
+/// The offset of the owner. It has a sector of its own, so writing it cannot tear the header.
+pub(super) const OWNER: usize = 512;
 const MAGIC: &[u8; 8] = b"DFCOPLT\x01";
 /// The minimum and the maximum step by which a file is extended.
 const MIN_GROWTH_STEP: u64 = 64 << 10;
 const MAX_GROWTH_STEP: u64 = 4 << 20;
+
+/// The replica that has written a log, and its group. Under another ID or among other members, the log's votes would count twice.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct LogOwner {
+    pub(crate) id: ReplicaId,
+    pub(crate) members: Vec<ReplicaId>,
+}
+
+fields!(LogOwner: id, members);
+
+impl LogOwner {
+    pub(crate) fn of(config: &Config) -> Self {
+        Self {
+            id: config.id,
+            members: config.members.keys().copied().collect(),
+        }
+    }
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct WalHeader {
@@ -83,12 +111,12 @@ pub(super) struct LogFile {
 
 impl LogFile {
     /// Creates a file that will replace the log. It may be renamed as soon as this returns.
-    pub(super) async fn begin(env: &Env, log_bytes: u64) -> io::Result<Self> {
+    pub(super) async fn begin(env: &Env, log_bytes: u64, salt: u64) -> io::Result<Self> {
         let disk = env.disk();
         remove_unfinished(env).await?;
         let file = disk.open(UNFINISHED).wait("begin log").await?;
         let header = WalHeader {
-            salt: env.random_u64(),
+            salt,
             step: (log_bytes / 16).clamp(MIN_GROWTH_STEP, MAX_GROWTH_STEP),
         };
         let length = header.length(FIRST);
@@ -114,6 +142,16 @@ impl LogFile {
             end: Cell::new(end),
             initialized: Cell::new(end),
         }
+    }
+
+    /// Names the owner durably.
+    pub(super) async fn write_owner(&self, owner: &LogOwner) -> io::Result<()> {
+        let bytes = write_checked(owner);
+        if (OWNER + bytes.len()) as u64 > FIRST {
+            return Err(io::Error::other("the group has too many members"));
+        }
+        let written = self.file.write(OWNER as u64, vec![bytes], Flush::Data);
+        written.wait("write owner").await
     }
 
     /// Where the last frame ends.

@@ -20,7 +20,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
-use depfast::Env;
+use depfast::{Disk, Env};
 pub use kv::wal::{Damage, DamageKind};
 use kv::wal::{Sidecar, WalProgress};
 
@@ -30,15 +30,17 @@ use crate::roster::Roster;
 pub(crate) use compact::Checkpoint;
 use compact::Compaction;
 use file::LogFile;
+pub(crate) use file::LogOwner;
 use piece::FramePart;
 pub(crate) use recovery::Recovered;
 
 const NAME: &str = "copilot.log";
+/// The file that notes how far the log is durable.
+const END: &str = "copilot.end";
 /// The pause before a write to a full disk is repeated.
 const FULL_DISK_PAUSE: Duration = Duration::from_millis(100);
-/// The advice that is printed for a damaged log.
-const REMEDY: &str = "empty the data directory and start the replica with `--replace`; the others go on without it as long as \
-                      they are a majority";
+/// How a member with a damaged log is replaced.
+const REMEDY: &str = "start this one with `--replace` on an empty directory, while all others run";
 
 /// A log sequence number. When the log is flushed up to it, everything appended before it is durable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,6 +61,21 @@ pub(crate) struct Wal {
     /// Whether the last frame needs a proof.
     needs_proof: Cell<bool>,
     compaction: Compaction,
+    /// The owner, which each new file names too.
+    owner: RefCell<Option<LogOwner>>,
+}
+
+/// Reads a log, and changes nothing. Also returns whether it is known to have been longer, as a copy that was made while its
+/// replica ran often is.
+pub(crate) async fn read_log(disk: &Disk) -> io::Result<(Recovered, bool)> {
+    let noted = Sidecar::read(disk, END).await?;
+    let found = recovery::read(disk).await?.ok_or_else(missing)?;
+    let is_cut_short = noted.is_some_and(|noted| found.check_reaches(noted).is_err());
+    Ok((found.recovered, is_cut_short))
+}
+
+fn missing() -> DamageKind {
+    DamageKind::Missing { file: NAME.into() }
 }
 
 /// Exposes the end and the durable position as methods of the log.
@@ -84,14 +101,15 @@ impl Wal {
     ) -> io::Result<(Rc<Self>, Recovered)> {
         let (mut recovered, mut initial_length) = (Recovered::default(), 0);
         let mut current = None;
-        let mut idle_end = Sidecar::in_memory(env);
+        let mut noted_end = Sidecar::in_memory(env);
         if durability == Durability::Fsync {
-            idle_end = Sidecar::open(env, "copilot.end").await?;
-            let found = recovery::read(env).await;
-            let found = found.and_then(|found| {
-                found
-                    .map(|scanned| scanned.check_reaches(idle_end.get()))
-                    .transpose()
+            noted_end = Sidecar::open(env, END).await?;
+            let noted = Some(noted_end.get()).filter(|noted| *noted != (0, 0));
+            let found = recovery::read(&env.disk()).await.and_then(|found| {
+                if let Some(noted) = noted {
+                    found.as_ref().ok_or_else(missing)?.check_reaches(noted)?;
+                }
+                Ok(found)
             });
             let file = match found.map_err(|error| Damage::explain(error, REMEDY))? {
                 Some(found) => {
@@ -103,7 +121,7 @@ impl Wal {
                     found.file
                 }
                 None => {
-                    let file = LogFile::begin(env, log_bytes).await?;
+                    let file = LogFile::begin(env, log_bytes, env.random_u64()).await?;
                     file::rename_into_place(env).await?;
                     file
                 }
@@ -119,6 +137,7 @@ impl Wal {
             flushed_to: Cell::default(),
             needs_proof: Cell::default(),
             compaction: Compaction::new(env, log_bytes, initial_length),
+            owner: RefCell::new(recovered.owner.clone()),
         });
         let (flusher, prover) = (Rc::clone(&wal), Rc::clone(&wal));
         env.spawn(async move {
@@ -132,16 +151,39 @@ impl Wal {
         });
         env.spawn(async move {
             let prove = || {
-                if let Some(file) = &*prover.current.borrow() {
-                    idle_end.set(file.position());
-                }
                 prover.needs_proof.set(true);
                 prover.wake();
                 prover.end()
             };
             prover.prove_forever(Lsn::default(), prove).await;
         });
+        let noter = Rc::clone(&wal);
+        env.spawn(async move {
+            noter
+                .note_end_forever(&noted_end, || noter.position())
+                .await;
+        });
         Ok((wal, recovered))
+    }
+
+    fn position(&self) -> (u64, u64) {
+        self.current
+            .borrow()
+            .as_ref()
+            .map(|file| file.position())
+            .unwrap_or_default()
+    }
+
+    /// Makes the log name its owner. A full disk delays that until the next compaction, so that the replica still starts.
+    pub(crate) async fn set_owner(&self, owner: LogOwner) -> io::Result<()> {
+        let is_new = self.owner.replace(Some(owner.clone())).as_ref() != Some(&owner);
+        let Some(file) = self.current.borrow().clone().filter(|_| is_new) else {
+            return Ok(());
+        };
+        match file.write_owner(&owner).await {
+            Err(error) if file::is_disk_full(&error) => Ok(()),
+            result => result,
+        }
     }
 
     /// Whether the log is stored on disk.

@@ -3,16 +3,19 @@
 use std::io;
 
 use bytes::Bytes;
-use depfast::Env;
+use depfast::Disk;
 use depfast::disk::frame::{Content, HEAD, aligned};
-use kv::wal::{DamageKind, FIRST, FrameReader};
+use kv::wal::{DamageKind, FIRST, FrameReader, read_checked};
 use kv::{Restoring, Store};
 
 use super::NAME;
-use super::file::{HEADER, LogFile, WalHeader, cut};
+use super::file::{HEADER, LogFile, LogOwner, OWNER, WalHeader, cut};
 use super::piece::{self, FramePart};
 use crate::core::Record;
 use crate::roster::Roster;
+
+/// No log is replaced more often than this. Earlier versions drew each salt at random, and those are almost never so close.
+const MAX_COMPACTIONS: u64 = 1 << 32;
 
 /// The checkpoint and the records that were read from a log file.
 #[derive(Debug, Default)]
@@ -23,6 +26,8 @@ pub(crate) struct Recovered {
     pub(crate) records: Vec<Record>,
     /// This is `None` for a new log, and for one of version 0.2.0 or earlier.
     pub(crate) roster: Option<Roster>,
+    /// This is `None` for a new log, and for one of version 0.5.0 or earlier.
+    pub(crate) owner: Option<LogOwner>,
 }
 
 impl Recovered {
@@ -44,18 +49,19 @@ pub(super) struct ScannedFile {
 
 impl ScannedFile {
     /// Refuses a file that ends before a [position](LogFile::position) that was once durable.
-    pub(super) fn check_reaches(self, (salt, end): (u64, u64)) -> io::Result<Self> {
+    pub(super) fn check_reaches(&self, (salt, end): (u64, u64)) -> Result<(), DamageKind> {
         let (own_salt, own_end) = self.file.position();
-        if own_salt == salt && own_end < end {
-            return Err(changed(aligned(own_end)).into());
+        match salt.wrapping_sub(own_salt) {
+            0 if own_end < end => Err(changed(aligned(own_end))),
+            1..=MAX_COMPACTIONS => Err(DamageKind::Outdated { file: NAME.into() }),
+            _ => Ok(()),
         }
-        Ok(self)
     }
 }
 
 /// Reads the log file, up to a torn end; `None` if there is no file.
-pub(super) async fn read(env: &Env) -> io::Result<Option<ScannedFile>> {
-    let file = match env.disk().open_existing(NAME).wait("open log").await {
+pub(super) async fn read(disk: &Disk) -> io::Result<Option<ScannedFile>> {
+    let file = match disk.open_existing(NAME).wait("open log").await {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         opened => opened?,
     };
@@ -64,6 +70,11 @@ pub(super) async fn read(env: &Env) -> io::Result<Option<ScannedFile>> {
     let header = WalHeader::decode(reader.ahead(HEADER).await?);
     let header = header.ok_or_else(|| DamageKind::Header { file: NAME.into() })?;
     header.check_length(length, FIRST)?;
+    let owner = reader
+        .ahead(FIRST as usize)
+        .await?
+        .get(OWNER..)
+        .and_then(read_checked);
     let (mut reading, mut state_end) = (RecoveredParts::default(), 0);
     let (mut previous, mut end, mut is_proven) = (0, FIRST, true);
     while let Some(body) = next_body(&mut reader, header.salt, aligned(end), previous).await? {
@@ -79,7 +90,7 @@ pub(super) async fn read(env: &Env) -> io::Result<Option<ScannedFile>> {
         return Err(changed(aligned(end)).into());
     }
     Ok(Some(ScannedFile {
-        recovered: reading.finish()?,
+        recovered: reading.finish(owner)?,
         file: LogFile::resume(reader.into_file(), header, length, (previous, end)),
         state_end,
         is_proven,
@@ -150,7 +161,7 @@ impl RecoveredParts {
         Ok(has_state)
     }
 
-    fn finish(self) -> Result<Recovered, DamageKind> {
+    fn finish(self, owner: Option<LogOwner>) -> Result<Recovered, DamageKind> {
         // A file is renamed into place only when its checkpoint is complete.
         let unreadable = |_bad| unreadable(FIRST);
         let state = match self.head {
@@ -161,6 +172,7 @@ impl RecoveredParts {
             state,
             records: self.records,
             roster: self.roster,
+            owner,
         })
     }
 }

@@ -84,7 +84,7 @@ async fn replace(env: &Env, content: &[u8]) {
 /// Replaces the log file and reads it: how many records there are, and whether damage to the last frame would show.
 async fn read(env: &Env, content: &[u8]) -> Result<(usize, bool), DamageKind> {
     replace(env, content).await;
-    match recovery::read(env).await {
+    match recovery::read(&env.disk()).await {
         Ok(found) => {
             let found = found.unwrap();
             Ok((found.recovered.records.len(), found.is_proven))
@@ -180,7 +180,7 @@ fn a_file_cut_between_frames_is_refused() {
     on_disk(|env| async move {
         let least = body_of(record(1, 0)).len();
         for gap in 0..2 * HEAD {
-            let file = LogFile::begin(&env, 0).await.unwrap();
+            let file = LogFile::begin(&env, 0, env.random_u64()).await.unwrap();
             let room = usize::try_from(STEP - FIRST).unwrap() - HEAD - least - gap;
             file.append(body_of(record(1, room)), "test").await.unwrap();
             assert_eq!(file.end(), STEP - gap as u64);
@@ -201,7 +201,7 @@ fn a_file_cut_between_frames_is_refused() {
 #[test]
 fn a_torn_last_frame_is_forgotten_and_written_over() {
     on_disk(|env| async move {
-        let file = LogFile::begin(&env, 0).await.unwrap();
+        let file = LogFile::begin(&env, 0, env.random_u64()).await.unwrap();
         file.append(body_of(record(1, 30)), "test").await.unwrap();
         let end = file.end();
         file.append(body_of(record(2, 300)), "test").await.unwrap();
@@ -218,7 +218,7 @@ fn a_torn_last_frame_is_forgotten_and_written_over() {
         assert_eq!(found.records.len(), 1);
         wal.append(&[record(2, 40)]);
         wal.flushed("test").await;
-        let found = recovery::read(&env).await.unwrap().unwrap();
+        let found = recovery::read(&env.disk()).await.unwrap().unwrap();
         assert_eq!(
             found.recovered.records,
             [record(1, 30), record(2, 40)],
@@ -255,9 +255,9 @@ fn an_idle_log_whose_end_was_erased_is_refused() {
 #[test]
 fn a_start_removes_an_unfinished_compaction() {
     on_disk(|env| async move {
-        LogFile::begin(&env, 0).await.unwrap();
+        LogFile::begin(&env, 0, env.random_u64()).await.unwrap();
         rename_into_place(&env).await.unwrap();
-        LogFile::begin(&env, 0).await.unwrap();
+        LogFile::begin(&env, 0, env.random_u64()).await.unwrap();
         Wal::open(&env, Durability::Fsync, 0).await.unwrap();
         assert_eq!(env.disk().list().wait("list").await.unwrap(), [NAME]);
     });
@@ -267,7 +267,7 @@ fn a_start_removes_an_unfinished_compaction() {
 fn rejects_a_file_that_is_not_a_log() {
     on_disk(|env| async move {
         assert_eq!(read(&env, &[1; 100]).await, no_header());
-        let file = LogFile::begin(&env, 0).await.unwrap();
+        let file = LogFile::begin(&env, 0, env.random_u64()).await.unwrap();
         let body = Bytes::from_static(b"\xff\xff\xff\xff");
         file.append(body, "test").await.unwrap();
         rename_into_place(&env).await.unwrap();
@@ -277,7 +277,7 @@ fn rejects_a_file_that_is_not_a_log() {
         assert!(what.to_string().contains("cannot read"), "{what}");
         let text = damage.to_string();
         assert!(
-            text.contains("must not start") && text.ends_with(remedy),
+            text.contains("must not start") && text.contains(remedy),
             "{text}"
         );
     });
@@ -289,7 +289,7 @@ fn a_file_of_the_released_format_is_read_and_written_alike() {
     on_disk(|env| async move {
         let released: &[u8] = include_bytes!("../../tests/released/copilot.log");
         replace(&env, released).await;
-        let found = recovery::read(&env).await.unwrap().unwrap();
+        let found = recovery::read(&env.disk()).await.unwrap().unwrap();
         assert!(found.is_proven);
         let change = Record::ViewPromised(PilotRole::Copilot, 5, ReplicaId(2));
         assert_eq!(found.recovered.records, std::slice::from_ref(&change));
@@ -302,7 +302,7 @@ fn a_file_of_the_released_format_is_read_and_written_alike() {
         let mut begun = released.to_vec();
         begun[FIRST as usize..].fill(0);
         replace(&env, &begun).await;
-        let file = recovery::read(&env).await.unwrap().unwrap().file;
+        let file = recovery::read(&env.disk()).await.unwrap().unwrap().file;
         let state =
             std::iter::once(FramePart::Head(head)).chain(store.snapshot().map(FramePart::Store));
         for body in [body(state), body_of(change), Bytes::new()] {

@@ -37,6 +37,7 @@ mod pipelines;
 mod placeholders;
 mod planted;
 mod quorums;
+mod rebuild;
 mod recoveries;
 mod replacement;
 mod scenarios;
@@ -72,6 +73,7 @@ fn faults_break_no_promise() {
         ("no-ops", rare),
         ("later views", rare),
         ("compactions", rare),
+        ("rebuilds from a majority", rare),
         ("decisions unknown to a majority", rare),
         ("eliminated entries", rare),
         ("closed sessions", rare),

@@ -2,8 +2,11 @@
 //!
 //! A log holds the promises of one member to one group. Under another number, or among other members, the same log would let
 //! two majorities decide without each other, and acknowledged writes would be lost. So a directory names its owner in a
-//! small text file, and every other replica is refused before anything is changed. A directory without that file, which is
-//! new or was written by an earlier version, goes to the first replica of its protocol that asks for it.
+//! small text file, and every other replica is refused before anything is changed.
+//!
+//! Safety does not rest on that file, because each log also names its replica and the members with which it began. The file
+//! adds their addresses, and may be removed when those change. A log of version 0.5.0 or earlier names nobody until its first
+//! start with a later one, which therefore [checks the peers](check_peers) that the log has met.
 //!
 //! The file is written only after the log has been created, and a log is never removed whole. A crash during the first start
 //! therefore leaves no owner file, and an owner file without a log shows that the log was lost. Such a replica is refused too.
@@ -11,9 +14,8 @@
 //! A group is known by the numbers of its members and the addresses at which they reach each other. It is still the same
 //! group while a majority keep their addresses, so that one machine after the other can be replaced.
 //!
-//! Raft can change its members, so a replica may be restarted with a different list of them. Its log records the members
-//! only after their first change or the first snapshot. The file therefore keeps the initial members, and the replica starts
-//! from those, whichever list it was given.
+//! Raft can change its members, so a replica may be restarted with a different list of them. It still starts from the members
+//! of its log, whichever list it was given.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -21,7 +23,7 @@ use std::io;
 use std::time::Duration;
 
 use depfast::disk::Flush;
-use depfast::{Env, NodeId};
+use depfast::{Disk, Env, NodeId};
 
 use crate::server::MemberEndpoints;
 
@@ -111,6 +113,17 @@ pub enum NotTheOwner {
         /// The file that names them.
         file: &'static str,
     },
+    /// The log names other members than the replica was given.
+    #[error(
+        "the log in the data directory has worked with the members {}. Start the replica with the `--id` and all `--member` options that it had, or give it a directory of its own",
+        list(.0)
+    )]
+    Members(Vec<NodeId>),
+    /// A file beside the log belongs to another log.
+    #[error(
+        "the file `{0}` belongs to another log than the one in the data directory. Files of different directories must not be mixed. If you are sure that all others are this replica's latest, remove that file"
+    )]
+    ForeignFile(&'static str),
     /// The replica would start a new group with data that it received from another group.
     #[error(
         "the data directory belongs to a replica that was joining a group. Start it with `--join` again, or empty the directory to begin a new group. Nothing was changed"
@@ -118,7 +131,7 @@ pub enum NotTheOwner {
     Joining,
     /// The replica has run in this directory, but its log is gone.
     #[error(
-        "the data directory has the file `{0}` but no log, so this replica has lost votes and writes that it may have acknowledged. Replace the member, because an earlier copy of its log would lack them too. To begin a new group, empty the directories of all members. Nothing was changed"
+        "the data directory has the file `{0}` but no log, so this replica has lost votes and writes that it may have acknowledged. Replace the member, because an earlier copy of its log would lack them too. If most members have lost their logs, make a new group from the others with `depbench serve rebuild`. To begin without any data, give all members new directories. Nothing was changed"
     )]
     LostLog(&'static str),
     /// The file that names the owner is damaged, or a later version has written it.
@@ -126,6 +139,30 @@ pub enum NotTheOwner {
         "this version cannot read the file `{0}`, which records the owner of the data directory. If you are sure that the directory belongs to this replica, remove that file. Nothing was changed"
     )]
     Unreadable(&'static str),
+}
+
+fn list(ids: &[NodeId]) -> String {
+    Vec::from_iter(ids.iter().map(|id| id.0.to_string())).join(", ")
+}
+
+/// Checks that replica `id` among these members can have met the peers that its log knows.
+///
+/// # Errors
+///
+/// Fails if one of them is no member, or is the replica itself.
+pub fn check_peers(
+    id: NodeId,
+    members: &BTreeMap<NodeId, MemberEndpoints>,
+    peers: impl Iterator<Item = NodeId>,
+) -> Result<(), NotTheOwner> {
+    let peers = Vec::from_iter(peers);
+    if peers
+        .iter()
+        .all(|peer| *peer != id && members.contains_key(peer))
+    {
+        return Ok(());
+    }
+    Err(NotTheOwner::Members(peers))
 }
 
 impl From<NotTheOwner> for io::Error {
@@ -199,7 +236,7 @@ impl Owner {
         if uses_it(self.protocol.other()) && !uses_it(self.protocol) {
             return Err(NotTheOwner::Protocol(self.protocol.other()).into());
         }
-        match Self::read(env, self.protocol).await? {
+        match Self::read(&env.disk(), self.protocol).await? {
             Some(_) if !files.iter().any(|file| self.protocol.is_log(file)) => {
                 Err(NotTheOwner::LostLog(self.protocol.owner_file()).into())
             }
@@ -286,9 +323,14 @@ impl Owner {
         2 * stayed > self.members.len() && differing <= may_differ
     }
 
-    async fn read(env: &Env, protocol: Protocol) -> io::Result<Option<Self>> {
+    /// Reads the owner that a directory records, if any.
+    ///
+    /// # Errors
+    ///
+    /// Fails on a disk error, or if the file is damaged.
+    pub async fn read(disk: &Disk, protocol: Protocol) -> io::Result<Option<Self>> {
         let name = protocol.owner_file();
-        let file = match env.disk().open_existing(name).wait("read owner").await {
+        let file = match disk.open_existing(name).wait("read owner").await {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             opened => opened?,
         };
@@ -304,7 +346,7 @@ impl Owner {
     ///
     /// Fails on a disk error.
     pub async fn write(&self, env: &Env) -> io::Result<()> {
-        if Self::read(env, self.protocol).await?.as_ref() == Some(self) {
+        if Self::read(&env.disk(), self.protocol).await?.as_ref() == Some(self) {
             return Ok(());
         }
         let (disk, name) = (env.disk(), self.protocol.owner_file());

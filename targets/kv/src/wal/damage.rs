@@ -8,12 +8,12 @@ use std::io;
 /// A write that a crash has torn is not damage, because it was never acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "the log is damaged: {what}; this replica must not start, because it may have lost votes or writes that it acknowledged: {remedy}"
+    "the log is damaged: {what}; this replica must not start, because it may have lost votes or writes that it acknowledged. If the directory was copied or moved, copy all its files again. Otherwise, if most members still have their logs, {remedy}. If they do not, keep this directory, and make a new group with `depbench serve rebuild`"
 )]
 pub struct Damage {
     /// The kind and the location of the damage.
     pub what: DamageKind,
-    /// Advice to the operator, which is printed with the error.
+    /// How the member is replaced, which is printed with the error.
     pub remedy: &'static str,
 }
 
@@ -22,7 +22,7 @@ pub struct Damage {
 pub enum DamageKind {
     /// A frame that is known to have been durable is no longer valid.
     #[error(
-        "file `{file}` is damaged at byte {offset}: later data shows that this is not an interrupted write"
+        "file `{file}` is damaged or cut short at byte {offset}: later data shows that this is not an interrupted write"
     )]
     Changed {
         /// The file's name within the data directory.
@@ -52,6 +52,18 @@ pub enum DamageKind {
         /// The file's name within the data directory.
         file: String,
     },
+    /// A log begins with its first segment or with a snapshot, and this one has neither.
+    #[error("there is neither a file `snapshot` nor a file `{segment}`")]
+    NoBeginning {
+        /// The name of the first segment.
+        segment: String,
+    },
+    /// A file has been replaced by an earlier version of itself.
+    #[error("file `{file}` is older than the other files of the directory")]
+    Outdated {
+        /// The file's name within the data directory.
+        file: String,
+    },
     /// A frame is intact, but one of its records cannot be decoded.
     #[error(
         "the frame at byte {offset} of file `{file}` is intact, but holds a record that this version cannot read"
@@ -63,13 +75,20 @@ pub enum DamageKind {
         offset: u64,
     },
     /// Entries between the snapshot and the log are missing.
-    #[error("the log begins at #{first} but the snapshot ends at #{snapshot}")]
+    #[error("the log begins at entry {first}, but {}", snapshot_end(*snapshot))]
     Gap {
         /// The last entry of the snapshot; zero if there is none.
         snapshot: u64,
         /// The first entry of the log.
         first: u64,
     },
+}
+
+fn snapshot_end(last: u64) -> String {
+    match last {
+        0 => "the file `snapshot` is missing".to_owned(),
+        _ => format!("the file `snapshot` ends at entry {last}"),
+    }
 }
 
 impl From<DamageKind> for io::Error {

@@ -19,9 +19,10 @@
 //! - Only one frame is written at a time, so a crash can tear only the last frame, which was not acknowledged.
 //! - A later frame proves that an invalid frame was once durable. The replica then reports [`Damage`] and does not start. An
 //!   idle log appends an empty frame to provide this proof for its last records.
-//! - Damage to the end of a file can erase that frame together with the records. An idle log can therefore also keep its
-//!   durable end in a [`Sidecar`], and is damaged if it ends earlier. A crash cannot cause that, because the end was durable
-//!   before it was noted.
+//! - Damage to the end of a file can erase that frame together with the records, and so can an earlier copy of the file. A log
+//!   therefore also notes its durable end in a [`Sidecar`], up to ten times a second, and is damaged if it ends earlier. A crash
+//!   cannot cause that, because the end was durable before it was noted. To notice the loss of the very last records too would
+//!   take a second flush before every answer.
 //! - A failed flush stops the replica. The kernel may have dropped the data, so a successful retry would prove nothing.
 //!
 //! # Modules
@@ -41,6 +42,7 @@ mod reader;
 mod sidecar;
 
 use bytes::Bytes;
+use depfast::wire::Wire;
 
 pub use damage::{Damage, DamageKind};
 pub use frame::FrameBuilder;
@@ -48,7 +50,7 @@ pub use progress::WalProgress;
 pub use reader::FrameReader;
 pub use sidecar::Sidecar;
 
-/// The offset of a file's first frame. The bytes before it never change, so a torn write cannot damage them.
+/// The offset of a file's first frame. No frame shares a page with the header, so a torn one cannot damage it.
 pub const FIRST: u64 = 4096;
 
 /// How many bytes may wait for a replica's own disk by default, before the replica stops taking new entries.
@@ -67,6 +69,19 @@ pub fn read_header<'a>(bytes: &'a [u8], length: usize, magic: &[u8; 8]) -> Optio
     let (covered, checksum) = bytes.get(..length)?.split_last_chunk()?;
     let is_whole = crc32fast::hash(covered) == u32::from_le_bytes(*checksum);
     covered.strip_prefix(magic).filter(|_| is_whole)
+}
+
+/// Encodes a value with a checksum after it.
+pub fn write_checked(value: &impl Wire) -> Bytes {
+    write_header(&[&value.encode()])
+}
+
+/// Decodes the value with which `bytes` begin. Returns `None` if its checksum is wrong.
+pub fn read_checked<T: Wire>(bytes: &[u8]) -> Option<T> {
+    let mut rest = Bytes::copy_from_slice(bytes);
+    let decoded = Wire::take(&mut rest)?;
+    let checksum = crc32fast::hash(&bytes[..bytes.len() - rest.len()]);
+    (u32::take(&mut rest)? == checksum).then_some(decoded)
 }
 
 /// Returns the zeros to write after a frame of `length` bytes that extends into unwritten space, with `room` bytes left

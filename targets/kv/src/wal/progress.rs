@@ -5,7 +5,14 @@ use std::io;
 use std::rc::Rc;
 
 use depfast::disk::frame::QUIET;
+use depfast::wire::Wire;
 use depfast::{Env, ValueEvent};
+
+use super::Sidecar;
+
+/// The pause after noting a log's end is at least so many times as long as that took. A slow disk thus keeps nine tenths of its
+/// time for the log.
+const NOTE_PAUSE_FACTOR: u32 = 9;
 
 /// The appended and the durable position of a log. `L` is the type of a position, which increases along the log.
 pub struct WalProgress<L> {
@@ -55,6 +62,21 @@ impl<L: Copy + Ord> WalProgress<L> {
         self.durable.wait(label, |durable| *durable >= end).await;
     }
 
+    /// Waits like [`flushed`](Self::flushed), for a caller that nothing else would stop if the log failed.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the log does.
+    pub async fn flushed_or_failed(&self, label: &'static str) -> io::Result<()> {
+        let (end, failure) = (self.end(), || self.failure.with(Option::clone));
+        self.durable
+            .wait(label, |durable| *durable >= end || failure().is_some())
+            .await;
+        failure().map_or(Ok(()), |error| {
+            Err(io::Error::new(error.kind(), error.to_string()))
+        })
+    }
+
     /// Returns the log's fatal error, if any. After one, nothing more becomes durable and the replica must stop: it is
     /// unknown which unflushed bytes are on disk, and a later successful flush would not reveal that.
     pub const fn failure(&self) -> &ValueEvent<Option<Rc<io::Error>>> {
@@ -64,6 +86,8 @@ impl<L: Copy + Ord> WalProgress<L> {
     /// Stops the replica with an error, which need not come from a flush.
     pub fn fail(&self, error: io::Error) {
         self.failure.set(Some(Rc::new(error)));
+        // Wakes `flushed_or_failed`.
+        self.durable.set(self.durable.get());
     }
 
     /// Wakes [`flush_forever`](Self::flush_forever) so that it checks for work.
@@ -83,6 +107,27 @@ impl<L: Copy + Ord> WalProgress<L> {
             if let Err(error) = flush().await {
                 return self.fail(error);
             }
+        }
+    }
+
+    /// Keeps the durable end of the log, which `position` returns, in `note`. A change after a pause is noted at once, and
+    /// further ones at intervals.
+    pub async fn note_end_forever<T: Wire + Clone + Default + PartialEq + 'static>(
+        &self,
+        note: &Sidecar<T>,
+        position: impl Fn() -> T,
+    ) {
+        loop {
+            self.durable
+                .wait("log end", |_| position() != note.get())
+                .await;
+            let (began, end) = (self.env.now(), position());
+            note.set(end.clone());
+            note.flushed(|noted| *noted == end).await;
+            let took = self.env.now().since(began);
+            self.env
+                .timeout("log end", QUIET.max(took * NOTE_PAUSE_FACTOR))
+                .await;
         }
     }
 

@@ -6,10 +6,11 @@
 use std::io;
 use std::time::Duration;
 
-use bytes::Bytes;
 use depfast::disk::Flush;
 use depfast::wire::Wire;
-use depfast::{Env, File, ValueEvent};
+use depfast::{Disk, Env, File, ValueEvent};
+
+use super::{read_checked, write_checked};
 
 /// A slot holds `version u64 | value | checksum u32`.
 const SLOT_BYTES: usize = 4096;
@@ -37,12 +38,7 @@ impl<T: Wire + Clone + Default + PartialEq + 'static> Sidecar<T> {
     ///
     /// Fails on a disk error.
     pub async fn open_or_create(env: &Env, name: &'static str, first: T) -> io::Result<Self> {
-        let bytes = match env.disk().open_existing(name).wait("read sidecar").await {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Bytes::new(),
-            file => file?.read(0, 2 * SLOT_BYTES).wait("read sidecar").await?,
-        };
-        let slots = bytes.chunks(SLOT_BYTES).filter_map(decode::<T>);
-        let (mut version, mut stored) = match slots.max_by_key(|slot| slot.0) {
+        let (mut version, mut stored) = match latest_slot(&env.disk(), name).await? {
             Some(slot) => slot,
             None => {
                 let slot = (0, first);
@@ -72,6 +68,15 @@ impl<T: Wire + Clone + Default + PartialEq + 'static> Sidecar<T> {
             }
         });
         Ok(Self { value, durable })
+    }
+
+    /// Reads the value once, and leaves the file as it is.
+    ///
+    /// # Errors
+    ///
+    /// Fails on a disk error.
+    pub async fn read(disk: &Disk, name: &str) -> io::Result<Option<T>> {
+        Ok(latest_slot(disk, name).await?.map(|(_, value)| value))
     }
 
     /// Creates a value without a file, for an in-memory replica.
@@ -108,6 +113,17 @@ impl<T: Wire + Clone + Default + PartialEq + 'static> Sidecar<T> {
     }
 }
 
+async fn latest_slot<T: Wire>(disk: &Disk, name: &str) -> io::Result<Option<(u64, T)>> {
+    let bytes = match disk.open_existing(name).wait("read sidecar").await {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        file => file?.read(0, 2 * SLOT_BYTES).wait("read sidecar").await?,
+    };
+    let slots = bytes
+        .chunks(SLOT_BYTES)
+        .filter_map(read_checked::<(u64, T)>);
+    Ok(slots.max_by_key(|slot| slot.0))
+}
+
 async fn write<T: Wire>(
     env: &Env,
     name: &str,
@@ -118,18 +134,13 @@ async fn write<T: Wire>(
         Some(file) => file,
         None => file.insert(env.disk().open(name).wait("write sidecar").await?),
     };
-    let (offset, bytes) = (slot.0 % 2 * SLOT_BYTES as u64, slot.encode());
-    let checksum = crc32fast::hash(&bytes).encode();
-    file.write(offset, vec![bytes, checksum], Flush::Data)
-        .wait("write sidecar")
-        .await
-}
-
-fn decode<T: Wire>(slot: &[u8]) -> Option<(u64, T)> {
-    let mut rest = Bytes::copy_from_slice(slot);
-    let decoded = Wire::take(&mut rest)?;
-    let checksum = crc32fast::hash(&slot[..slot.len() - rest.len()]);
-    (u32::take(&mut rest)? == checksum).then_some(decoded)
+    file.write(
+        slot.0 % 2 * SLOT_BYTES as u64,
+        vec![write_checked(slot)],
+        Flush::Data,
+    )
+    .wait("write sidecar")
+    .await
 }
 
 #[cfg(test)]

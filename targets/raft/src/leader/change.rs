@@ -1,8 +1,8 @@
 //! Membership changes; see [`membership`](crate::membership).
 //!
 //! A change is in force as soon as it is in the log, and only the new majority can commit or undo it. So the leader proposes it
-//! only when that majority has answered a round that began after the request. Until then the change can fail or be cancelled
-//! without any effect.
+//! only when that majority can store it: each of its members has answered a round that began after the request, holds the log as it
+//! was then, and has space on its disk. Until then the change can fail or be cancelled without any effect.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -16,9 +16,11 @@ use crate::membership::GroupMembers;
 use crate::mutation::Mutation;
 use crate::replica::Raft;
 use crate::state::{RaftState, RoleState};
+use crate::storage::DiskSpace;
 use crate::types::{ReplicaId, Term};
 
 const NO_MAJORITY: &str = "a majority of the members that the group would have does not answer, so this change could stop the group for good. Start the missing members, or first remove those that are lost";
+const NO_ROOM: &str = "a majority of the members that the group would have cannot store this change, because their disks are full or their logs are behind, so it could stop the group. Give them space and time to catch up, or first remove those members";
 
 /// A membership change that is not committed yet.
 pub(super) struct PendingChange {
@@ -121,8 +123,8 @@ impl Raft {
         mut group: BTreeMap<ReplicaId, MemberEndpoints>,
     ) {
         let mut result = self.teach_learner(id).await;
-        if result.is_ok() && !self.majority_answers(id, &group).await {
-            result = Err(NO_MAJORITY);
+        if result.is_ok() {
+            result = self.check_majority(id, &group).await;
         }
         let mut state = self.state.borrow_mut();
         let mut staying = self.members_to_pass_on(&state, state.log.last());
@@ -140,34 +142,47 @@ impl Raft {
         }
     }
 
-    /// Whether a majority of `group` answers a new round.
-    async fn majority_answers(
+    /// Fails unless a majority of `group` answers a new round and can store another entry.
+    async fn check_majority(
         self: &Rc<Self>,
         id: ChangeId,
         group: &BTreeMap<ReplicaId, MemberEndpoints>,
-    ) -> bool {
-        let round = {
+    ) -> Result<(), &'static str> {
+        let (round, last) = {
             let mut state = self.state.borrow_mut();
-            let Some(leading) = state.preparing(id) else {
-                return false;
-            };
+            let leading = state.preparing(id).ok_or(NO_MAJORITY)?;
             leading.round += 1;
             let round = leading.round;
             for peer in group.keys() {
                 self.send_heartbeat(&mut state, *peer);
             }
-            round
+            (round, state.log.last())
         };
-        let is_majority = |leading: &LeaderState| {
-            let has_answered = |id: &&ReplicaId| {
-                **id == self.me
-                    || (leading.peers.get(id)).is_some_and(|peer| peer.acked_round >= round)
+        let is_majority = |leading: &LeaderState, needs_room: bool| {
+            let counts = |id: &&ReplicaId| match leading.peers.get(id) {
+                Some(peer) => {
+                    peer.acked_round >= round
+                        && (!needs_room || (!peer.full && peer.matched >= last))
+                }
+                None => {
+                    **id == self.me && (!needs_room || self.wal.space().get() == DiskSpace::Enough)
+                }
             };
-            group.keys().filter(has_answered).count() > group.len() / 2
+            group.keys().filter(counts).count() > group.len() / 2
         };
-        let limit = self.timing.election_timeout.start;
-        self.mutates(Mutation::UncheckedChange)
-            || self.reaches(id, "new majority", limit, is_majority).await
+        let (limit, can_store) = (self.timing.election_timeout.start, |leading: &_| {
+            is_majority(leading, true)
+        });
+        if self.mutates(Mutation::UncheckedChange)
+            || self.reaches(id, "new majority", limit, can_store).await
+        {
+            return Ok(());
+        }
+        let mut state = self.state.borrow_mut();
+        let answers = state
+            .preparing(id)
+            .is_some_and(|leading| is_majority(leading, false));
+        Err(if answers { NO_ROOM } else { NO_MAJORITY })
     }
 
     /// Waits for a condition. Returns false if it does not hold within `limit`, or if the change has ended.

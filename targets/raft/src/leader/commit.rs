@@ -124,6 +124,7 @@ impl Raft {
             last,
             began,
             promise,
+            voters,
             ..
         } = done;
         self.assert_applies_in_order(state, batch.as_ref());
@@ -140,7 +141,7 @@ impl Raft {
             if self.mitigation {
                 leading.commit_times.add(&self.env, began);
             }
-            leading.extend_lease(began, promise);
+            self.renew_lease(leading, voters, began, promise);
         }
         let store = &mut state.store;
         let mut entries = batch.iter().flat_map(|batch| batch.entries());

@@ -37,6 +37,7 @@ use crate::state::{RaftState, RoleState};
 use crate::storage::{Batch, BatchBuilder, Lsn};
 use crate::types::{LogIndex, ReplicaId};
 use change::PendingChange;
+use lease::Lease;
 use progress::Progress;
 use stages::Replies;
 
@@ -53,8 +54,7 @@ pub(crate) struct LeaderState {
     round: u64,
     /// Whether an entry of its own term is committed, and with it all earlier ones.
     has_committed_in_term: bool,
-    /// No other leader can be elected before this time.
-    lease_end: Instant,
+    lease: Option<Lease>,
     /// Whether a follower was asked to take over in this term. Then the lease is not valid any more.
     lease_given_up: bool,
     /// The follower that is to take over leadership.
@@ -212,7 +212,7 @@ impl Raft {
                 .collect(),
             round: 0,
             has_committed_in_term: false,
-            lease_end: Instant::START,
+            lease: None,
             lease_given_up: false,
             successor: None,
             is_majority_full: false,

@@ -135,6 +135,7 @@ impl Raft {
             previous_term,
             commit,
             round,
+            lease: self.lease_to_ask_of(peer),
         };
         let mut body = Vec::with_capacity(batches.len() + 2);
         body.push(request.encode());

@@ -20,15 +20,15 @@ use std::io;
 pub use batch::{Batch, BatchBuilder};
 pub use kv::wal::{Damage, DamageKind};
 pub use log::{Log, LogSlice};
-pub use record::{HardState, LogStart, Record};
+pub use record::{HardState, LogStart, Record, Summary};
 pub use recovered::Recovered;
 pub use snapshot::{Chunk, SnapshotMeta, SnapshotReader, SnapshotWriter, Snapshots};
+pub(crate) use wal::read_log;
 pub use wal::{DiskSpace, Extent, Lsn, Piece, SEGMENT_BYTES, Wal, WalOptions};
 
 /// Adds advice for the operator to an error that reports a damaged log.
 fn explain(error: io::Error) -> io::Error {
-    let remedy =
-        "remove it from its group, empty its directory, start it with `--join` and add it again";
+    let remedy = "remove this one from its group, start it with `--join` on an empty directory, and add it again";
     Damage::explain(error, remedy)
 }
 

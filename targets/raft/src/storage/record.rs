@@ -31,8 +31,22 @@ pub enum Record {
     Entries(Batch),
     /// The term and vote from here on.
     HardState(HardState),
+    /// The term and vote, with all else that a log must remember when its earlier segments are gone. Versions up to 0.5.0 read
+    /// it as a [`Record::HardState`], and ignore the rest.
+    Summary(Summary),
     /// A reset of the log, which discards all previously appended entries.
     Start(LogStart),
+}
+
+/// What a log holds besides its entries, at one point.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Summary {
+    /// The term and the vote.
+    pub hard_state: HardState,
+    /// The last entry. If the records before this one are gone, the log needs a snapshot that reaches it.
+    pub last: LogIndex,
+    /// Whose log this is, in the protocol's encoding. It is empty until the replica has said so.
+    pub manifest: Bytes,
 }
 
 /// The index and the term of the entry just before the first one in the log.
@@ -47,8 +61,24 @@ pub struct LogStart {
 impl HardState {
     /// Encodes the state as a record.
     pub fn encode(&self) -> Bytes {
+        self.encode_before(&[])
+    }
+
+    fn encode_before(&self, rest: &[u8]) -> Bytes {
         let voted_for = self.voted_for.map_or(u32::MAX, |id| id.0);
-        record(KIND_HARD_STATE, self.term.0, &voted_for.to_le_bytes())
+        record(
+            KIND_HARD_STATE,
+            self.term.0,
+            &[&voted_for.to_le_bytes(), rest].concat(),
+        )
+    }
+}
+
+impl Summary {
+    /// Encodes the summary as a record.
+    pub(super) fn encode(&self) -> Bytes {
+        let rest = [&self.last.0.to_le_bytes(), &self.manifest[..]].concat();
+        self.hard_state.encode_before(&rest)
     }
 }
 
@@ -115,9 +145,15 @@ impl Record {
             KIND_HARD_STATE => {
                 let term = Term(body.try_get_u64_le().ok()?);
                 let id = body.try_get_u32_le().ok()?;
-                Some(Self::HardState(HardState {
-                    term,
-                    voted_for: (id != u32::MAX).then_some(ReplicaId(id)),
+                let voted_for = (id != u32::MAX).then_some(ReplicaId(id));
+                let hard_state = HardState { term, voted_for };
+                if body.is_empty() {
+                    return Some(Self::HardState(hard_state));
+                }
+                Some(Self::Summary(Summary {
+                    hard_state,
+                    last: LogIndex(body.try_get_u64_le().ok()?),
+                    manifest: Bytes::copy_from_slice(body),
                 }))
             }
             KIND_START => Some(Self::Start(LogStart {
@@ -143,7 +179,13 @@ mod tests {
             after: LogIndex(7),
             term: Term(3),
         };
+        let summary = Summary {
+            hard_state: state(None),
+            last: LogIndex(7),
+            manifest: Bytes::from_static(b"manifest"),
+        };
         for (mut bytes, record) in [
+            (summary.encode(), Record::Summary(summary)),
             (state(None).encode(), Record::HardState(state(None))),
             (
                 state(Some(ReplicaId(3))).encode(),

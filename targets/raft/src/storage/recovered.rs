@@ -1,17 +1,20 @@
 //! The term, the vote and the log that a replica recovers from its files.
 
+use bytes::Bytes;
 use kv::wal::DamageKind;
 
 use super::log::Log;
 use super::record::{HardState, LogStart, Record};
 use super::wal::Lsn;
-use crate::types::Term;
+use crate::types::{LogIndex, Term};
 
 /// The state that a replica recovers from its log.
 #[derive(Debug, Default)]
 pub struct Recovered {
     /// The last term and vote that were logged.
     pub hard_state: HardState,
+    /// The last manifest that was logged. It is empty if there is none.
+    pub manifest: Bytes,
     /// The entries that remain after all logged truncations were replayed.
     pub log: Log,
     /// Whether the term before the first entry is unknown, because the earlier segments were removed.
@@ -23,6 +26,12 @@ impl Recovered {
     pub(super) fn take(&mut self, record: Record, end: Lsn, budget: usize) {
         match record {
             Record::HardState(state) => self.hard_state = state,
+            Record::Summary(summary) => {
+                (self.hard_state, self.manifest) = (summary.hard_state, summary.manifest);
+                if summary.last > self.log.last() {
+                    self.skip_to(summary.last);
+                }
+            }
             Record::Start(start) => self.reset_log(start, false),
             Record::Entries(batch) => {
                 let follows = self.log.first_index()..=self.log.last().next();
@@ -31,14 +40,18 @@ impl Recovered {
                 } else {
                     // Either this is the oldest retained entry, or the entries retained before it were uncommitted and
                     // have been replaced.
-                    let after = batch.first().previous();
-                    let term = Term::default();
-                    self.reset_log(LogStart { after, term }, true);
+                    self.skip_to(batch.first().previous());
                 }
                 self.log.append(batch, end);
                 self.log.shrink(end, budget);
             }
         }
+    }
+
+    /// Goes on after an entry whose record is gone.
+    fn skip_to(&mut self, after: LogIndex) {
+        let term = Term::default();
+        self.reset_log(LogStart { after, term }, true);
     }
 
     fn reset_log(&mut self, start: LogStart, is_start_term_unknown: bool) {
@@ -91,7 +104,7 @@ pub(super) enum LogContinuation {
 mod tests {
     use super::super::batch::batch;
     use super::*;
-    use crate::types::LogIndex;
+    use crate::storage::Summary;
 
     /// Replays batches, given as term, first index and last index, and aligns the log with a snapshot.
     fn replay(
@@ -144,6 +157,30 @@ mod tests {
         assert_eq!(replay(&[(1, 4, 5)], (2, 1)), gap(2, 4));
         assert_eq!(replay(&[(1, 1, 5), (1, 7, 9)], (5, 1)), gap(5, 7));
         assert_eq!(replay(&[(1, 2, 5)], (0, 0)), gap(0, 2));
+    }
+
+    #[test]
+    fn a_log_without_entries_names_the_snapshot_that_it_needs() {
+        let continue_from = |after| {
+            let mut found = Recovered::default();
+            let summary = Summary {
+                last: LogIndex(9),
+                ..Summary::default()
+            };
+            found.take(Record::Summary(summary), Lsn(1), 0);
+            found.continue_from(LogStart {
+                after: LogIndex(after),
+                term: Term(2),
+            })
+        };
+        assert_eq!(continue_from(9), Ok(LogContinuation::Retained));
+        assert_eq!(
+            continue_from(8),
+            Err(DamageKind::Gap {
+                snapshot: 8,
+                first: 10
+            })
+        );
     }
 
     #[test]

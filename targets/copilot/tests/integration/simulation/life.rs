@@ -7,10 +7,13 @@ use std::time::Duration;
 use depfast::Rng;
 use depfast::sim::Sim;
 use depfast_copilot::config::{DISK_BACKLOG, LOG_MEMORY, Sizes};
+use depfast_copilot::rebuild::OldLogs;
 use depfast_copilot::{Durability, Mutation, Timing};
 use testkit::sim::pipelines::pipeline_forever;
 use testkit::sim::sessions::{self, read_counter};
-use testkit::sim::{Client, ClientOptions, Counts, History, Life, RandomFaults, pick};
+use testkit::sim::{
+    Client, ClientOptions, Counts, History, Life, RandomFaults, check_rebuild, pick,
+};
 
 use super::cluster::{
     Cluster, Memory, Setup, describe, is_healed, is_healed_up_to_gap, knows_successor,
@@ -23,6 +26,8 @@ use super::waits::Waits;
 
 const KEYS: u64 = 3;
 const FAULT_DURATION: Duration = Duration::from_millis(2000);
+/// The share of the slices after which a rebuild is tried.
+const REBUILDS: f64 = 0.05;
 const SLICE: Duration = Duration::from_millis(25);
 /// After the faults, everything that was asked is executed everywhere within this time. A replacement adds two view changes.
 const HEALING_TIMEOUT: Duration = Duration::from_secs(8);
@@ -141,12 +146,21 @@ pub(crate) fn live_with(seed: u64, adjust: impl FnOnce(Setup) -> Setup) -> Resul
         }
         RandomFaults::run(known, env, faults, counts).await;
     });
-    let (mut backlogged, mut full_logs) = (0, 0);
+    let (mut backlogged, mut full_logs, mut rebuilds) = (0, 0, 0);
     let end = sim.now() + FAULT_DURATION;
     while sim.now() < end {
         sim.run_for(SLICE);
         messages.borrow_mut().check_replicas(&cluster);
         invariants.check(&cluster)?;
+        if rng.chance(REBUILDS) {
+            rebuilds += u64::from(check_rebuild::<OldLogs>(
+                &sim,
+                &cluster.ids,
+                &history,
+                KEYS,
+                rng,
+            )?);
+        }
         for (_, replica) in cluster.running() {
             backlogged += u64::from(replica.backlog() > cluster.setup.disk_backlog);
             full_logs += u64::from(retained(&replica) > cluster.setup.log_memory);
@@ -208,6 +222,7 @@ pub(crate) fn live_with(seed: u64, adjust: impl FnOnce(Setup) -> Setup) -> Resul
         ("compactions", invariants.compactions()),
         ("decisions unknown to a majority", invariants.recoverable()),
         ("eliminated entries", invariants.eliminated()),
+        ("rebuilds from a majority", rebuilds),
         ("backlogged disks", backlogged),
         ("logs at their byte limit", full_logs),
         ("closed sessions", counted.closures),

@@ -43,7 +43,9 @@ impl LostDisks {
             Some(Stage::Unnoticed) => Stage::Noticed,
             Some(Stage::Noticed) => Stage::Replaced,
         };
-        env.disk().remove("copilot.log").wait("lose disk").await?;
+        for file in ["copilot.end", "copilot.log"] {
+            env.disk().remove(file).wait("lose disk").await?;
+        }
         self.0.borrow_mut().insert(id, next);
         Ok(next == Stage::Replaced)
     }

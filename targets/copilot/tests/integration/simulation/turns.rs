@@ -342,7 +342,8 @@ fn medians(scene: &Scene, kinds: &[Latencies]) -> Vec<Duration> {
     for kind in kinds {
         kind.take();
     }
-    let has_enough = || kinds.iter().all(|kind| kind.borrow()[0].len() >= 25);
+    // With 25 samples, chance alone moves some ratios from 1.2 to 1.6.
+    let has_enough = || kinds.iter().all(|kind| kind.borrow()[0].len() >= 75);
     assert!(scene.sim.run_until(millis(5000), has_enough));
     let median = |mut times: Vec<Duration>| {
         times.sort_unstable();

@@ -73,6 +73,24 @@ enum SnapshotLocation {
     Memory(Rc<RefCell<BTreeMap<u64, Bytes>>>),
 }
 
+impl Current {
+    async fn read(disk: &Disk) -> io::Result<Option<Self>> {
+        let file = match disk.open_existing(NAME).wait("open snapshot").await {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            opened => Rc::new(opened?),
+        };
+        let length = file.length_when_opened();
+        let content = SnapshotLocation::File(file);
+        let (meta, first_chunk) = reader::read_meta(&content).await?;
+        Ok(Some(Self {
+            meta,
+            first_chunk,
+            length,
+            content,
+        }))
+    }
+}
+
 impl Snapshots {
     /// Finds the current snapshot, and removes what a crash left unfinished.
     ///
@@ -89,19 +107,9 @@ impl Snapshots {
             for name in disk.list().wait("list snapshots").await? {
                 if name.starts_with(NAME) && name.ends_with(UNFINISHED) {
                     disk.remove(&name).wait("remove snapshot").await?;
-                } else if name == NAME {
-                    let file = Rc::new(disk.open(NAME).wait("open snapshot").await?);
-                    let length = file.length_when_opened();
-                    let content = SnapshotLocation::File(file);
-                    let (meta, first_chunk) = reader::read_meta(&content).await?;
-                    current = Some(Current {
-                        meta,
-                        first_chunk,
-                        length,
-                        content,
-                    });
                 }
             }
+            current = Current::read(disk).await?;
         }
         let finished = current.as_ref().map(|current: &Current| current.meta.index);
         Ok(Rc::new(Self {

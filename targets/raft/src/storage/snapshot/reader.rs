@@ -3,6 +3,7 @@
 use std::io;
 
 use bytes::Bytes;
+use depfast::Disk;
 
 use super::format::{HEAD, SnapshotRecord};
 use super::{Current, NAME, SnapshotLocation, SnapshotMeta};
@@ -26,6 +27,11 @@ pub struct Chunk {
 impl SnapshotReader {
     pub(super) const fn new(current: Current) -> Self {
         Self(current)
+    }
+
+    /// Opens the snapshot in a directory, if there is one, and changes nothing.
+    pub(crate) async fn open(disk: &Disk) -> io::Result<Option<Self>> {
+        Ok(Current::read(disk).await?.map(Self))
     }
 
     /// The last entry that the snapshot covers, and the members at that point.

@@ -2,7 +2,7 @@
 //!
 //! Old entries must be removed without rewriting newer ones, so the log is split into numbered files called segments. A
 //! segment is removed or reused once a snapshot covers its entries. That loses no vote, because each new segment begins with
-//! the current term and vote. Frames in a reused file cannot be mistaken for new ones, because each frame contains its
+//! a [`Summary`] of the earlier ones. Frames in a reused file cannot be mistaken for new ones, because each frame contains its
 //! position in the log, and positions are never reused.
 //!
 //! | module | what it holds |
@@ -34,18 +34,19 @@ use depfast::{Env, Instant, ValueEvent};
 use kv::wal::{FIRST, FrameBuilder, Sidecar, WalProgress};
 
 pub use read::{Extent, Piece};
+pub(crate) use recovery::read_log;
 pub use segment::Lsn;
 
 use super::batch::Batch;
 use super::explain;
 use super::log::Log;
-use super::record::{HardState, PREFIX};
+use super::record::{HardState, LogStart, PREFIX, Summary};
 use super::recovered::{LogContinuation, Recovered};
 use super::snapshot::SnapshotMeta;
 use crate::config::Durability;
 use crate::types::LogIndex;
 use files::Files;
-use recovery::recover;
+use recovery::{END, recover};
 use segment::LastFrame;
 
 /// A reasonable [`WalOptions::segment_bytes`]: new segments are rarely needed, and two of them fit on a small disk.
@@ -88,10 +89,8 @@ pub struct Wal {
     flush_took: Cell<Duration>,
     /// The last frame, written or not.
     last_frame: Cell<Lsn>,
-    hard_state: Cell<HardState>,
+    summary: RefCell<Summary>,
     progress: WalProgress<Lsn>,
-    /// Where the log ended when it was last idle.
-    idle_end: Sidecar<u64>,
     durable_bytes: Cell<u64>,
     space: ValueEvent<DiskSpace>,
 }
@@ -120,18 +119,21 @@ impl Wal {
         let mut recovered = Recovered::default();
         let (mut files, mut active) = (None, None);
         let (mut last, mut proven) = (LastFrame::default(), Lsn::default());
-        let mut idle_end = Sidecar::in_memory(env);
+        let mut noted_end = Sidecar::in_memory(env);
         if options.durability == Durability::Fsync {
-            idle_end = Sidecar::open(env, "raft.end").await?;
+            noted_end = Sidecar::open(env, END).await?;
             let found = recover(
                 &env.disk(),
                 options.log_memory,
                 snapshot,
-                Lsn(idle_end.get()),
+                Lsn(noted_end.get()),
             )
             .await;
             let found = found.map_err(explain)?;
             recovered = found.recovered;
+            for file in found.unused {
+                env.disk().remove(&file).wait("remove segment").await?;
+            }
             let (opened, segment) = Files::open(env, options.segment_bytes, found.segments).await?;
             last = segment.last;
             if found.is_proven {
@@ -140,6 +142,7 @@ impl Wal {
             (files, active) = (Some(opened), Some(segment));
         }
         let snapshot = snapshot.unwrap_or_default();
+        let logged_last = recovered.log.last();
         let continued = recovered.continue_from(snapshot);
         let continued = continued.map_err(|damage| explain(damage.into()))?;
         let wal = Rc::new(Self {
@@ -150,14 +153,17 @@ impl Wal {
             flush_began: Cell::default(),
             flush_took: Cell::default(),
             last_frame: Cell::new(last.place),
-            hard_state: Cell::new(recovered.hard_state),
+            summary: RefCell::new(Summary {
+                hard_state: recovered.hard_state,
+                last: logged_last,
+                manifest: recovered.manifest.clone(),
+            }),
             progress: WalProgress::new(env, last.end),
-            idle_end,
             durable_bytes: Cell::new(recovered.log.bytes()),
             space: ValueEvent::new(env, DiskSpace::Enough),
         });
         if continued == LogContinuation::Reset {
-            let end = wal.put(snapshot.encode());
+            let end = wal.restart_at(snapshot);
             recovered.log.settle(end);
         }
         wal.release(&recovered.log);
@@ -170,20 +176,37 @@ impl Wal {
             });
             env.spawn(async move { maintainer.maintain_forever().await });
             env.spawn(async move { prover.prove_forever(proven, || prover.prove()).await });
+            let noter = Rc::clone(&wal);
+            env.spawn(async move {
+                noter
+                    .note_end_forever(&noted_end, || noter.durable().get().0)
+                    .await;
+            });
         }
         Ok((wal, recovered))
     }
 
     /// Appends a batch; it is durable when [`durable`](WalProgress::durable) reaches the returned position.
     pub fn append(&self, batch: &Batch) -> Lsn {
-        self.put(batch.bytes().clone())
+        let end = self.put(batch.bytes().clone());
+        self.summary.borrow_mut().last = batch.last();
+        end
     }
 
     /// Appends the term and the vote; they are durable when [`durable`](WalProgress::durable) reaches the returned
     /// position.
     pub fn append_hard_state(&self, state: &HardState) -> Lsn {
-        self.hard_state.set(*state);
+        self.summary.borrow_mut().hard_state = *state;
         self.put(state.encode())
+    }
+
+    /// Appends the manifest, unless the log has it already or is kept in memory.
+    pub fn set_manifest(&self, manifest: Bytes) {
+        if self.is_persistent() && self.summary.borrow().manifest != manifest {
+            self.summary.borrow_mut().manifest = manifest;
+            let record = self.summary.borrow().encode();
+            self.put(record);
+        }
     }
 
     /// Forgets the entries up to `index`, which a [finished](super::SnapshotWriter::finish) snapshot covers; entries
@@ -204,14 +227,25 @@ impl Wal {
         }
         let start = snapshot.log_start();
         *log = Log::starting(start);
-        let end = self.put(start.encode());
+        let end = self.restart_at(start);
         log.settle(end);
         self.release(log);
         end
     }
 
+    fn restart_at(&self, start: LogStart) -> Lsn {
+        let end = self.put(start.encode());
+        self.summary.borrow_mut().last = start.after;
+        end
+    }
+
     fn release(&self, log: &Log) {
-        if let Some(files) = &self.files {
+        // Without a snapshot, recovery expects the first segment even if that has no entries.
+        if let Some(files) = self
+            .files
+            .as_ref()
+            .filter(|_| log.start().after > LogIndex::ZERO)
+        {
             let needed = log.oldest().unwrap_or(self.last_frame.get());
             files.release(needed, log.settled());
         }
@@ -250,8 +284,7 @@ impl Wal {
         }
         let mut frame = self.frame_at(place);
         if begins_segment {
-            // The term and the vote are repeated, because earlier segments may be removed.
-            frame.push(self.hard_state.get().encode(), PREFIX);
+            frame.push(self.summary.borrow().encode(), PREFIX);
         }
         let end = frame.push(record, PREFIX);
         queue.push_back(frame);
@@ -266,9 +299,8 @@ impl Wal {
         FrameBuilder::new(place.0, self.last_frame.replace(place).0)
     }
 
-    /// Notes how far the log is durable, and appends a frame without records.
+    /// Appends a frame without records.
     fn prove(&self) -> Lsn {
-        self.idle_end.set(self.durable().get().0);
         let frame = self.frame_at(self.end().aligned());
         let end = Lsn(frame.end());
         self.set_end(end);

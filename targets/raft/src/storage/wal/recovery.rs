@@ -5,7 +5,7 @@ use std::io;
 use bytes::Bytes;
 use depfast::disk::frame::{Content, HEAD};
 use depfast::{Disk, File};
-use kv::wal::{DamageKind, FIRST, FrameReader};
+use kv::wal::{DamageKind, FIRST, FrameReader, Sidecar};
 
 use super::segment::{HEADER, LastFrame, Lsn, Segment, SegmentHeader, name, number, read_header};
 use crate::storage::record::PREFIX;
@@ -13,6 +13,8 @@ use crate::storage::{LogStart, Record, Recovered};
 
 /// The temporary name of a segment that is being created.
 pub(super) const UNFINISHED: &str = "segment.unfinished";
+/// The file that notes how far the log is durable.
+pub(super) const END: &str = "raft.end";
 
 pub(super) struct ScannedSegments {
     pub(super) recovered: Recovered,
@@ -20,9 +22,28 @@ pub(super) struct ScannedSegments {
     pub(super) segments: Option<(u64, Segment)>,
     /// Whether the last frame needs no proof.
     pub(super) is_proven: bool,
+    /// The files that must be removed before the log goes on, in this order.
+    pub(super) unused: Vec<String>,
 }
 
-/// Reads all segments, and removes the unused ones at the end. The log may begin after a snapshot, if there is one.
+/// Reads a whole log into memory, and changes nothing. Also returns whether it is known to have been longer, as a copy that was
+/// made while its replica ran often is.
+pub(crate) async fn read_log(
+    disk: &Disk,
+    snapshot: Option<LogStart>,
+) -> io::Result<(Recovered, bool)> {
+    let noted = Lsn(Sidecar::read(disk, END).await?.unwrap_or_default());
+    let mut found = recover(disk, usize::MAX, snapshot, Lsn::default()).await?;
+    found
+        .recovered
+        .continue_from(snapshot.unwrap_or_default())?;
+    let is_cut_short = found
+        .segments
+        .is_none_or(|(_, active)| active.last.end < noted);
+    Ok((found.recovered, is_cut_short))
+}
+
+/// Reads all segments, and changes none. The log may begin after a snapshot, if there is one.
 /// It is known to have been durable up to `durable`.
 pub(super) async fn recover(
     disk: &Disk,
@@ -30,21 +51,16 @@ pub(super) async fn recover(
     snapshot: Option<LogStart>,
     durable: Lsn,
 ) -> io::Result<ScannedSegments> {
-    let mut numbers = Vec::new();
-    for file in disk.list().wait("list log").await? {
-        if file == UNFINISHED {
-            disk.remove(&file).wait("remove segment").await?;
-        }
-        numbers.extend(number(&file));
-    }
+    let mut unused = disk.list().wait("list log").await?;
+    let numbers = Vec::from_iter(unused.iter().filter_map(|file| number(file)));
+    unused.retain(|file| file == UNFINISHED);
     let oldest = match (numbers.first(), snapshot) {
         (Some(oldest), Some(_)) => *oldest,
+        (Some(1), None) => 1,
         (None, None) if durable == Lsn::default() => 1,
         // Without a snapshot nothing was ever removed; with one there is at least a segment.
-        _ => *numbers
-            .first()
-            .filter(|oldest| **oldest == 1)
-            .ok_or_else(|| missing(1))?,
+        (Some(_), None) => return Err(DamageKind::NoBeginning { segment: name(1) }.into()),
+        (None, _) => return Err(missing(durable.segment().max(1)).into()),
     };
     let mut scan = Scan::new(oldest, log_memory);
     let mut active = None;
@@ -67,18 +83,17 @@ pub(super) async fn recover(
         // These segments are unused, but may hold a torn frame. The newest goes first, and each removal is durable
         // before the next begins. A crash in between thus leaves no gap in the numbers, which the next start would take
         // for damage.
-        for unused in numbers
+        let later = numbers
             .iter()
             .rev()
-            .filter(|number| **number > active.number)
-        {
-            disk.remove(&name(*unused)).wait("remove segment").await?;
-        }
+            .filter(|number| **number > active.number);
+        unused.extend(later.map(|number| name(*number)));
     }
     Ok(ScannedSegments {
         recovered: scan.recovered,
         segments: active.map(|active| (oldest, active)),
         is_proven: scan.is_proven,
+        unused,
     })
 }
 

@@ -70,8 +70,7 @@ fn a_member_without_its_log_is_refused_and_replaced() {
     let (mut group, root) = established_group();
     let (lost, members) = (ReplicaId(2), recorded_members(&root.join("2")));
     group.kill(2);
-    // The replica learns of its peers only through their calls.
-    let said = refusal(joining(lost, members[&lost].clone(), root.join("empty")));
+    let said = refusal(Config::new(lost, members, root.join("empty")));
     assert!(said.contains("this member had one"), "{said}");
 
     group.retry_until_served(&[0, 1], &["DF.MEMBER", "REMOVE", "2"]);

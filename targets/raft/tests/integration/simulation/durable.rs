@@ -55,6 +55,7 @@ impl DurableLog {
     fn replay(&mut self, record: Record) {
         match record {
             Record::HardState(hard) => self.hard = hard,
+            Record::Summary(summary) => self.hard = summary.hard_state,
             Record::Start(start) => {
                 self.start_after(start.after);
                 self.terms.insert(start.after, start.term);

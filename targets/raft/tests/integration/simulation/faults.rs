@@ -276,6 +276,21 @@ fn change(faults: &RandomFaults<Setup>, id: ReplicaId) {
             env.timeout("isolation", ELECTION_TIMEOUT * 3).await;
             group.sim.partition(&[]);
         });
+    } else if rng.chance(0.25) {
+        // The leader still gets the answers that allow the change, but the change itself reaches nobody.
+        let (env, delay) = (
+            faults.env.clone(),
+            rng.duration(&(Duration::from_micros(50)..Duration::from_micros(300))),
+        );
+        faults.env.spawn(async move {
+            env.timeout("question", delay).await;
+            group
+                .ids
+                .iter()
+                .for_each(|peer| group.sim.cut(leader, *peer));
+            env.timeout("isolation", ELECTION_TIMEOUT * 3).await;
+            group.sim.restore();
+        });
     } else if rng.chance(0.33) {
         let victim = pick(rng, &cluster.ids);
         let delay = any_magnitude(rng, Duration::from_micros(50)..Duration::from_millis(20));

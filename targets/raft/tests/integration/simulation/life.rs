@@ -6,18 +6,23 @@ use std::time::Duration;
 
 use depfast::Env;
 use depfast::sim::Sim;
+use depfast_raft::rebuild::OldLogs;
 use depfast_raft::{Raft, Reads, ReplicaId};
 use kv::ReplicaRole;
 use kv::store::MAX_SESSIONS;
 use testkit::sim::pipelines::pipeline_forever;
 use testkit::sim::sessions;
-use testkit::sim::{Client, ClientOptions, Counts, History, Life, RandomFaults, pick};
+use testkit::sim::{
+    Client, ClientOptions, Counts, History, Life, RandomFaults, check_rebuild, pick,
+};
 
 use super::cluster::{CLIENTS, Cluster, Setup, is_healed};
 use super::faults;
 use super::observer::Observer;
 
 const FAULT_DURATION: Duration = Duration::from_millis(2500);
+/// The share of the slices after which a rebuild is tried.
+const REBUILDS: f64 = 0.02;
 const SLICE: Duration = Duration::from_millis(50);
 const HEALING_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -104,10 +109,19 @@ fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String
         }
         RandomFaults::run(group, env, options, counts).await;
     });
-    let mut backlogged = 0;
+    let (mut backlogged, mut rebuilds) = (0, 0);
     let end = sim.now() + FAULT_DURATION;
     while sim.now() < end {
         observer.run_for(SLICE)?;
+        if !disks_lie && rng.chance(REBUILDS) {
+            rebuilds += u64::from(check_rebuild::<OldLogs>(
+                sim,
+                &cluster.ids,
+                &history,
+                CLIENTS.keys,
+                rng,
+            )?);
+        }
         for (_, replica) in cluster.running() {
             backlogged += u64::from(replica.backlog() > cluster.setup.disk_backlog);
         }
@@ -133,6 +147,7 @@ fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String
     life.count("committed entries", invariants.committed() as u64);
     let changes = invariants.leaders().saturating_sub(1);
     life.count("leader changes", changes as u64);
+    life.count("rebuilds from a majority", rebuilds);
     life.count("backlogged disks", backlogged);
     life.count("installed snapshots", invariants.installed());
     Ok(life)

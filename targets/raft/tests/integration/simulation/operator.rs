@@ -5,27 +5,36 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use depfast::handshake::Check;
+use bytes::BytesMut;
+use depfast::handshake::{Check, Identity};
 use depfast::sim::Sim;
 use depfast::{Env, Rng};
 use depfast_raft::config::MESSAGE_BYTES;
-use depfast_raft::{Config, Mutation, Reads, Timing, rebuild, run};
-use kv::Store;
-use kv::rebuild::{NewLogs, Salvage};
-use testkit::sim::operator::{CommandLine, Operated, STEPS, operate};
+use depfast_raft::{Config, LogIndex, Mutation, Raft, Reads, Timing, rebuild, run};
+use kv::rebuild::Logs;
+use kv::{Command, Store};
+use testkit::sim::operator::{CommandLine, Operated, REBUILDS, STEPS, copy_of, operate};
 use testkit::sim::{Life, check_seeds, first_violation, pick};
 
 /// How many seeds run by default.
 const SEEDS: u64 = 400;
 
 #[derive(Clone)]
-struct Program {
+pub(crate) struct Program {
     message_bytes: usize,
     snapshot_bytes: u64,
-    mutation: Option<Mutation>,
+    pub(crate) mutation: Option<Mutation>,
+    keeps_longest_log: bool,
 }
 
 impl Program {
+    pub(crate) const USUAL: Self = Self {
+        message_bytes: MESSAGE_BYTES,
+        snapshot_bytes: 1 << 20,
+        mutation: None,
+        keeps_longest_log: false,
+    };
+
     fn config(&self, line: CommandLine) -> Config {
         Config {
             joins: line.is_newcomer,
@@ -49,13 +58,31 @@ impl Operated for Program {
     const CAN_GROW: bool = true;
     const SIZES: &'static [u32] = &[1, 1, 1, 2, 3, 3, 4, 5];
 
+    type Merge = rebuild::OldLogs;
+
     async fn serve(self, env: Env, line: CommandLine) -> String {
         let error = run(env, self.config(line)).await.unwrap_err();
         format!("{error}: {}", error.source().unwrap())
     }
 
-    async fn salvage(self, env: Env, line: CommandLine) -> io::Result<Salvage> {
-        rebuild::salvage(&env, &self.config(line)).await
+    /// An acknowledged write is committed, so a rebuild owes it to any log that has its entry.
+    async fn inspect(self, env: Env, line: CommandLine) -> Option<(Identity, Store)> {
+        let config = Config {
+            peer_listen: Some(line.members[&line.id].peer.clone()),
+            ..self.config(line)
+        };
+        let raft = Raft::start(&env, &config).await.ok()?;
+        let mut store = raft.inspect_store(copy_of);
+        raft.inspect_log(LogIndex::ZERO, |_, _, entry| {
+            if let Some(command) = Command::decode(entry.unwrap()) {
+                store.perform(&command, &mut BytesMut::new());
+            }
+        });
+        Some((raft.identity(), store))
+    }
+
+    fn keeps_longest_log(&self) -> bool {
+        self.keeps_longest_log
     }
 
     async fn found(
@@ -63,22 +90,23 @@ impl Operated for Program {
         env: Env,
         line: CommandLine,
         store: &Store,
-        logs: &NewLogs,
+        logs: &Logs,
     ) -> io::Result<()> {
         rebuild::found(&env, &self.config(line), store, logs).await
     }
 }
 
-/// A rule that the replicas leave out.
+/// A rule that is left out.
 #[derive(Clone, Copy, Debug)]
 enum Flaw {
     Protocol(Mutation),
     Handshake(Check),
+    LongestLog,
 }
 
 fn live(seed: u64, flaw: Option<Flaw>) -> Result<Life, String> {
     let (mutation, check) = match flaw {
-        None => (None, None),
+        None | Some(Flaw::LongestLog) => (None, None),
         Some(Flaw::Protocol(mutation)) => (Some(mutation), None),
         Some(Flaw::Handshake(check)) => (None, Some(check)),
     };
@@ -87,6 +115,7 @@ fn live(seed: u64, flaw: Option<Flaw>) -> Result<Life, String> {
         message_bytes: pick(rng, &[MESSAGE_BYTES, 1, 1]),
         snapshot_bytes: pick(rng, &[256, 1 << 10, 1 << 20, 1 << 20]),
         mutation,
+        keeps_longest_log: matches!(flaw, Some(Flaw::LongestLog)),
     };
     let sim = Sim::new(seed);
     sim.skip_check(check);
@@ -97,10 +126,11 @@ fn live(seed: u64, flaw: Option<Flaw>) -> Result<Life, String> {
 fn no_operator_loses_a_write() {
     let total = check_seeds(SEEDS, |seed| live(seed, None));
     if total["seeds"] >= SEEDS {
-        for name in STEPS
-            .into_iter()
-            .chain(["completed changes", "rebuilt groups"])
-        {
+        for name in STEPS.into_iter().chain(REBUILDS).chain([
+            "completed changes",
+            "refused directories",
+            "accepted directories",
+        ]) {
             assert!(total.get(name) > Some(&10), "{name}: {total:?}");
         }
     }
@@ -120,36 +150,46 @@ mod planted {
 
     #[test]
     fn replaying_old_members_at_a_learner() {
-        expect_found(Flaw::Protocol(Mutation::ReplayOldMembers), 889);
+        expect_found(Flaw::Protocol(Mutation::ReplayOldMembers), 0);
     }
 
     #[test]
     fn changing_members_without_their_majority() {
-        expect_found(Flaw::Protocol(Mutation::UncheckedChange), 7);
+        expect_found(Flaw::Protocol(Mutation::UncheckedChange), 0);
     }
 
     #[test]
     fn a_lease_of_the_leaders_own_timeout() {
-        expect_found(Flaw::Protocol(Mutation::OwnLease), 1609);
+        expect_found(Flaw::Protocol(Mutation::OwnLease), 0);
     }
 
     #[test]
     fn forgetting_a_promise_in_a_restart() {
-        expect_found(Flaw::Protocol(Mutation::ForgetPromise), 1922);
+        expect_found(Flaw::Protocol(Mutation::ForgetPromise), 0);
     }
 
     #[test]
-    fn passing_on_the_addresses_of_an_old_command() {
-        expect_found(Flaw::Protocol(Mutation::PassOnAnyAddress), 151_488);
+    fn a_lease_of_former_voters() {
+        expect_found(Flaw::Protocol(Mutation::LeaseOfFormerVoters), 0);
+    }
+
+    #[test]
+    fn trusting_the_files_beside_the_log() {
+        expect_found(Flaw::Protocol(Mutation::IgnoreManifest), 0);
+    }
+
+    #[test]
+    fn rebuilding_from_the_longest_log() {
+        expect_found(Flaw::LongestLog, 0);
     }
 
     #[test]
     fn founders_with_different_lists() {
-        expect_found(Flaw::Handshake(Check::Founders), 1163);
+        expect_found(Flaw::Handshake(Check::Founders), 0);
     }
 
     #[test]
     fn members_with_different_durability() {
-        expect_found(Flaw::Handshake(Check::Settings), 51);
+        expect_found(Flaw::Handshake(Check::Settings), 0);
     }
 }

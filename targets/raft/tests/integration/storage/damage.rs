@@ -72,7 +72,7 @@ fn write(directory: &Path, shape: Shape) -> Vec<u64> {
         env.within("a minute", Duration::from_secs(60), proof)
             .await
             .expect("in time");
-        while Sidecar::<u64>::open(&env, "raft.end").await.unwrap().get() < last.0 {
+        while Sidecar::read(&env.disk(), "raft.end").await.unwrap() < Some(wal.end().0) {
             env.timeout("noted end", Duration::from_millis(20)).await;
         }
         // The seal of a full segment and the next segment are written in the background.
@@ -238,13 +238,17 @@ fn every_flipped_bit_is_refused_or_harmless() {
                 "{place}, not {offset}"
             );
         }
-        // These bytes hold the proof of the last frame or the seal, followed by unwritten space.
+        // The proof of the last frame is part of the noted end. A seal is not needed, and neither is unwritten space.
+        let proof = last.next_multiple_of(ALIGNMENT);
         for offset in last..scene.shape.segment_bytes {
-            assert_eq!(
-                scene.flip(segment, offset),
-                Ok(scene.all()),
-                "{segment}:{offset}"
-            );
+            let mut expected = Ok(scene.all());
+            if segment == scene.active() && (proof..proof + HEAD).contains(&offset) {
+                expected = Err(DamageKind::Changed {
+                    file: file(segment),
+                    offset: proof,
+                });
+            }
+            assert_eq!(scene.flip(segment, offset), expected, "{segment}:{offset}");
         }
     }
 }
@@ -256,12 +260,13 @@ fn a_missing_or_shortened_segment_is_refused() {
         let missing = scene.open_corrupted(|directory| {
             fs::remove_file(directory.join(file(segment))).unwrap();
         });
-        let name = file(segment);
-        assert_eq!(
-            missing,
-            Err(DamageKind::Missing { file: name }),
-            "{segment}"
-        );
+        let expected = match segment {
+            1 => DamageKind::NoBeginning { segment: file(1) },
+            _ => DamageKind::Missing {
+                file: file(segment),
+            },
+        };
+        assert_eq!(missing, Err(expected), "{segment}");
         for length in (0..HEAD)
             .chain([FIRST - 1])
             .chain(FIRST..scene.shape.segment_bytes)

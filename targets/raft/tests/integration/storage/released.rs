@@ -111,13 +111,13 @@ fn a_log_is_continued_in_the_released_format() {
         assert!(read(&env, first).await == sealed, "not a byte differs");
         // The segment's salt, from byte 16 on, is random and enters the checksums of the frame headers.
         let found = read(&env, second).await;
-        for same in [
-            0..16,
-            24..28,
-            4096..4096 + 28,
-            4096 + 32..4096 + 32 + 21 + 333,
-        ] {
+        for same in [0..16, 24..28, 4096..4096 + 16] {
             assert_eq!(found[same.clone()], last[same.clone()], "{same:?}");
         }
+        // The vote is followed by the last index, within the same record, and the released version ignores those eight bytes.
+        let (vote, entries) = (4096 + 32 + 8, 4096 + 32 + 21);
+        assert_eq!(found[vote..entries], last[vote..entries]);
+        assert_eq!(found[entries..entries + 8], 2_u64.to_le_bytes());
+        assert_eq!(found[entries + 8..][..333], last[entries..][..333]);
     });
 }

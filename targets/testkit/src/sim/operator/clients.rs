@@ -38,6 +38,15 @@ impl Recorder {
         self.operations.borrow().iter().flatten().copied().collect()
     }
 
+    /// Forgets what has happened, and goes on as if these values had just been written.
+    pub(super) fn begin_again(&self, values: impl Iterator<Item = (u64, u64)>, now: TrialTime) {
+        let written =
+            values.map(|(key, value)| Some(Operation::write(0, key, value).took(now, now)));
+        let mut operations = self.operations.borrow_mut();
+        operations.fill(None);
+        operations.extend(written);
+    }
+
     pub(super) fn keys(&self) -> std::ops::RangeInclusive<u64> {
         0..=self.writes.get() / WRITES_PER_KEY
     }
@@ -108,13 +117,25 @@ impl<S: Operated> Site<S> {
         is_written
     }
 
+    /// Keeps several writes in flight at a machine, until it fails to serve one.
+    pub(super) fn rush(self: &Rc<Self>, machine: NodeId) {
+        for _ in 0..2 {
+            let this = Rc::clone(self);
+            self.env.spawn(async move {
+                if let Some(stream) = this.connect_to_group(machine).await {
+                    while this.write(machine, &stream).await {}
+                }
+            });
+        }
+    }
+
     pub(super) async fn connect_to_group(&self, machine: NodeId) -> Option<Stream> {
         let stream = self.connect(machine)?;
         let name = self.ask(&stream, &["GET", NAME]).await?;
         (name == self.history.name.get().to_string()).then_some(stream)
     }
 
-    fn now(&self) -> TrialTime {
+    pub(super) fn now(&self) -> TrialTime {
         TrialTime::from_nanos(self.sim.now().as_nanos().cast_signed())
     }
 

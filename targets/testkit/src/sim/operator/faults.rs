@@ -13,6 +13,8 @@ use crate::sim::any_magnitude;
 /// How often, and for how many times, a newcomer is asked for its members.
 const WATCH_PERIOD: Duration = Duration::from_millis(2);
 const WATCH_COUNT: u32 = 100;
+/// The number of writes in a pipeline, which is more than the clients make while a leader is cut off.
+const PIPELINE: usize = 100;
 
 impl<S: Operated> Site<S> {
     /// Often injects a fault while the step that has just begun is under way.
@@ -48,6 +50,32 @@ impl<S: Operated> Site<S> {
         });
     }
 
+    /// Often cuts the leader off at once. Its lease is then as long as it can be, while new members may soon elect another.
+    pub(super) fn maybe_cut_off_leader(self: &Rc<Self>) {
+        if let Some(leader) = self.history.leader.get().filter(|_| self.chance(0.5)) {
+            let this = Rc::clone(self);
+            self.env
+                .spawn(async move { this.cut_off(&[leader], this.usual.timeout * 3).await });
+        }
+    }
+
+    async fn cut_off(&self, island: &[NodeId], length: Duration) {
+        self.note(&format!("{island:?} are cut off for {length:?}"));
+        self.sim.partition(island);
+        // A leader that is cut off then has a long log, most of which is never committed.
+        let stream = self
+            .history
+            .leader
+            .get()
+            .filter(|leader| S::CAN_GROW && island.contains(leader));
+        let stream = stream.and_then(|leader| self.connect(leader));
+        if let Some(stream) = &stream {
+            let _closed = stream.try_write(&b"SET filler 0\r\n".repeat(PIPELINE));
+        }
+        self.sleep(length).await;
+        self.sim.partition(&[]);
+    }
+
     /// Strikes a moment from now.
     pub(super) fn inject_fault(self: &Rc<Self>) {
         let (this, timeout) = (Rc::clone(self), self.usual.timeout);
@@ -59,7 +87,7 @@ impl<S: Operated> Site<S> {
     }
 
     /// Crashes a machine, cuts it off, or slows its disk for a while.
-    async fn strike(&self) {
+    pub(super) async fn strike(&self) {
         let (sim, timeout) = (&self.sim, self.usual.timeout);
         let length = self.rng().duration(&(timeout / 2..timeout * 4));
         let leader = self.history.leader.get().filter(|_| self.chance(0.7));
@@ -75,10 +103,7 @@ impl<S: Operated> Site<S> {
         } else if kind < 4 {
             let others = machines().filter(|_| kind == 3 && self.chance(0.3));
             let island = Vec::from_iter(others.chain([victim]));
-            self.note(&format!("{island:?} are cut off for {length:?}"));
-            sim.partition(&island);
-            self.sleep(length).await;
-            sim.partition(&[]);
+            self.cut_off(&island, length).await;
         } else {
             self.note(&format!("{victim} has a slow disk for {length:?}"));
             let speed = DiskSpeed {

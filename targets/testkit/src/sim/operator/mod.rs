@@ -4,15 +4,19 @@
 //! other groups, so the real one has a name, which is stored under a key. A run is wrong if a replica panics, if the history
 //! of the named group is not linearizable, or if that group does not serve once its members run with their right commands.
 //!
-//! The operator only avoids destroying a majority of the logs. No disk is emptied unless most members still have theirs, and no
+//! At a random moment of each run all replicas crash, and the group is rebuilt from some of its directories. Apart from that, the
+//! operator avoids destroying a majority of the logs. No disk is emptied unless most members still have theirs, and no
 //! second replica is given `--durability memory`, because those could form a group that loses a log in every restart.
 
 mod clients;
 mod faults;
+mod files;
 mod rebuild;
 mod repair;
+mod script;
 mod site;
 mod steps;
+mod survivors;
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -20,21 +24,26 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
+use depfast::handshake::Identity;
 use depfast::sim::Sim;
 use depfast::{Env, NodeId};
-use kv::rebuild::{NewLogs, Salvage};
+use kv::rebuild::{Logs, Merge};
 use kv::{Durability, MemberEndpoints, Store};
 
 use super::{Life, outcome};
 use crate::{expect_linearizable, number};
+pub use script::Script;
 use site::Site;
 pub use steps::STEPS;
+pub use survivors::{REBUILDS, copy_of};
 
 /// Every wait of a run is bounded, and together they stay far below this time.
 const MAX_DURATION: Duration = Duration::from_secs(300);
 
-/// The share of the runs that go on with a rebuilt group.
-const REBUILDS: f64 = 0.1;
+/// The share of the runs in which the first group is checked after a whole series of steps, before any rebuild.
+const WHOLE_SERIES: f64 = 0.5;
+/// The share of the rebuilt groups that are rebuilt again.
+const FURTHER_REBUILDS: f64 = 0.1;
 
 /// The options that members may be given differently.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,11 +76,22 @@ pub trait Operated: Clone + 'static {
     /// The sizes from which that of a new group is drawn.
     const SIZES: &'static [u32];
 
+    /// The way in which a rebuild combines the store's logs.
+    type Merge: Merge;
+
     /// Runs a replica until it stops, and returns its message.
     fn serve(self, env: Env, line: CommandLine) -> impl Future<Output = String>;
 
-    /// Reads the directory of an old member. The command is that of a new one.
-    fn salvage(self, env: Env, line: CommandLine) -> impl Future<Output = io::Result<Salvage>>;
+    /// Starts a replica that reaches nobody, and returns who it is and the writes that a rebuild owes to its directory. Returns
+    /// `None` if it does not start.
+    fn inspect(
+        self,
+        env: Env,
+        line: CommandLine,
+    ) -> impl Future<Output = Option<(Identity, Store)>>;
+
+    /// Whether the operator makes the mistake of rebuilding from each directory alone, and keeping the longest result.
+    fn keeps_longest_log(&self) -> bool;
 
     /// Writes the directory of a member of a rebuilt group.
     fn found(
@@ -79,7 +99,7 @@ pub trait Operated: Clone + 'static {
         env: Env,
         line: CommandLine,
         store: &Store,
-        logs: &NewLogs,
+        logs: &Logs,
     ) -> impl Future<Output = io::Result<()>>;
 }
 
@@ -124,13 +144,19 @@ impl<S: Operated> Site<S> {
     async fn work(self: &Rc<Self>) -> Result<(), String> {
         self.found().await?;
         self.start_clients();
-        self.take_steps().await;
-        let survivor = self.expect_everything().await?;
-        if self.chance(REBUILDS) {
-            self.rebuild(survivor).await?;
+        if self.chance(WHOLE_SERIES) {
             self.take_steps().await;
             self.expect_everything().await?;
+            self.history.is_paused.set(false);
         }
-        Ok(())
+        loop {
+            self.work_until_disaster().await;
+            self.rebuild().await?;
+            if !self.chance(FURTHER_REBUILDS) {
+                break;
+            }
+        }
+        self.take_steps().await;
+        self.expect_everything().await
     }
 }

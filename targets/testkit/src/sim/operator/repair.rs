@@ -61,6 +61,11 @@ impl<S: Operated> Site<S> {
         let leader = self.history.leader.get()?;
         let stream = self.connect_to_group(leader).await?;
         let list = ["DF.MEMBER", "LIST"];
+        let requests = self
+            .changing
+            .borrow()
+            .is_empty()
+            .then(|| self.requests.get());
         let listed = self.ask(&stream, &list).await?;
         self.write(leader, &stream).await.then_some(())?;
         if S::CAN_GROW {
@@ -72,6 +77,7 @@ impl<S: Operated> Site<S> {
             let new = Vec::from_iter(members.keys().filter(|id| !seniority.contains(id)));
             seniority.extend(new);
             self.members.replace(members);
+            self.reviewed_requests.set(requests);
         }
         Some(())
     }
@@ -135,15 +141,15 @@ impl<S: Operated> Site<S> {
         }
     }
 
-    /// Repairs the site, and reads every key into the history. Returns the machine that has answered.
-    pub(super) async fn expect_everything(&self) -> Result<NodeId, String> {
+    /// Repairs the site, and reads every key into the history.
+    pub(super) async fn expect_everything(&self) -> Result<(), String> {
         self.history.is_paused.set(true);
         self.note("the operator repairs everything");
         self.end_faults();
         self.restart_rightly().await;
         for machine in machines().cycle().take((ATTEMPTS * 7) as usize) {
             if self.reads_everything(machine).await.is_some() {
-                return Ok(machine);
+                return Ok(());
             }
             self.sleep(self.usual.timeout / 7).await;
         }

@@ -17,6 +17,8 @@ use crate::sim::{ask, client_address, peer_address, pick};
 pub(super) const MACHINES: u32 = 7;
 /// The nodes from this one on never run. They keep the disks that were taken out.
 const FIRST_SHELF: u32 = 100;
+/// The nodes from this one on hold copies of disks.
+const FIRST_COPY: u32 = 10_000;
 
 /// A leader with the short timeout can be elected within a lease of the long one.
 pub(super) const SHORT_TIMEOUT: Duration = Duration::from_millis(75);
@@ -46,6 +48,18 @@ pub(super) struct Site<S> {
     pub(super) lost: RefCell<BTreeSet<NodeId>>,
     /// The IDs in the requests to add or remove a member that have no answer yet.
     pub(super) changing: RefCell<Vec<NodeId>>,
+    /// How many such requests were made, and how many of them `members` reflects if none was under way at the last review.
+    pub(super) requests: Cell<u32>,
+    pub(super) reviewed_requests: Cell<Option<u32>>,
+    /// For each machine, how often a replica was started there.
+    pub(super) starts: RefCell<BTreeMap<NodeId, u32>>,
+    /// The message with which a machine's latest replica has stopped by itself.
+    pub(super) stops: Rc<RefCell<BTreeMap<NodeId, String>>>,
+    /// For each machine, the nodes with earlier copies of its present disk.
+    pub(super) backups: RefCell<BTreeMap<NodeId, Vec<NodeId>>>,
+    /// A machine that lacks a file and has not started yet, and the copy of its whole directory.
+    pub(super) tampered: Cell<Option<(NodeId, NodeId)>>,
+    copies: Cell<u32>,
     pub(super) history: Recorder,
     pub(super) journal: Rc<RefCell<Vec<String>>>,
 }
@@ -89,6 +103,13 @@ impl<S: Operated> Site<S> {
             seniority: RefCell::default(),
             lost: RefCell::default(),
             changing: RefCell::default(),
+            requests: Cell::default(),
+            reviewed_requests: Cell::new(Some(0)),
+            starts: RefCell::default(),
+            stops: Rc::default(),
+            backups: RefCell::default(),
+            tampered: Cell::default(),
+            copies: Cell::default(),
             history: Recorder::default(),
             journal: Rc::default(),
         })
@@ -138,11 +159,15 @@ impl<S: Operated> Site<S> {
         earlier.retain(|earlier| earlier != line);
         earlier.push(line.clone());
         let (store, line, journal) = (self.store.clone(), line.clone(), self.journal.clone());
+        *self.starts.borrow_mut().entry(machine).or_default() += 1;
+        let stops = self.stops.clone();
+        stops.borrow_mut().remove(&machine);
         self.sim.crash(machine);
         self.sim.start(machine, |env| async move {
             let message = store.serve(env.clone(), line).await;
             let line = format!("{} {machine} stops: {message}", env.now());
             journal.borrow_mut().push(line);
+            stops.borrow_mut().insert(machine, message);
         });
     }
 
@@ -159,12 +184,25 @@ impl<S: Operated> Site<S> {
         (0..self.shelves.get()).map(|number| NodeId(FIRST_SHELF + number))
     }
 
+    /// Returns a node with an empty disk.
+    pub(super) fn spare_node(&self) -> NodeId {
+        NodeId(FIRST_COPY + self.copies.replace(self.copies.get() + 1))
+    }
+
+    /// Returns a node with a copy of what is durable on another one.
+    pub(super) fn copy(&self, node: NodeId) -> NodeId {
+        let copy = self.spare_node();
+        self.sim.copy_files(node, copy, |_| true);
+        copy
+    }
+
     /// Exchanges a machine's disk for one from a shelf, or for an empty one.
     pub(super) fn swap_disk(&self, machine: NodeId, shelf: Option<NodeId>) {
         let new = || NodeId(FIRST_SHELF + self.shelves.replace(self.shelves.get() + 1));
         let shelf = shelf.unwrap_or_else(new);
         self.note(&format!("{machine} swaps its disk with {shelf}"));
         self.sim.swap_files(machine, shelf);
+        self.backups.borrow_mut().remove(&machine);
         let mut commands = self.commands.borrow_mut();
         let [here, there] = [machine, shelf].map(|node| commands.remove(&node).unwrap_or_default());
         commands.extend([(shelf, here), (machine, there)]);

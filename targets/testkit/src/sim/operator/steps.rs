@@ -12,12 +12,13 @@ use crate::sim::draw::Weighted;
 use crate::sim::{any_magnitude, ask, pick};
 
 /// The names under which the steps are counted.
-pub const STEPS: [&str; 11] = [
+pub const STEPS: [&str; 12] = [
     "newcomers",
     "replacements of a member",
     "removals",
     "moves to another machine",
     "lost disks",
+    "missing and older files",
     "disks that come back",
     "restarts with other options",
     "changes of settings",
@@ -41,6 +42,7 @@ impl<S: Operated> Site<S> {
             } else if S::CAN_GROW && self.members.borrow().len() < 3 && self.chance(0.5) {
                 step = "newcomers";
             }
+            self.maybe_back_up();
             self.env.mark(step);
             self.note(step);
             self.take(step).await;
@@ -82,7 +84,8 @@ impl<S: Operated> Site<S> {
                 self.take_disk(machine, Some(shelf)).await.then_some(())?;
                 self.start(machine, &line);
             }
-            "restarts with other options" => self.restart_otherwise()?,
+            "missing and older files" => self.tamper().await?,
+            "restarts with other options" => self.restart_otherwise(self.any_machine()),
             "changes of settings" => self.change_settings().await,
             "stray commands" => self.send_stray_command().await?,
             "faults beside the operator" => self.inject_fault(),
@@ -116,7 +119,7 @@ impl<S: Operated> Site<S> {
         NodeId(1 + u32::try_from(self.rng().below(0..MACHINES.into())).unwrap())
     }
 
-    fn any_member(&self) -> NodeId {
+    pub(super) fn any_member(&self) -> NodeId {
         self.any(self.members.borrow().keys().copied()).unwrap()
     }
 
@@ -201,6 +204,11 @@ impl<S: Operated> Site<S> {
         all.extend(newcomers.iter().map(|(id, machine)| (*id, at(*machine))));
         let is_newcomer = !self.errs(0.3);
         let lists_all = self.chance(if is_newcomer && S::CAN_GROW { 0.3 } else { 0.9 });
+        // Members need not agree on their timeouts, so this is no mistake.
+        let timeout = pick(
+            &mut self.rng(),
+            &[self.usual.timeout, self.usual.timeout, SHORT_TIMEOUT],
+        );
         for (id, machine) in newcomers {
             let mut members = if lists_all {
                 all.clone()
@@ -213,7 +221,10 @@ impl<S: Operated> Site<S> {
                 id: *id,
                 members,
                 is_newcomer,
-                settings: settings.unwrap_or(self.usual),
+                settings: settings.unwrap_or(Settings {
+                    timeout,
+                    ..self.usual
+                }),
             };
             self.start(*machine, &line);
         }
@@ -224,6 +235,9 @@ impl<S: Operated> Site<S> {
             } else {
                 self.wait_for_replacement(*id, *machine).await;
             }
+        }
+        if timeout < self.usual.timeout {
+            self.maybe_cut_off_leader();
         }
         Some(())
     }
@@ -277,6 +291,7 @@ impl<S: Operated> Site<S> {
         };
         self.note(&format!("{asked} is asked to {words:?}"));
         self.changing.borrow_mut().push(id);
+        self.requests.set(self.requests.get() + 1);
         let result = depfast::ValueEvent::new(&self.env, None);
         let (this, answered, text) = (Rc::clone(self), result.clone(), words.join(" "));
         self.env.spawn(async move {
@@ -317,8 +332,7 @@ impl<S: Operated> Site<S> {
     }
 
     /// Restarts a replica on its disk, or a founder that has never run, with another list of members, ID or flag.
-    fn restart_otherwise(&self) -> Option<()> {
-        let machine = self.any_machine();
+    pub(super) fn restart_otherwise(&self, machine: NodeId) {
         let mut line = (self.last_command(machine)).unwrap_or_else(|| self.founder(machine));
         let kind = self.rng().below(0..5);
         match kind {
@@ -333,7 +347,6 @@ impl<S: Operated> Site<S> {
         line.members.insert(line.id, at(machine));
         line.is_newcomer ^= self.chance(0.5);
         self.start(machine, &line);
-        Some(())
     }
 
     /// Restarts some replicas one after the other with another setting, and the leader last or not at all.

@@ -1,0 +1,121 @@
+//! A rebuilt group has the acknowledged writes, and the same guards as any other.
+
+use std::time::Duration;
+
+use depfast::NodeId;
+use depfast_raft::Mutation;
+use testkit::sim::client_address;
+use testkit::sim::operator::Script;
+
+use super::directories::{THREE, three};
+use super::operator::Program;
+
+const SECOND: Duration = Duration::from_secs(1);
+
+#[test]
+fn a_deposed_leader_with_a_longer_log_is_passed_over() {
+    let five = [1, 2, 3, 4, 5];
+    let script = Script::founded(1, Program::USUAL, &five, |_| {});
+    let deposed = script.leader(&five);
+    script.sim.partition(&[NodeId(deposed)]);
+    let stream = script
+        .sim
+        .connect(&client_address(NodeId(deposed)))
+        .unwrap();
+    stream.try_write(&b"SET lost v\r\n".repeat(200)).unwrap();
+    let others = Vec::from_iter(five.into_iter().filter(|id| *id != deposed));
+    script.write(&others, 0..100);
+    script.kill(&five);
+    assert!(script.rebuild(&[deposed], &[]).entries > script.rebuild(&others[..1], &[]).entries);
+    for from in [[deposed, others[0]], [others[0], deposed]] {
+        let salvage = script.rebuild(&from, &[]);
+        assert_eq!((salvage.store.len(), salvage.is_complete()), (100, false));
+    }
+    assert!(
+        script
+            .rebuild(&[others[0], deposed, others[1]], &THREE)
+            .is_complete()
+    );
+    script.sim.restore();
+    script.start_all(&THREE);
+    assert_eq!(script.missing(&THREE, 0..100), 0);
+}
+
+#[test]
+fn a_copy_of_a_member_does_not_make_a_majority() {
+    let script = three();
+    script.sim.copy_files(NodeId(1), NodeId(9), |_| true);
+    assert!(!script.rebuild(&[1, 9], &[]).is_complete());
+    assert!(script.rebuild(&[2, 9], &[]).is_complete());
+    // A copy that is made while the replica runs may note a later end than its log has.
+    script.write(&THREE, 100..110);
+    script
+        .sim
+        .copy_files(NodeId(1), NodeId(9), |name| name == "raft.end");
+    let salvage = script.rebuild(&[2, 9], &[]);
+    assert_eq!((salvage.store.len(), salvage.is_complete()), (110, false));
+}
+
+#[test]
+fn a_rebuilt_lone_founder_that_loses_its_log_stops() {
+    let script = three();
+    script.rebuild(&[2], &[1]);
+    // The old members know another log at this address, which must not stop the rebuilt one.
+    script.start(1, &[1]);
+    script.sim.run_for(2 * SECOND);
+    assert_eq!(script.missing(&[1], 0..100), 0);
+    for id in [2, 3] {
+        script.remove(id, |_| true);
+        script.join(id, id);
+        assert_eq!(script.add(1, id, id), "OK");
+    }
+    script.remove(1, |_| true);
+    script.start(1, &[1]);
+    script.sim.run_for(5 * SECOND);
+    assert!(script.stop_message(1).contains("the log is new"));
+    assert_eq!(script.missing(&[2, 3], 0..100), 0);
+}
+
+#[test]
+fn a_rebuilt_directory_without_its_snapshot_is_refused() {
+    let script = three();
+    script.kill(&THREE);
+    script.rebuild(&[1], &THREE);
+    for id in [2, 3] {
+        script.remove(id, |name| name == "snapshot");
+        script.start(id, &THREE);
+        let said = script.stop_message(id);
+        assert!(
+            said.contains("`snapshot` is missing") && said.contains("copy all its files again"),
+            "{said}"
+        );
+    }
+}
+
+/// A replica that ignores its manifest stands for one with a log of version 0.5.0.
+#[test]
+fn an_old_member_without_its_identity_file_does_not_displace_its_namesake() {
+    for mutation in [None, Some(Mutation::IgnoreManifest)] {
+        let mut script = three();
+        for _ in 0..3 {
+            assert_eq!(script.ask(script.leader(&THREE), "DF.TRANSFER"), "OK");
+            script.sim.run_for(SECOND);
+        }
+        script.kill(&THREE);
+        script
+            .sim
+            .copy_files(NodeId(1), NodeId(9), |name| name != "raft.identity");
+        script.rebuild(&[1], &THREE);
+        script.start_all(&THREE);
+        script.write(&THREE, 100..120);
+        script.kill(&THREE);
+        script.sim.swap_files(NodeId(1), NodeId(9));
+        script.program.mutation = mutation;
+        script.start(1, &THREE);
+        script.program.mutation = None;
+        script.start(2, &THREE);
+        script.sim.run_for(3 * SECOND);
+        script.start(3, &THREE);
+        assert_eq!(script.missing(&THREE, 0..120), 0, "{mutation:?}");
+    }
+}
