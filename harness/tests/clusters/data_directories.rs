@@ -151,6 +151,8 @@ fn is_rebuilt_from_one_directory(system: &'static str, target: TargetSpec, role:
     (0..3).for_each(|index| group.kill(index));
     let nowhere = run("serve rebuild --from=. --into=new").end();
     nowhere.expect(4).says(&["not the data directory"]);
+    let inside = run("serve rebuild --from=replica-0 --into=replica-0/new").end();
+    inside.expect(4).says(&["one of the old directories"]);
     run(rebuild)
         .end()
         .expect(0)
@@ -246,10 +248,16 @@ fn sources_are_only_read(system: &'static str, target: &TargetSpec, log: &str) {
     rebuild("replica-0 other")
         .expect(4)
         .says(&["the same group"]);
-    let merged = rebuild("replica-0 --from replica-1");
-    merged
-        .expect(0)
-        .says(&["has 2 keys", "members 1 and 2", "every acknowledged write"]);
+    rebuild("replica-0 --member=4=127.0.0.1:1,127.0.0.1:2 --member=5=127.0.0.1:1,127.0.0.1:3")
+        .expect(4)
+        .says(&["two members have the address"]);
+    let merged = rebuild("replica-0 --from replica-1 ./replica-1");
+    merged.expect(0).says(&[
+        "has 2 keys",
+        "the same member",
+        "Members 1 and 2",
+        "every acknowledged write",
+    ]);
     assert!(sources.each_ref().map(|source| contents(source)) == before);
 }
 

@@ -38,8 +38,23 @@ pub struct Source {
     pub peer_logs: Logs,
     /// Whether the log has no entries.
     pub is_empty: bool,
-    /// Whether the log is known to lack something that its member has answered for.
-    pub is_partial: bool,
+    /// Whether the log is known to have been longer.
+    pub is_cut_short: bool,
+    /// Whether its replica was replacing a member, and did not vote yet.
+    pub is_learner: bool,
+}
+
+/// Why a directory does not count towards a majority.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Uncounted {
+    /// Its log is known to have been longer.
+    CutShort,
+    /// It does not say whose it is, or has never met the group.
+    Unknown,
+    /// Its replica had not become a voting member, or was removed or replaced.
+    NoMember,
+    /// An earlier directory is that of the same member.
+    Duplicate,
 }
 
 /// How a protocol combines the logs of one group.
@@ -70,6 +85,8 @@ pub struct Salvage {
     pub members: BTreeSet<NodeId>,
     /// The members whose directories count.
     pub present: BTreeSet<NodeId>,
+    /// The positions of the other directories, and why they do not count.
+    pub uncounted: Vec<(usize, Uncounted)>,
 }
 
 impl Salvage {
@@ -105,16 +122,37 @@ impl<M: Merge> Survivors<M> {
     pub fn finish(self) -> Result<Salvage, DifferentGroups> {
         let group = one_group(&self.sources)?;
         let voter = |(position, source): (usize, &Source)| {
-            let id = source.id.filter(|_| group.contains(&position))?;
+            let id = source
+                .id
+                .filter(|_| group.contains(&position))
+                .ok_or(Uncounted::Unknown)?;
             let known = group
                 .iter()
                 .filter_map(|other| self.sources[*other].log_of(id));
             let (own, others): (Vec<_>, _) = known.partition(|log| log.id == source.log.id);
             let epoch = |logs: Vec<Incarnation>| logs.iter().map(|log| log.epoch).max();
-            (!source.is_partial && epoch(own) > epoch(others)).then_some(id)
+            if source.is_cut_short {
+                Err(Uncounted::CutShort)
+            } else if source.is_learner || epoch(own) <= epoch(others) {
+                Err(Uncounted::NoMember)
+            } else {
+                Ok(id)
+            }
         };
         let voters = Vec::from_iter(self.sources.iter().enumerate().map(voter));
-        Ok(self.logs.finish(&voters))
+        let mut salvage = self
+            .logs
+            .finish(&Vec::from_iter(voters.iter().map(|voter| voter.ok())));
+        for (position, voter) in voters.iter().enumerate() {
+            let why = match voter {
+                Err(why) => *why,
+                Ok(id) if !salvage.present.contains(id) => Uncounted::NoMember,
+                Ok(_) if voters[..position].contains(voter) => Uncounted::Duplicate,
+                Ok(_) => continue,
+            };
+            salvage.uncounted.push((position, why));
+        }
+        Ok(salvage)
     }
 }
 

@@ -35,7 +35,9 @@ use crate::config::{Config, Durability};
 use crate::manifest::Manifest;
 use crate::membership::{self, GroupMembers, Membership};
 use crate::message::VERSIONS;
+use crate::promise;
 use crate::replica::Raft;
+use crate::storage::{DamageKind, explain};
 use crate::types::{LogIndex, ReplicaId, Term};
 
 const FILE: &str = "raft.identity";
@@ -118,6 +120,16 @@ impl StoredIdentity {
         let mut first = Self::first(env, config, term > Term(0), members.group(), &roster);
         if manifest.log.has_id() {
             first.log = manifest.log;
+        }
+        // Version 0.5.0 has given its log an ID, and only this file holds it. With a new one, all peers would refuse the log for good.
+        if !manifest.log.has_id()
+            && term > Term(0)
+            && Self::read(&env.disk()).await?.is_none()
+            && Sidecar::<u64>::read(&env.disk(), promise::FILE)
+                .await?
+                .is_some()
+        {
+            return Err(explain(DamageKind::Missing { file: FILE.into() }.into()));
         }
         let stored = Sidecar::open_or_create(env, FILE, first).await?;
         // Version 0.3.0 may also have run on this log after it got its ID.

@@ -6,7 +6,7 @@
 //! *about* the log, or copies for earlier versions:
 //!
 //! - Without `raft.owner` or `raft.identity`, the manifest gives the replica its ID, its founders and its known logs. The
-//!   command line can only change their addresses.
+//!   command line can only change their addresses. It holds the promise too, of which `raft.promise` is a copy.
 //! - The log names the snapshot that it needs, in the record with which it restarts and in the [summary](crate::storage::Summary)
 //!   that begins each segment. It is refused without one that reaches so far.
 //! - A missing or older segment breaks the chain of frames, or ends before the position in `raft.end`. [`kv::wal`] has the limit

@@ -18,8 +18,8 @@ use crate::message::LEASE_VERSION;
 use crate::replica::Raft;
 use crate::types::ReplicaId;
 
-/// The file in which version 0.5.0 keeps its promise.
-const OLDER_FILE: &str = "raft.promise";
+/// The file in which version 0.5.0 keeps its promise. It stays a copy of the logged one, for a downgrade.
+pub(crate) const FILE: &str = "raft.promise";
 
 pub(crate) struct Promise {
     /// The length that the manifest holds.
@@ -29,7 +29,7 @@ pub(crate) struct Promise {
     until: Cell<Instant>,
     /// The promises of earlier processes end here.
     pub(crate) inherited_until: Instant,
-    has_older_file: bool,
+    copy: Sidecar<u64>,
 }
 
 impl Promise {
@@ -39,11 +39,13 @@ impl Promise {
         manifest: &mut Manifest,
         is_persistent: bool,
     ) -> io::Result<Self> {
-        let mut older = None;
-        if is_persistent {
-            older = Sidecar::<u64>::read(&env.disk(), OLDER_FILE).await?;
-        }
-        manifest.promise = manifest.promise.max(older.unwrap_or_default());
+        let copy = if is_persistent {
+            Sidecar::open(env, FILE).await?
+        } else {
+            Sidecar::in_memory(env)
+        };
+        manifest.promise = manifest.promise.max(copy.get());
+        copy.set(manifest.promise);
         let inherited = Duration::from_nanos(manifest.promise);
         let until = env.now() + inherited;
         Ok(Self {
@@ -51,7 +53,7 @@ impl Promise {
             logged_until: Cell::new(until),
             until: Cell::new(until),
             inherited_until: until,
-            has_older_file: older.is_some(),
+            copy,
         })
     }
 }
@@ -79,6 +81,7 @@ impl Raft {
             self.promise.logged.set(length);
             let nanos = u64::try_from(length.as_nanos()).unwrap_or(u64::MAX);
             self.update_manifest(|manifest| manifest.promise = nanos);
+            self.promise.copy.set(nanos);
         }
     }
 
@@ -97,16 +100,6 @@ impl Raft {
 
     pub(crate) async fn expire_promises_forever(self: Rc<Self>) {
         let promise = &self.promise;
-        if promise.has_older_file {
-            self.wal.flushed("logged promise").await;
-            // If the file stays, the next start only waits longer than it must.
-            let _removed = self
-                .env
-                .disk()
-                .remove(OLDER_FILE)
-                .wait("remove promise")
-                .await;
-        }
         loop {
             promise
                 .logged

@@ -54,7 +54,7 @@ impl Merge for OldLogs {
         let disk = env.disk().read_only();
         let reader = SnapshotReader::open(&disk).await?;
         let meta = reader.as_ref().map(SnapshotReader::meta);
-        let (recovered, is_partial) = read_log(&disk, meta.map(SnapshotMeta::log_start)).await?;
+        let (recovered, is_cut_short) = read_log(&disk, meta.map(SnapshotMeta::log_start)).await?;
         let (id, founders, log, peer_logs) = if let Some(manifest) = Manifest::of(&recovered)? {
             (
                 Some(manifest.id),
@@ -98,7 +98,8 @@ impl Merge for OldLogs {
             log,
             peer_logs: Logs::from_iter(peer_logs),
             is_empty: recovered.log.last() == LogIndex::ZERO,
-            is_partial,
+            is_cut_short,
+            is_learner: false,
         };
         let (log, members) = (recovered.log, members.into_keys().collect());
         Ok((
@@ -138,7 +139,6 @@ impl Merge for OldLogs {
         Salvage {
             store,
             entries: log.last().0,
-            gaps: 0,
             present: voters
                 .iter()
                 .flatten()
@@ -146,6 +146,7 @@ impl Merge for OldLogs {
                 .copied()
                 .collect(),
             members,
+            ..Salvage::default()
         }
     }
 }
@@ -169,12 +170,7 @@ pub async fn found(env: &Env, config: &Config, store: &Store, logs: &Logs) -> io
         term: Term(1),
         configuration: membership::to_bytes(&config.members),
     };
-    let mut writer = snapshots.begin(meta.clone()).await?;
-    for chunk in store.snapshot() {
-        writer.write(chunk).await?;
-    }
-    writer.finish().await?;
-    // The log now begins after the snapshot, so it is refused without it.
+    // The log begins after the snapshot, so the directory is refused until that is whole, and whenever it is missing.
     wal.install(&mut recovered.log, &meta);
     let mut manifest = Manifest::new(config.id, &config.members);
     manifest.is_rebuilt = true;
@@ -186,6 +182,11 @@ pub async fn found(env: &Env, config: &Config, store: &Store, logs: &Logs) -> io
     );
     wal.set_manifest(manifest.encode());
     wal.flushed_or_failed("first manifest").await?;
+    let mut writer = snapshots.begin(meta).await?;
+    for chunk in store.snapshot() {
+        writer.write(chunk).await?;
+    }
+    writer.finish().await?;
     StoredIdentity::create(env, &manifest).await?;
     let owner = Owner::new(Protocol::Raft, config.id, &config.members, false);
     owner.write(env).await

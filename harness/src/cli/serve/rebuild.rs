@@ -1,4 +1,6 @@
-use std::collections::BTreeMap;
+mod summary;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -22,8 +24,10 @@ use crate::cli::output;
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Example:
-  depbench serve rebuild --from /tmp/r1 /tmp/r2 --into /tmp/new --member 1=127.0.0.1:7001,127.0.0.1:6381 \\
-    --member 2=127.0.0.1:7002,127.0.0.1:6382 --member 3=127.0.0.1:7003,127.0.0.1:6383")]
+  depbench serve rebuild --from /tmp/r1 /tmp/r2 --into /tmp/new \\
+    --member 1=127.0.0.1:7001,127.0.0.1:6381 \\
+    --member 2=127.0.0.1:7002,127.0.0.1:6382 \\
+    --member 3=127.0.0.1:7003,127.0.0.1:6383")]
 pub(super) struct RebuildArgs {
     /// The data directories of all surviving members, or backups of them, of either system.
     #[arg(long, value_name = "DIR", required = true, num_args = 1..)]
@@ -62,17 +66,25 @@ impl RebuildArgs {
         expect_distinct(&self.members)?;
         let protocol = common_protocol(&self.from)?;
         let founders = self.founders(protocol)?;
+        expect_outside(into, &self.from).map_err(writing())?;
         expect_empty(into).map_err(writing())?;
         let salvage = match protocol {
             Protocol::Raft => salvage::<raft::rebuild::OldLogs>(&self.from),
             Protocol::Copilot => salvage::<copilot::rebuild::OldLogs>(&self.from),
         }?;
-        let result = describe(protocol, &salvage);
+        let result = summary::describe(protocol, &salvage, &self.from);
         let logs = new_logs(
             &members(self.members.clone()),
             &mut Rng::new(real::Options::new(into).seed),
         );
-        write_group(into, founders, salvage.store, &logs).map_err(writing())?;
+        let unfinished = |error| {
+            io::Error::other(format!(
+                "{error}. Remove what it holds, and repeat the command where there is room to write"
+            ))
+        };
+        write_group(into, founders, salvage.store, &logs)
+            .map_err(unfinished)
+            .map_err(writing())?;
         output::print(&format!(
             "{result}\n\
              Make sure that no old member is running. Then move each directory in {} to the member with that ID, and start it \
@@ -83,6 +95,16 @@ impl RebuildArgs {
 
     fn founders(&self, protocol: Protocol) -> Result<BTreeMap<NodeId, Founder>, CliError> {
         let all: BTreeMap<NodeId, MemberEndpoints> = members(self.members.clone());
+        let mut addresses = BTreeSet::new();
+        if let Some(member) = all.values().find(|member| !addresses.insert(&member.peer)) {
+            let why = format!(
+                "two members have the address {} for peers. Give each its own",
+                member.peer.escape_debug()
+            );
+            return Err(CliError::system("use the `--member` options")(
+                io::Error::other(why),
+            ));
+        }
         let founder = |id: &NodeId| {
             let founder = match protocol {
                 Protocol::Raft => {
@@ -103,47 +125,6 @@ impl RebuildArgs {
         };
         all.keys().map(founder).collect()
     }
-}
-
-/// Says what the new group has, and what it may lack.
-fn describe(protocol: Protocol, salvage: &Salvage) -> String {
-    let (keys, entries) = (salvage.store.len(), salvage.entries);
-    let noun = if keys == 1 { "key" } else { "keys" };
-    let contents = format!(
-        "The new {protocol} group has {keys} {noun}, from the old group's log up to entry {entries}.\n"
-    );
-    let ids = Vec::from_iter(salvage.present.iter().map(|id| id.0.to_string()));
-    let whole = match &ids[..] {
-        [] => "No directory is known to hold the whole log of a voting member".to_owned(),
-        [id] => format!("The directories hold the whole log of member {id}"),
-        [others @ .., last] => format!(
-            "The directories hold the whole logs of members {} and {last}",
-            others.join(", ")
-        ),
-    };
-    let size = salvage.members.len();
-    let losses = if salvage.is_complete() {
-        format!(
-            "{whole}, which is a majority of the old group of {size}. So the new group has every acknowledged write, unless a directory is an earlier backup."
-        )
-    } else if ids.is_empty() {
-        format!(
-            "{whole}. Writes that are in none of them are missing, even if they were acknowledged."
-        )
-    } else {
-        format!(
-            "{whole}, which is no majority of the old group of {size}. Writes that only other members had received are missing, even if they were acknowledged."
-        )
-    };
-    let gaps = match salvage.gaps {
-        0 => String::new(),
-        gaps => format!(
-            " The logs lack {gaps} of those {entries} entries, and the later ones were applied without them."
-        ),
-    };
-    format!(
-        "{contents}{losses}{gaps} The last entries may hold writes that were never acknowledged."
-    )
 }
 
 fn reading(directory: &Path) -> impl FnOnce(io::Error) -> CliError {
@@ -175,8 +156,26 @@ fn protocol_of(directory: &Path) -> io::Result<Protocol> {
         |entry: io::Result<fs::DirEntry>| Ok(entry?.file_name().to_string_lossy().into_owned());
     let files: io::Result<Vec<String>> = fs::read_dir(directory)?.map(name).collect();
     Protocol::of_log(&files?).ok_or_else(|| {
-        io::Error::other("it is not the data directory of one replica. Give the `--data` of a member that has survived")
+        io::Error::other("it is not the data directory of one replica, or its log is missing. That is the file `copilot.log`, or files such as `0000000001.log`. Give the `--data` of a member that has survived")
     })
+}
+
+fn expect_outside(directory: &Path, sources: &[PathBuf]) -> io::Result<()> {
+    let directory = std::path::absolute(directory)?;
+    let existing = directory
+        .ancestors()
+        .find_map(|path| path.canonicalize().ok());
+    let existing = existing.unwrap_or_default();
+    for source in sources {
+        if existing.starts_with(source.canonicalize()?) {
+            let why = format!(
+                "that would change {}, which is one of the old directories. Choose a directory outside them",
+                source.display()
+            );
+            return Err(io::Error::other(why));
+        }
+    }
+    Ok(())
 }
 
 fn expect_empty(directory: &Path) -> io::Result<()> {

@@ -211,6 +211,12 @@ fn a_roster_reveals_a_lost_log() {
     );
 }
 
+#[test]
+fn a_promise_file_reveals_a_lost_identity() {
+    let lose = |data: &Path| fs::remove_file(data.join("raft.identity")).unwrap();
+    assert_refused("raft.promise", lose, "`raft.identity` is missing");
+}
+
 /// Zeroes the log from its last write on, so that it looks as if a crash had interrupted that write.
 fn erase_last_write(data: &Path) {
     const PAGE: usize = 4096;

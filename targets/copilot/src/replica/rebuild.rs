@@ -16,11 +16,11 @@ use kv::rebuild::{Logs, Merge, Salvage, Source};
 
 use super::header::{LastChange, SnapshotHeader};
 use super::start::restore;
-use crate::config::{Config, Durability};
+use crate::config::Config;
 use crate::core::{Acceptor, ReplicaId};
 use crate::machine::StateMachine;
 use crate::roster::Roster;
-use crate::wal::{Checkpoint, LogOwner, Wal, read_log};
+use crate::wal::{Checkpoint, LogOwner, read_log, write_first_log};
 use crate::wire::Wire;
 use entries::Rest;
 
@@ -86,7 +86,8 @@ impl Merge for OldLogs {
             log: roster.own,
             peer_logs: Logs::from_iter(roster.peers),
             is_empty: Rest::new(&[&core], None).entries() == 0,
-            is_partial: is_cut_short || !roster.is_voter,
+            is_cut_short,
+            is_learner: !roster.is_voter,
         };
         let log = OldLog {
             members: owner.into_iter().flat_map(|owner| owner.members).collect(),
@@ -155,10 +156,12 @@ fn old_core(owner: Option<&LogOwner>, roster: &Roster) -> Acceptor {
 ///
 /// Fails on a disk error.
 pub async fn found(env: &Env, config: &Config, store: &Store, logs: &Logs) -> io::Result<()> {
-    let (wal, _) = Wal::open(env, Durability::Fsync, config.log_bytes).await?;
+    // A directory with this file is refused until it has its log.
+    Owner::new(Protocol::Copilot, config.id, &config.members, false)
+        .write(env)
+        .await?;
     let (owner, mut peers) = (LogOwner::of(config), Vec::from_iter(logs.clone()));
     let core = Acceptor::new(config.id, &owner.members, false).with_fast_quorum(config.fast_quorum);
-    wal.set_owner(owner).await?;
     peers.retain(|(peer, _)| *peer != config.id);
     let checkpoint = Checkpoint {
         head: SnapshotHeader::first(&core).encode(),
@@ -171,7 +174,5 @@ pub async fn found(env: &Env, config: &Config, store: &Store, logs: &Logs) -> io
         },
         records: Vec::new(),
     };
-    wal.write_first_state(checkpoint).await?;
-    let owner = Owner::new(Protocol::Copilot, config.id, &config.members, false);
-    owner.write(env).await
+    write_first_log(env, config.log_bytes, &owner, checkpoint).await
 }

@@ -11,7 +11,7 @@ use std::rc::Rc;
 use bytes::{Buf, Bytes, BytesMut};
 use depfast::{Env, ValueEvent};
 
-use super::file::{LogFile, is_disk_full, remove_unfinished, rename_into_place};
+use super::file::{LogFile, LogOwner, is_disk_full, remove_unfinished, rename_into_place};
 use super::piece::{self, FramePart};
 use super::{Lsn, Wal};
 use crate::core::Record;
@@ -133,13 +133,6 @@ impl Wal {
         result
     }
 
-    /// Makes a new log begin with `state`. The log must then be opened again before anything is appended.
-    pub(crate) async fn write_first_state(&self, state: Checkpoint) -> io::Result<()> {
-        let file = self.write_state(state).await?;
-        file.append(Bytes::new(), "last of the new log").await?;
-        rename_into_place(&self.env).await
-    }
-
     async fn replace_file(&self, state: Checkpoint) -> io::Result<()> {
         let (compaction, before) = (&self.compaction, self.compactions());
         let file = self.write_state(state).await?;
@@ -167,22 +160,7 @@ impl Wal {
         if let Some(owner) = owner {
             file.write_owner(&owner).await?;
         }
-        let changes = state.records.into_iter().map(FramePart::Change);
-        let mut pieces = std::iter::once(FramePart::Head(state.head))
-            .chain(state.store.map(FramePart::Store))
-            .chain([FramePart::Roster(state.roster)])
-            .chain(changes)
-            .peekable();
-        while pieces.peek().is_some() {
-            let mut bytes = BytesMut::new();
-            while bytes.len() < BYTES_PER_FLUSH
-                && let Some(piece) = pieces.next()
-            {
-                piece::put(&piece, &mut bytes);
-            }
-            file.append(bytes.freeze(), "write state").await?;
-            self.compaction.state_bytes.set(file.end());
-        }
+        append_state(&file, state, &self.compaction.state_bytes).await?;
         Ok(file)
     }
 
@@ -223,4 +201,39 @@ impl Wal {
         self.became_durable(end);
         Ok(())
     }
+}
+
+/// Creates a log that begins with `state`.
+pub(crate) async fn write_first_log(
+    env: &Env,
+    log_bytes: u64,
+    owner: &LogOwner,
+    state: Checkpoint,
+) -> io::Result<()> {
+    let file = LogFile::begin(env, log_bytes, env.random_u64()).await?;
+    file.write_owner(owner).await?;
+    append_state(&file, state, &Cell::default()).await?;
+    file.append(Bytes::new(), "last of the new log").await?;
+    rename_into_place(env).await
+}
+
+/// Writes a checkpoint in several flushes, and keeps the file's length in `written`.
+async fn append_state(file: &LogFile, state: Checkpoint, written: &Cell<u64>) -> io::Result<()> {
+    let changes = state.records.into_iter().map(FramePart::Change);
+    let mut pieces = std::iter::once(FramePart::Head(state.head))
+        .chain(state.store.map(FramePart::Store))
+        .chain([FramePart::Roster(state.roster)])
+        .chain(changes)
+        .peekable();
+    while pieces.peek().is_some() {
+        let mut bytes = BytesMut::new();
+        while bytes.len() < BYTES_PER_FLUSH
+            && let Some(piece) = pieces.next()
+        {
+            piece::put(&piece, &mut bytes);
+        }
+        file.append(bytes.freeze(), "write state").await?;
+        written.set(file.end());
+    }
+    Ok(())
 }

@@ -115,7 +115,7 @@ pub enum NotTheOwner {
     },
     /// The log names other members than the replica was given.
     #[error(
-        "the log in the data directory has worked with the members {}. Start the replica with the `--id` and all `--member` options that it had, or give it a directory of its own",
+        "the log in the data directory has worked with the members {}. Start the replica with its own `--id`, and with one `--member` option for each member of its group, including itself. If it belongs to another group, give it a directory of its own",
         list(.0)
     )]
     Members(Vec<NodeId>),

@@ -27,7 +27,7 @@ pub(crate) use wal::read_log;
 pub use wal::{DiskSpace, Extent, Lsn, Piece, SEGMENT_BYTES, Wal, WalOptions};
 
 /// Adds advice for the operator to an error that reports a damaged log.
-fn explain(error: io::Error) -> io::Error {
+pub(crate) fn explain(error: io::Error) -> io::Error {
     let remedy = "remove this one from its group, start it with `--join` on an empty directory, and add it again";
     Damage::explain(error, remedy)
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use depfast::NodeId;
 use depfast_raft::Mutation;
+use kv::rebuild::Uncounted;
 use testkit::sim::client_address;
 use testkit::sim::operator::Script;
 
@@ -54,6 +55,7 @@ fn a_copy_of_a_member_does_not_make_a_majority() {
         .copy_files(NodeId(1), NodeId(9), |name| name == "raft.end");
     let salvage = script.rebuild(&[2, 9], &[]);
     assert_eq!((salvage.store.len(), salvage.is_complete()), (110, false));
+    assert_eq!(salvage.uncounted, [(1, Uncounted::CutShort)]);
 }
 
 #[test]
@@ -92,7 +94,7 @@ fn a_rebuilt_directory_without_its_snapshot_is_refused() {
     }
 }
 
-/// A replica that ignores its manifest stands for one with a log of version 0.5.0.
+/// A replica that ignores its manifest stands for one with a log of version 0.4.0.
 #[test]
 fn an_old_member_without_its_identity_file_does_not_displace_its_namesake() {
     for mutation in [None, Some(Mutation::IgnoreManifest)] {

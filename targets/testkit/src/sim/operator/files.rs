@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
-use std::time::Duration;
 
 use depfast::NodeId;
 use depfast::disk::frame::QUIET;
@@ -10,9 +9,6 @@ use kv::Durability;
 
 use super::site::{Site, machines};
 use super::{CommandLine, Operated};
-
-/// How often the operator looks whether a replica has started.
-const POLL: Duration = Duration::from_millis(5);
 
 type Files = BTreeMap<String, Vec<u8>>;
 
@@ -84,16 +80,14 @@ impl<S: Operated> Site<S> {
 
     /// If the replica refuses a directory that was tampered with, it gets the whole one and the command `line`.
     pub(super) async fn wait_for_start(&self, machine: NodeId, line: &CommandLine) {
-        while self.connect(machine).is_none() {
-            if self.stops.borrow().contains_key(&machine) {
-                self.env.mark("refused directories");
-                self.undo_tampering();
-                return self.start(machine, line);
-            }
-            self.sleep(POLL).await;
+        if self.has_started(machine).await {
+            self.env.mark("accepted directories");
+            self.tampered.set(None);
+        } else {
+            self.env.mark("refused directories");
+            self.undo_tampering();
+            self.start(machine, line);
         }
-        self.env.mark("accepted directories");
-        self.tampered.set(None);
     }
 
     /// Puts back the file that a replica has not started without.

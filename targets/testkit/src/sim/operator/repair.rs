@@ -1,7 +1,6 @@
 //! What the operator does with care: founding the group, counting its intact logs, and bringing it back.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use depfast::NodeId;
 use depfast::sim::DiskSpeed;
@@ -14,8 +13,6 @@ use crate::sim::pick;
 
 /// How often the operator tries something that a sound group does within a few elections.
 const ATTEMPTS: u32 = 60;
-/// A replica that may not use a directory stops within this time.
-const START_TIME: Duration = Duration::from_millis(20);
 
 impl<S: Operated> Site<S> {
     pub(super) fn founder(&self, id: NodeId) -> CommandLine {
@@ -121,15 +118,30 @@ impl<S: Operated> Site<S> {
                 continue;
             }
             for line in commands.iter().map(right) {
-                self.commands.borrow_mut().remove(&machine);
                 self.start(machine, &line);
-                self.sleep(START_TIME).await;
-                if self.sim.is_up(machine) {
+                if self.has_started(machine).await {
+                    self.commands.borrow_mut().insert(machine, vec![line]);
                     break;
                 }
             }
-            if !self.sim.is_up(machine) {
-                self.commands.borrow_mut().insert(machine, commands);
+        }
+    }
+
+    /// Restarts the members whose commands have outdated addresses of others. Two such members may have no way to each other.
+    fn correct_addresses(&self) {
+        let members = self.members.borrow().clone();
+        for machine in members.keys().filter_map(|id| self.machine_of(*id)) {
+            let Some(mut line) = self.last_command(machine) else {
+                continue;
+            };
+            let mut is_outdated = false;
+            for (id, given) in line.members.iter_mut().filter(|(id, _)| **id != line.id) {
+                let known = members.get(id).unwrap_or(given).clone();
+                is_outdated |= std::mem::replace(given, known.clone()) != known;
+            }
+            if is_outdated {
+                self.env.mark("corrected addresses");
+                self.start(machine, &line);
             }
         }
     }
@@ -147,7 +159,10 @@ impl<S: Operated> Site<S> {
         self.note("the operator repairs everything");
         self.end_faults();
         self.restart_rightly().await;
-        for machine in machines().cycle().take((ATTEMPTS * 7) as usize) {
+        for (attempt, machine) in (0..ATTEMPTS * 7).zip(machines().cycle()) {
+            if attempt == ATTEMPTS * 7 / 2 {
+                self.correct_addresses();
+            }
             if self.reads_everything(machine).await.is_some() {
                 return Ok(());
             }

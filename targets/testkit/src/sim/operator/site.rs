@@ -24,6 +24,9 @@ const FIRST_COPY: u32 = 10_000;
 pub(super) const SHORT_TIMEOUT: Duration = Duration::from_millis(75);
 pub(super) const LONG_TIMEOUT: Duration = Duration::from_millis(300);
 
+/// How often the operator looks whether a replica has started.
+const START_POLL: Duration = Duration::from_millis(5);
+
 pub(super) type Members = BTreeMap<NodeId, MemberEndpoints>;
 
 pub(super) struct Site<S> {
@@ -54,7 +57,7 @@ pub(super) struct Site<S> {
     /// For each machine, how often a replica was started there.
     pub(super) starts: RefCell<BTreeMap<NodeId, u32>>,
     /// The message with which a machine's latest replica has stopped by itself.
-    pub(super) stops: Rc<RefCell<BTreeMap<NodeId, String>>>,
+    stops: Rc<RefCell<BTreeMap<NodeId, String>>>,
     /// For each machine, the nodes with earlier copies of its present disk.
     pub(super) backups: RefCell<BTreeMap<NodeId, Vec<NodeId>>>,
     /// A machine that lacks a file and has not started yet, and the copy of its whole directory.
@@ -169,6 +172,17 @@ impl<S: Operated> Site<S> {
             journal.borrow_mut().push(line);
             stops.borrow_mut().insert(machine, message);
         });
+    }
+
+    /// Waits until a machine's replica serves its port or has stopped by itself, and returns which.
+    pub(super) async fn has_started(&self, machine: NodeId) -> bool {
+        while self.connect(machine).is_none() {
+            if self.stops.borrow().contains_key(&machine) {
+                return false;
+            }
+            self.sleep(START_POLL).await;
+        }
+        true
     }
 
     pub(super) fn last_command(&self, machine: NodeId) -> Option<CommandLine> {
