@@ -185,3 +185,53 @@ fn guess(all: &[&Acceptor], role: PilotRole, index: Index) -> Outcome {
         .max_by_key(|(ballot, is_accepted, choice)| (*ballot, *is_accepted, Reverse(choice.dep)));
     latest.map_or(Outcome::Unknown, |(.., choice)| Outcome::Likely(choice))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::batch::{BatchBuilder, BatchCommand, ClientId};
+    use crate::core::{Value, ViewState};
+
+    /// A choice with one command of this sender, and no dependency.
+    fn choice(sender: u64) -> Choice {
+        let mut builder = BatchBuilder::default();
+        builder.push(BatchCommand {
+            client: ClientId(sender),
+            seq: 0,
+            acked: 0,
+            op: &[],
+        });
+        let (origin, batch) = (
+            ViewState::first(ReplicaId(1)).current,
+            builder.take(usize::MAX),
+        );
+        Choice {
+            value: Some(Value { origin, batch }),
+            dep: Index::ZERO,
+        }
+    }
+
+    #[test]
+    fn a_choice_in_doubt_comes_after_a_certain_one_that_conflicts_with_it() {
+        for doubtful in PilotRole::BOTH {
+            let outcome = |role| {
+                if role == doubtful {
+                    Outcome::Likely(choice(2))
+                } else {
+                    Outcome::Certain(choice(1))
+                }
+            };
+            let rest = Rest {
+                executed: PerPilot::default(),
+                greatest_dep: Index::ZERO,
+                outcomes: PerPilot::new(|role| vec![outcome(role)]),
+                has_majority: true,
+            };
+            let commands = rest.in_order().0.into_iter().flat_map(Batch::commands);
+            assert_eq!(
+                Vec::from_iter(commands.map(|command| command.client.0)),
+                [1, 2]
+            );
+        }
+    }
+}
