@@ -150,7 +150,7 @@ mod planted {
 
     #[test]
     fn replaying_old_members_at_a_learner() {
-        expect_found(Flaw::Protocol(Mutation::ReplayOldMembers), 0);
+        expect_found(Flaw::Protocol(Mutation::ReplayOldMembers), 213);
     }
 
     #[test]
@@ -160,17 +160,17 @@ mod planted {
 
     #[test]
     fn a_lease_of_the_leaders_own_timeout() {
-        expect_found(Flaw::Protocol(Mutation::OwnLease), 0);
+        expect_found(Flaw::Protocol(Mutation::OwnLease), 713);
     }
 
     #[test]
     fn forgetting_a_promise_in_a_restart() {
-        expect_found(Flaw::Protocol(Mutation::ForgetPromise), 0);
+        expect_found(Flaw::Protocol(Mutation::ForgetPromise), 1414);
     }
 
     #[test]
     fn a_lease_of_former_voters() {
-        expect_found(Flaw::Protocol(Mutation::LeaseOfFormerVoters), 0);
+        expect_found(Flaw::Protocol(Mutation::LeaseOfFormerVoters), 1260);
     }
 
     #[test]
@@ -185,7 +185,7 @@ mod planted {
 
     #[test]
     fn founders_with_different_lists() {
-        expect_found(Flaw::Handshake(Check::Founders), 0);
+        expect_found(Flaw::Handshake(Check::Founders), 93);
     }
 
     #[test]

@@ -15,9 +15,10 @@ const SEEDS: u64 = 20_000;
 /// A long search starts where it is known to succeed. If a change gives that seed another meaning, the search simply goes on.
 fn first_seed(mutation: Mutation) -> u64 {
     match mutation {
-        Mutation::RepeatVote => 950,
-        Mutation::TermBehindSnapshot => 574,
-        Mutation::CompactBeforeInstall => 302,
+        Mutation::RepeatVote => 2250,
+        Mutation::TermBehindSnapshot => 1765,
+        Mutation::CompactBeforeInstall => 349,
+        Mutation::LeaveEarly => 884,
         _ => 0,
     }
 }

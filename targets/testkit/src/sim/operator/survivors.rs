@@ -92,7 +92,7 @@ impl<S: Operated> Site<S> {
             if self.store.keeps_longest_log() {
                 salvage = self.longest(&set).await?;
             }
-            self.judge(&set, &salvage, is_settled && self.is_majority(&set))?;
+            self.judge(&set, &salvage, is_settled && self.is_majority(&set, &ours))?;
             last = salvage;
         }
         if !last.is_complete() {
@@ -170,17 +170,20 @@ impl<S: Operated> Site<S> {
             .unwrap())
     }
 
-    fn is_majority(&self, set: &[&Directory]) -> bool {
-        let is_intact = |Directory {
-                             machine,
-                             id,
-                             identity,
-                             ..
-                         }: &&&Directory| {
+    fn is_majority(&self, set: &[&Directory], all: &[Directory]) -> bool {
+        let is_intact = |directory: &&&Directory| {
+            let (id, identity) = (directory.id, &directory.identity);
             let has_met_others = !identity.peer_logs.is_empty() || identity.members.len() == 1;
-            self.machine_of(*id) == Some(*machine)
-                && !self.lost.borrow().contains(id)
+            // A leader with an old command lists a member at the address of its predecessor.
+            let mut known = all
+                .iter()
+                .filter_map(|other| other.identity.peer_logs.get(&id));
+            let is_replaced =
+                known.any(|log| log.id != identity.log.id && log.epoch > identity.log.epoch);
+            self.machine_of(id) == Some(directory.machine)
+                && !self.lost.borrow().contains(&id)
                 && has_met_others
+                && !is_replaced
         };
         2 * set.iter().filter(is_intact).count() > self.members.borrow().len()
     }
