@@ -131,9 +131,12 @@ impl<M: Merge> Survivors<M> {
                 .filter_map(|other| self.sources[*other].log_of(id));
             let (own, others): (Vec<_>, _) = known.partition(|log| log.id == source.log.id);
             let epoch = |logs: Vec<Incarnation>| logs.iter().map(|log| log.epoch).max();
+            let is_displaced = epoch(own) <= epoch(others);
             if source.is_cut_short {
                 Err(Uncounted::CutShort)
-            } else if source.is_learner || epoch(own) <= epoch(others) {
+            } else if is_displaced && !source.log.has_id() {
+                Err(Uncounted::Unknown)
+            } else if source.is_learner || is_displaced {
                 Err(Uncounted::NoMember)
             } else {
                 Ok(id)
@@ -197,4 +200,54 @@ pub fn new_logs(members: &BTreeMap<NodeId, MemberEndpoints>, rng: &mut Rng) -> L
         (*member, Incarnation { id, epoch: 0 })
     };
     members.iter().map(log).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Stands for a group of the members 1 to 3.
+    #[derive(Default)]
+    struct Three;
+
+    impl Merge for Three {
+        type Log = ();
+
+        async fn read(_: Env) -> io::Result<(Source, ())> {
+            Err(io::ErrorKind::Unsupported.into())
+        }
+
+        fn add(&mut self, (): ()) {}
+
+        fn finish(self, voters: &[Option<NodeId>]) -> Salvage {
+            Salvage {
+                members: (1..=3).map(NodeId).collect(),
+                present: voters.iter().flatten().copied().collect(),
+                ..Salvage::default()
+            }
+        }
+    }
+
+    #[test]
+    fn only_the_latest_log_of_a_member_counts() {
+        let log = |id, epoch| Incarnation { id, epoch };
+        let source = |id, log, peer, peers| Source {
+            id: Some(NodeId(id)),
+            log,
+            peer_logs: Logs::from([(NodeId(peer), peers)]),
+            ..Source::default()
+        };
+        for (second, why) in [
+            (log(21, 1), None),
+            (log(20, 0), Some(Uncounted::NoMember)),
+            (log(0, 0), Some(Uncounted::Unknown)),
+        ] {
+            let mut survivors = Survivors::<Three>::default();
+            survivors.add((source(1, log(10, 0), 2, log(21, 1)), ()));
+            survivors.add((source(2, second, 1, log(10, 0)), ()));
+            let salvage = survivors.finish().unwrap();
+            assert_eq!(salvage.is_complete(), why.is_none());
+            assert_eq!(salvage.uncounted, Vec::from_iter(why.map(|why| (1, why))));
+        }
+    }
 }
