@@ -92,7 +92,11 @@ impl<S: Operated> Site<S> {
             if self.store.keeps_longest_log() {
                 salvage = self.longest(&set).await?;
             }
-            self.judge(&set, &salvage, is_settled && self.is_majority(&set, &ours))?;
+            let is_majority = is_settled && self.is_majority(&set, &ours);
+            self.judge(&set, &salvage, is_majority)?;
+            if is_majority && stored_number(&salvage.store, NAME) != Some(name.into()) {
+                return Err("rebuild from a majority: the name of the group is lost".into());
+            }
             last = salvage;
         }
         if !last.is_complete() {
@@ -135,6 +139,11 @@ impl<S: Operated> Site<S> {
         let has_name =
             |directory: &mut Directory| stored_number(&directory.store, NAME) == Some(name.into());
         let mut ours = Vec::from_iter(others.extract_if(.., has_name));
+        if ours.is_empty() {
+            // Just after the name was acknowledged, no single directory may know that it is committed.
+            let leader = self.history.leader.get();
+            ours.extend(others.extract_if(.., |other| Some(other.machine) == leader));
+        }
         loop {
             let known = BTreeSet::from_iter(ours.iter().flat_map(Directory::logs));
             let is_linked = |other: &Directory| other.logs().any(|log| known.contains(&log));
