@@ -20,6 +20,7 @@ live=$(cat /proc/[0-9]*/cmdline 2>/dev/null | tr '\0' '\n' | grep -oE '"run":"[^
     iptables-save 2>/dev/null | grep DEPBENCH | sed 's/^/iptables /'
     { docker ps --all --format '{{.Image}} {{.Labels}}' && docker volume ls --quiet && docker images --format '{{.Repository}}'; } 2>/dev/null |
         grep depbench- | sed 's/^/docker /'
+    find /dev/shm -mindepth 1 -maxdepth 1 -name 'depbench-*' | sed 's/^/memory /'
     find /var/lib/depbench -type f ! -name gate 2>/dev/null | sed 's/^/state /'
 } | grep -vF "${live:-no run is alive}"
 exit 0

@@ -2,7 +2,7 @@ use node::journal::{Journal, JournalEntry, Undo};
 
 use crate::error::FaultError;
 
-/// The changes that a fault has made so far, each with its undo on disk.
+/// The changes that a fault has made so far, each with its undo in the journal.
 #[derive(Debug)]
 pub(crate) struct AppliedChanges {
     journal: Journal,

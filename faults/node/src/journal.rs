@@ -12,6 +12,9 @@
 //! only then removes the entry. If the agent dies, the guardian performs the remaining undos, latest first. If both die, the
 //! next [`heal`] does.
 //!
+//! A fault must begin and end on time even while the disk stands still, so it uses [`Journal::in_memory`]. Such entries are files
+//! in `/dev/shm`. They outlive every process, and are lost in a reboot together with the kernel state that they describe.
+//!
 //! # Why this is safe
 //!
 //! - No change exists without its entry. Before [`Journal::record`] returns, the entry is written to a temporary file,
@@ -41,6 +44,7 @@ mod entry;
 mod heal;
 mod location;
 mod marked;
+mod memory;
 mod owner;
 mod perform;
 mod store;
@@ -61,6 +65,7 @@ pub(crate) use owner::lock_if_free;
 
 use crate::identity::ProcessId;
 use owner::Owner;
+use undo::Lifetime;
 
 /// An open journal, in which one owner records how to undo its changes. Clones share the owner.
 ///
@@ -69,6 +74,7 @@ use owner::Owner;
 #[derive(Debug, Clone)]
 pub struct Journal {
     owner: Arc<Owner>,
+    prefers_memory: bool,
 }
 
 impl Journal {
@@ -82,10 +88,21 @@ impl Journal {
         let owner = Owner::open(dir, purpose).map_err(|error| error.opening(dir))?;
         Ok(Journal {
             owner: Arc::new(owner),
+            prefers_memory: false,
         })
     }
 
-    /// Puts `undo` on disk; only after that may the change be made.
+    /// Returns a journal of the same owner that never waits for the disk to record or forget a change of the kernel's state. If
+    /// `/dev/shm` is missing or full, it uses the disk after all.
+    #[must_use]
+    pub fn in_memory(&self) -> Journal {
+        Journal {
+            owner: Arc::clone(&self.owner),
+            prefers_memory: true,
+        }
+    }
+
+    /// Stores `undo`; only after that may the change be made.
     ///
     /// The entry refers to the namespaces of the calling thread.
     ///
@@ -96,10 +113,20 @@ impl Journal {
         undo.check().map_err(JournalError::Refused)?;
         let sequence = self.owner.entries.fetch_add(1, Ordering::Relaxed) + 1;
         let header = JournalHeader::new(&self.owner, undo)?;
+        let write = |dir: &Path| store::write(dir, sequence, &header);
+        let is_volatile = self.prefers_memory && header.undo.lifetime() == Lifetime::Boot;
+        let in_memory = || {
+            let _locked = self.owner.lock_memory();
+            write(&memory::make(self.dir())?).ok()
+        };
+        let path = match is_volatile.then(in_memory).flatten() {
+            Some(path) => path,
+            None => write(self.dir())?,
+        };
         Ok(JournalEntry {
-            path: store::write(self.dir(), sequence, &header)?,
+            path,
             header,
-            _owner: Arc::clone(&self.owner),
+            owner: Arc::clone(&self.owner),
         })
     }
 

@@ -6,8 +6,8 @@ use std::io;
 use std::num::NonZeroU32;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::Duration;
 
@@ -60,6 +60,9 @@ pub struct DiskWriterJob {
 /// The largest file of one writer.
 const MAX_FILE_BYTES: u64 = 256 << 20;
 
+/// How long the writer waits to learn whether its files can be created. On a disk that stands still, the fault begins without them.
+const CREATION_TIMEOUT: Duration = Duration::from_millis(200);
+
 /// Runs a writer until its stdin ends.
 ///
 /// # Errors
@@ -68,19 +71,31 @@ pub fn main() -> Result<(), HelperError> {
     let (parent_link, job) = ParentLink::job::<DiskWriterJob>()?;
     let blocks = blocks(&job).map_err(HelperError::system("find free space on the disk"))?;
     let written = Arc::new(AtomicU64::new(0));
+    let (failed, failures) = mpsc::channel();
     for number in 0..job.writers.get() as usize {
         let flags = match job.sync {
             WriteSync::Direct => nix::libc::O_DIRECT,
             WriteSync::Fsync | WriteSync::None => 0,
         };
-        let file =
-            nameless_file(&job.dir, number, flags).map_err(HelperError::system("make a file"))?;
+        let (dir, failed) = (job.dir.clone(), failed.clone());
         let (written, sync) = (Arc::clone(&written), job.sync);
         let block = PageBuffer::new(job.block.as_usize());
+        let write = move || match nameless_file(&dir, number, flags) {
+            Ok(file) => {
+                drop(failed);
+                write_forever(&file, &block, blocks, sync, &written);
+            }
+            // After the timeout, the probe finds that nothing is written.
+            Err(error) => drop(failed.send(error)),
+        };
         thread::Builder::new()
             .name("disk-writer".to_owned())
-            .spawn(move || write_forever(&file, &block, blocks, sync, &written))
+            .spawn(write)
             .map_err(HelperError::system("start a thread"))?;
+    }
+    drop(failed);
+    if let Ok(error) = failures.recv_timeout(CREATION_TIMEOUT) {
+        return Err(HelperError::system("make a file")(error));
     }
     parent_link.serve(|| ContentionProgress {
         bytes: written.load(Ordering::Relaxed),

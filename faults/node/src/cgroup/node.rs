@@ -133,7 +133,8 @@ impl NodeCgroup {
         let group = NodeCgroup {
             inner: Arc::new(Inner {
                 hierarchies: hierarchies.clone(),
-                journal: journal.clone(),
+                // Limits are set on time whatever the disk does. They go with the group, whose entry is on disk.
+                journal: journal.in_memory(),
                 name,
                 budget: spec.budget,
                 disk_budget: Mutex::new(None),

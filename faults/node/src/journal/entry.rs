@@ -9,7 +9,7 @@ use vocab::time::Wall;
 use super::owner::{Owner, OwnerName};
 use super::perform::perform;
 use super::undo::{Lifetime, Undo};
-use super::{JournalError, store};
+use super::{JournalError, memory, store};
 use crate::identity::{BootId, ProcessId};
 use crate::namespace::{Namespace, NamespaceId, NetworkId};
 
@@ -96,7 +96,7 @@ impl JournalHeader {
     }
 }
 
-/// A change whose undo is on disk. Dropping it leaves the undo pending: it is then carried out by the guardian or the
+/// A change whose undo is in the journal. Dropping it leaves the undo pending: it is then carried out by the guardian or the
 /// next heal.
 #[must_use = "undo it, or mark it undone; else only the guardian or a heal will"]
 #[derive(Debug)]
@@ -104,14 +104,14 @@ pub struct JournalEntry {
     pub(super) header: JournalHeader,
     pub(super) path: PathBuf,
     /// Keeps the owner's lock held for as long as the entry exists.
-    pub(super) _owner: Arc<Owner>,
+    pub(super) owner: Arc<Owner>,
 }
 
 impl JournalEntry {
     /// Undoes the change now, in the namespaces it was made in, and forgets it.
     ///
     /// # Errors
-    /// Fails if the undo fails; it then stays on disk for a later heal.
+    /// Fails if the undo fails; it then stays in the journal for a later heal.
     pub fn undo(self) -> Result<(), JournalError> {
         perform(&self.header).map_err(|reason| JournalError::Failed {
             undo: self.header.undo.to_string(),
@@ -122,6 +122,9 @@ impl JournalEntry {
 
     /// Forgets a change that was undone by other means, or never made.
     pub fn undone(self) -> Result<(), JournalError> {
-        store::forget(&self.path)
+        store::forget(&self.path)?;
+        let _locked = self.owner.lock_memory();
+        memory::tidy(&self.owner.dir);
+        Ok(())
     }
 }

@@ -4,6 +4,7 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use nix::errno::Errno;
 use nix::fcntl::{Flock, FlockArg};
@@ -12,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::JournalError;
 use super::entry::NodeRef;
 use super::location::refuse_foreign;
-use super::store;
+use super::{memory, store};
 use crate::error::ignore_missing;
 use crate::identity::ProcessId;
 use crate::procfs::Stat;
@@ -68,6 +69,7 @@ pub(super) struct Owner {
     pub(super) purpose: NodeRef,
     /// How many entries it has written.
     pub(super) entries: AtomicU64,
+    memory: Mutex<()>,
     _lock: File,
 }
 
@@ -93,6 +95,8 @@ impl Owner {
             .map_err(JournalError::file("make", &path))?;
         lock.try_lock()
             .map_err(|error| JournalError::file("lock", &path)(error.into()))?;
+        // On a file system without links, all entries go to the disk.
+        let _unlinked = memory::link(&dir);
         // An entry is on disk only if all directories above it are.
         store::sync_dir(journal).map_err(JournalError::file("sync", journal))?;
         drop(gate);
@@ -101,8 +105,14 @@ impl Owner {
             dir,
             purpose: purpose.clone(),
             entries: AtomicU64::new(0),
+            memory: Mutex::default(),
             _lock: lock,
         })
+    }
+
+    /// Keeps other threads from removing the directory in memory.
+    pub(super) fn lock_memory(&self) -> MutexGuard<'_, ()> {
+        self.memory.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -166,6 +176,7 @@ pub(super) fn remove_if_empty(dir: &Path) -> Result<(), JournalError> {
     if !store::list(dir)?.is_empty() {
         return Ok(());
     }
+    memory::remove(dir).map_err(JournalError::file("remove the link in", dir))?;
     store::forget(&dir.join(LOCK))?;
     ignore_missing(fs::remove_dir(dir)).map_err(JournalError::file("remove", dir))
 }

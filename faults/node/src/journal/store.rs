@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 
 use super::JournalError;
 use super::entry::JournalHeader;
+use super::memory;
 use crate::error::ignore_missing;
 
-/// Writes entry number `sequence` and returns its path once it is safe on disk.
+/// Writes entry number `sequence` and returns its path once it is synced.
 pub(super) fn write(
     dir: &Path,
     sequence: u64,
@@ -37,10 +38,13 @@ pub(super) fn forget(path: &Path) -> Result<(), JournalError> {
     ignore_missing(fs::remove_file(path)).map_err(JournalError::file("remove", path))
 }
 
-/// Returns the pending entries in an owner's directory, latest first.
+/// Returns the pending entries of the owner with this directory, latest first.
 pub(super) fn list(dir: &Path) -> Result<Vec<PathBuf>, JournalError> {
     let mut entries = files(dir, "json")?;
-    entries.sort();
+    if let Some(memory) = memory::find(dir) {
+        entries.extend(files(&memory, "json")?);
+    }
+    entries.sort_by(|one, other| one.file_name().cmp(&other.file_name()));
     entries.reverse();
     Ok(entries)
 }

@@ -181,8 +181,13 @@ impl Agent {
         let servers = self.processes.pids(ProcessGroup::Server).into_iter();
         let servers = servers.filter_map(|pid| ProcessId::of(pid).ok().flatten());
         let isolation = &self.setup.options.isolation;
+        let journal = &self.setup.guardian.journal;
         Ok(FaultContext {
-            journal: self.setup.guardian.journal.clone(),
+            // An adopted process has no phases to keep, and may outlive the session of its user, whose `/dev/shm` is then emptied.
+            journal: match adopted {
+                Some(_) => journal.clone(),
+                None => journal.in_memory(),
+            },
             facts,
             cgroup: resources.and_then(|resources| resources.groups.clone()),
             servers: servers.chain(adopted).collect(),

@@ -29,7 +29,7 @@ pub fn find(run: &str, state: &Path) -> Leftovers {
     // An owner with nothing to undo leaves only an empty directory, which the next heal removes.
     let owners = entries(&state.join("journal"))
         .filter(|path| name(path).starts_with(&format!("{run}-")))
-        .flat_map(|owner| entries(&owner))
+        .flat_map(|owner| entries(&owner).chain(entries(&owner.join("memory"))))
         .filter(|path| path.extension().is_some_and(|ending| ending == "json"));
     left.extend(owners.map(|path| format!("journal {}", path.display())));
     left
