@@ -10,6 +10,7 @@ mod run_dir;
 mod text_file;
 mod trial_dir;
 mod trial_writer;
+mod write_queue;
 
 pub use atomic_file::replace_file;
 pub use logs::LogLine;

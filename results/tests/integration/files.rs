@@ -103,6 +103,7 @@ fn data_up_to_the_last_interval_survives_a_killed_process() {
     let run = run();
     let mut writer = run.trial(setup("etcd", 1), wall()).unwrap();
     fill(&mut writer);
+    writer.wait().unwrap();
     // Simulate `kill -9` by skipping any further flush.
     std::mem::forget(writer);
 

@@ -16,6 +16,7 @@ use vocab::time::{TrialTime, Wall};
 use super::line_file::LineFile;
 use super::rows::phase_of;
 use super::text_file::{Ending, read_lines};
+use super::write_queue::WriteQueue;
 use crate::error::ResultsError;
 use crate::{Interval, Latency, Ops};
 
@@ -34,8 +35,8 @@ struct OpenPhase {
 }
 
 impl LatencyLog {
-    pub(super) fn create(path: &Path) -> Result<LatencyLog, ResultsError> {
-        let mut file = LineFile::create(path)?;
+    pub(super) fn create(path: &Path, queue: &WriteQueue) -> Result<LatencyLog, ResultsError> {
+        let mut file = LineFile::create(path, queue);
         file.write(|out| {
             out.write_all(
                 b"#[Histogram log format version 1.3]\n\
@@ -116,14 +117,15 @@ impl LatencyLog {
         })
     }
 
-    pub(super) fn flush(&mut self) -> Result<(), ResultsError> {
-        self.file.flush()
+    pub(super) fn flush(&mut self) {
+        self.file.flush();
     }
 
     /// Ends the last phase, and syncs the file to disk.
     pub(super) fn finish(&mut self) -> Result<(), ResultsError> {
         self.end_phase()?;
-        self.file.sync()
+        self.file.sync();
+        Ok(())
     }
 }
 

@@ -1,22 +1,37 @@
 use std::fs::File;
-use std::io::{self, BufWriter, Write};
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
 
+use super::write_queue::WriteQueue;
 use crate::error::ResultsError;
 
-/// An append-only file of lines, whose errors include its path.
+/// How many bytes are collected before they are written without a flush.
+const BUFFER_SIZE: usize = 1 << 16;
+
+/// An append-only file of lines, whose errors include its path. Only its queue waits for the disk.
 pub(super) struct LineFile {
     path: PathBuf,
-    file: BufWriter<File>,
+    file: Arc<OnceLock<File>>,
+    buffer: Vec<u8>,
+    queue: WriteQueue,
 }
 
 impl LineFile {
-    pub(super) fn create(path: &Path) -> Result<LineFile, ResultsError> {
-        let file = File::create(path).map_err(ResultsError::write(path))?;
-        Ok(LineFile {
+    pub(super) fn create(path: &Path, queue: &WriteQueue) -> LineFile {
+        let file = Arc::new(OnceLock::new());
+        let (place, name) = (Arc::clone(&file), path.to_owned());
+        queue.push(move || {
+            let created = File::create(&name).map_err(ResultsError::write(&name))?;
+            place.get_or_init(|| created);
+            Ok(())
+        });
+        LineFile {
             path: path.to_owned(),
-            file: BufWriter::with_capacity(1 << 16, file),
-        })
+            file,
+            buffer: Vec::new(),
+            queue: queue.clone(),
+        }
     }
 
     /// Appends the output of `write`, which must end with a newline.
@@ -24,21 +39,41 @@ impl LineFile {
         &mut self,
         write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
     ) -> Result<(), ResultsError> {
-        write(&mut self.file).map_err(ResultsError::write(&self.path))
+        write(&mut self.buffer).map_err(ResultsError::write(&self.path))?;
+        if self.buffer.len() >= BUFFER_SIZE {
+            self.flush();
+        }
+        Ok(())
     }
 
-    /// Flushes the buffer to the kernel, so that the data survives a crash of this process.
-    pub(super) fn flush(&mut self) -> Result<(), ResultsError> {
-        self.file.flush().map_err(ResultsError::write(&self.path))
+    /// Passes the buffer on to the kernel, where the data survives a crash of this process.
+    pub(super) fn flush(&mut self) {
+        let lines = std::mem::take(&mut self.buffer);
+        if !lines.is_empty() {
+            self.queue(move |mut file| file.write_all(&lines));
+        }
     }
 
-    /// Syncs the file to disk, so that the data survives a crash of the machine.
-    pub(super) fn sync(&mut self) -> Result<(), ResultsError> {
-        self.flush()?;
-        self.file
-            .get_ref()
-            .sync_all()
-            .map_err(ResultsError::write(&self.path))
+    /// Passes the buffer on to the disk, where the data survives a crash of the machine.
+    pub(super) fn sync(&mut self) {
+        self.flush();
+        self.queue(File::sync_all);
+    }
+
+    fn queue(&self, operation: impl FnOnce(&File) -> io::Result<()> + Send + 'static) {
+        let (file, path) = (Arc::clone(&self.file), self.path.clone());
+        self.queue.push(move || {
+            // The queue has the error of a file that could not be created.
+            let done = file.get().map_or(Ok(()), operation);
+            done.map_err(ResultsError::write(&path))
+        });
+    }
+}
+
+impl Drop for LineFile {
+    fn drop(&mut self) {
+        self.flush();
+        self.queue.wait();
     }
 }
 
@@ -48,12 +83,32 @@ mod tests {
 
     #[test]
     fn a_full_disk_is_an_error_that_names_the_file() {
-        let mut full = LineFile::create(Path::new("/dev/full")).unwrap();
-        let result = full
-            .write(|out| out.write_all(b"line\n"))
-            .and_then(|()| full.flush());
-        let message = result.unwrap_err().to_string();
+        let queue = WriteQueue::start().unwrap();
+        let mut full = LineFile::create(Path::new("/dev/full"), &queue);
+        full.write(|out| out.write_all(b"line\n")).unwrap();
+        drop(full);
+        let message = queue.check().unwrap_err().to_string();
         assert!(message.contains("cannot write /dev/full"), "{message}");
         assert!(message.contains("No space left"), "{message}");
+    }
+
+    #[test]
+    fn lines_are_accepted_while_the_disk_stands_still() {
+        let dir = tempfile::tempdir().unwrap();
+        let (path, queue) = (dir.path().join("lines"), WriteQueue::start().unwrap());
+        let (thaw, frozen) = std::sync::mpsc::channel::<()>();
+        queue.push(move || {
+            frozen.recv().unwrap();
+            Ok(())
+        });
+        let mut file = LineFile::create(&path, &queue);
+        for number in 0..3 {
+            file.write(|out| writeln!(out, "{number}")).unwrap();
+            file.sync();
+        }
+        assert!(!path.exists());
+        thaw.send(()).unwrap();
+        drop(file);
+        assert_eq!(std::fs::read_to_string(path).unwrap(), "0\n1\n2\n");
     }
 }

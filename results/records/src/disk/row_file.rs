@@ -10,6 +10,7 @@ use sheet::{Columns, from_spreadsheet, spreadsheet_text};
 
 use super::line_file::LineFile;
 use super::text_file::{Ending, read_lines};
+use super::write_queue::WriteQueue;
 use crate::error::ResultsError;
 
 /// The fields of a row, looked up by column name. Columns may be in any order, and unknown ones are ignored.
@@ -98,10 +99,14 @@ pub(super) struct RowFile<R> {
 }
 
 impl<R> RowFile<R> {
-    pub(super) fn create(path: &Path, columns: Columns<R>) -> Result<RowFile<R>, ResultsError> {
-        let mut file = LineFile::create(path)?;
+    pub(super) fn create(
+        path: &Path,
+        columns: Columns<R>,
+        queue: &WriteQueue,
+    ) -> Result<RowFile<R>, ResultsError> {
+        let mut file = LineFile::create(path, queue);
         write_line(&mut file, columns.names())?;
-        file.flush()?;
+        file.flush();
         Ok(RowFile { file, columns })
     }
 
@@ -109,12 +114,12 @@ impl<R> RowFile<R> {
         write_line(&mut self.file, self.columns.fields(row))
     }
 
-    pub(super) fn flush(&mut self) -> Result<(), ResultsError> {
-        self.file.flush()
+    pub(super) fn flush(&mut self) {
+        self.file.flush();
     }
 
-    pub(super) fn sync(&mut self) -> Result<(), ResultsError> {
-        self.file.sync()
+    pub(super) fn sync(&mut self) {
+        self.file.sync();
     }
 }
 

@@ -9,6 +9,7 @@ use super::latency_log::LatencyLog;
 use super::line_file::LineFile;
 use super::row_file::RowFile;
 use super::rows;
+use super::write_queue::WriteQueue;
 use crate::error::ResultsError;
 use crate::{
     AllowedExit, CanaryReading, Crash, HistoryVerdict, Interval, LoadStart, MemberObservation,
@@ -18,11 +19,12 @@ use crate::{
 
 /// Writes a trial's files while the trial runs.
 ///
-/// The files always contain everything up to the last interval, event and probe, even if the process is killed. If the
-/// writer is dropped without [`TrialWriter::finish`], the trial stays marked incomplete. Errors include the path of the
-/// file.
+/// The methods that add to the files do not wait for the disk, and may return the error of an earlier call. Unless the disk
+/// stands still, the files contain everything up to the last interval, event and probe, even if the process is killed. If the
+/// writer is dropped without [`TrialWriter::finish`], the trial stays marked incomplete. Errors include the path of the file.
 pub struct TrialWriter {
     dir: PathBuf,
+    queue: WriteQueue,
     record: TrialRecord,
     /// The phases as planned. A retry starts from these, even if this attempt has changed its phases.
     planned_phases: Vec<PhaseSpan>,
@@ -115,21 +117,30 @@ impl TrialWriter {
             state: TrialState::Incomplete,
         };
         write_json(&dir.join("trial.json"), &record)?;
-        Ok(TrialWriter {
+        let queue = WriteQueue::start().map_err(ResultsError::write(dir))?;
+        let mut writer = TrialWriter {
             planned_phases: record.setup.phases.clone(),
             record,
-            intervals: RowFile::create(&dir.join("intervals.csv"), rows::interval_columns())?,
-            latencies: LatencyLog::create(&dir.join("latency.hlog"))?,
-            events: RowFile::create(&dir.join("events.csv"), rows::event_columns())?,
-            samples: RowFile::create(&dir.join("nodes.csv"), rows::sample_columns())?,
-            probes: RowFile::create(&dir.join("probes.csv"), rows::probe_columns())?,
+            intervals: RowFile::create(
+                &dir.join("intervals.csv"),
+                rows::interval_columns(),
+                &queue,
+            )?,
+            latencies: LatencyLog::create(&dir.join("latency.hlog"), &queue)?,
+            events: RowFile::create(&dir.join("events.csv"), rows::event_columns(), &queue)?,
+            samples: RowFile::create(&dir.join("nodes.csv"), rows::sample_columns(), &queue)?,
+            probes: RowFile::create(&dir.join("probes.csv"), rows::probe_columns(), &queue)?,
             canary: None,
             own_metrics: None,
             observations: None,
-            history: LineFile::create(&dir.join("history.jsonl"))?,
+            history: LineFile::create(&dir.join("history.jsonl"), &queue),
             windows: None,
             dir: dir.to_owned(),
-        })
+            queue,
+        };
+        writer.flush()?;
+        writer.wait()?;
+        Ok(writer)
     }
 
     /// Records the start of the load, which is time zero of the trial.
@@ -239,33 +250,39 @@ impl TrialWriter {
             none => none.insert(RowFile::create(
                 &self.dir.join("windows.csv"),
                 rows::window_columns(),
+                &self.queue,
             )?),
         };
         file.push(window)?;
-        file.flush()
+        self.flush()
     }
 
     /// Writes `window-requests.csv`. Call this after the load has ended, because a slow request is added to the slice
     /// in which it began.
     pub fn window_requests(&mut self, slices: &[RequestSlice]) -> Result<(), ResultsError> {
-        let mut file =
-            RowFile::create(&self.dir.join("window-requests.csv"), rows::slice_columns())?;
+        let mut file = RowFile::create(
+            &self.dir.join("window-requests.csv"),
+            rows::slice_columns(),
+            &self.queue,
+        )?;
         slices.iter().try_for_each(|slice| file.push(slice))?;
-        file.sync()
+        file.sync();
+        self.wait()
     }
 
     /// Writes the times at which health checks succeeded to `health-checks.csv`.
     pub fn health_checks(&mut self, served: &[(TrialTime, OpKind)]) -> Result<(), ResultsError> {
         let path = self.dir.join("health-checks.csv");
-        let mut file = RowFile::create(&path, rows::health_check_columns())?;
+        let mut file = RowFile::create(&path, rows::health_check_columns(), &self.queue)?;
         served.iter().try_for_each(|check| file.push(check))?;
-        file.sync()
+        file.sync();
+        self.wait()
     }
 
     /// Adds an event to `events.csv`.
     pub fn event(&mut self, event: &TrialEvent) -> Result<(), ResultsError> {
         self.events.push(event)?;
-        self.events.flush()
+        self.flush()
     }
 
     /// Adds a sample, which is flushed to `nodes.csv` with the next interval.
@@ -279,7 +296,7 @@ impl TrialWriter {
             Some(file) => file,
             none => {
                 let path = self.dir.join("canary.csv");
-                none.insert(RowFile::create(&path, rows::canary_columns())?)
+                none.insert(RowFile::create(&path, rows::canary_columns(), &self.queue)?)
             }
         };
         file.push(reading)
@@ -289,7 +306,10 @@ impl TrialWriter {
     pub fn observation(&mut self, observation: &MemberObservation) -> Result<(), ResultsError> {
         let file = match &mut self.observations {
             Some(file) => file,
-            none => none.insert(LineFile::create(&self.dir.join("members.jsonl"))?),
+            none => none.insert(LineFile::create(
+                &self.dir.join("members.jsonl"),
+                &self.queue,
+            )),
         };
         file.write(|out| {
             serde_json::to_writer(&mut *out, observation)?;
@@ -304,6 +324,7 @@ impl TrialWriter {
             none => none.insert(RowFile::create(
                 &self.dir.join("own-metrics.csv"),
                 rows::own_metric_columns(),
+                &self.queue,
             )?),
         };
         file.push(metric)
@@ -312,7 +333,7 @@ impl TrialWriter {
     /// Adds a probe's reading to `probes.csv`.
     pub fn probe(&mut self, reading: &ProbeReading) -> Result<(), ResultsError> {
         self.probes.push(reading)?;
-        self.probes.flush()
+        self.flush()
     }
 
     /// Adds a verbatim line to the history of operations. It is flushed to `history.jsonl` with the next interval.
@@ -348,34 +369,47 @@ impl TrialWriter {
     pub fn finish(mut self, validity: Validity, ended: Wall) -> Result<(), ResultsError> {
         self.sync()?;
         self.record.state = TrialState::Complete { validity, ended };
-        self.write_record()
+        self.write_record()?;
+        self.wait()
     }
 
     fn sync(&mut self) -> Result<(), ResultsError> {
-        self.intervals.sync()?;
+        self.intervals.sync();
         self.latencies.finish()?;
-        self.events.sync()?;
-        self.samples.sync()?;
-        self.probes.sync()?;
-        self.canary.iter_mut().try_for_each(RowFile::sync)?;
-        self.observations.iter_mut().try_for_each(LineFile::sync)?;
-        self.own_metrics.iter_mut().try_for_each(RowFile::sync)?;
-        self.history.sync()?;
-        self.windows.as_mut().map(RowFile::sync).transpose()?;
-        Ok(())
+        self.events.sync();
+        self.samples.sync();
+        self.probes.sync();
+        self.canary.iter_mut().for_each(RowFile::sync);
+        self.observations.iter_mut().for_each(LineFile::sync);
+        self.own_metrics.iter_mut().for_each(RowFile::sync);
+        self.history.sync();
+        self.windows.iter_mut().for_each(RowFile::sync);
+        self.wait()
     }
 
     fn flush(&mut self) -> Result<(), ResultsError> {
-        self.intervals.flush()?;
-        self.latencies.flush()?;
-        self.samples.flush()?;
-        self.canary.iter_mut().try_for_each(RowFile::flush)?;
-        self.observations.iter_mut().try_for_each(LineFile::flush)?;
-        self.own_metrics.iter_mut().try_for_each(RowFile::flush)?;
-        self.history.flush()
+        self.intervals.flush();
+        self.latencies.flush();
+        self.events.flush();
+        self.samples.flush();
+        self.probes.flush();
+        self.canary.iter_mut().for_each(RowFile::flush);
+        self.observations.iter_mut().for_each(LineFile::flush);
+        self.own_metrics.iter_mut().for_each(RowFile::flush);
+        self.history.flush();
+        self.windows.iter_mut().for_each(RowFile::flush);
+        self.queue.check()
     }
 
     fn write_record(&self) -> Result<(), ResultsError> {
-        write_json(&self.dir.join("trial.json"), &self.record)
+        let (path, record) = (self.dir.join("trial.json"), self.record.clone());
+        self.queue.push(move || write_json(&path, &record));
+        self.queue.check()
+    }
+
+    /// Waits until everything that was flushed has reached the kernel.
+    pub fn wait(&self) -> Result<(), ResultsError> {
+        self.queue.wait();
+        self.queue.check()
     }
 }
