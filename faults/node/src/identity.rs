@@ -74,6 +74,14 @@ impl ProcessId {
         }
     }
 
+    /// Whether all threads of this exact process have ended. A zombie may have threads that still wait for a disk, and it keeps its
+    /// files and ports until they end.
+    pub fn has_ended_wholly(&self) -> bool {
+        let threads =
+            || std::fs::read_dir(format!("/proc/{}/task", self.pid)).map_or(0, Iterator::count);
+        self.has_ended() && (threads() <= 1 || !self.is_alive())
+    }
+
     /// Sends `signal` to this exact process, and never to another that was given its number.
     ///
     /// Returns whether it was still there.

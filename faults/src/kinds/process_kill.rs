@@ -120,12 +120,17 @@ impl fmt::Display for ProcessKill {
 /// How long a server may take to exit after the signal.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// After this time, SIGKILL counts as in effect. A process that still waits for a disk will run none of its code again.
+const SIGKILL_TIMEOUT: Duration = Duration::from_millis(300);
+
 /// Kills the servers, and has the program that started them restart them.
 struct Kill {
     spec: ProcessKill,
     servers: Servers,
     restarter: Restarter,
     killed: Vec<ProcessId>,
+    /// The killed servers and their descendants.
+    signalled: Vec<ProcessId>,
     restarts: Option<ScheduledRestarts>,
     count: usize,
 }
@@ -151,6 +156,7 @@ impl Kill {
             servers: Servers::of(context),
             restarter,
             killed: Vec::new(),
+            signalled: Vec::new(),
             restarts: None,
             count: 0,
         })
@@ -162,15 +168,15 @@ impl Kill {
             self.killed.push(*server);
         }
         let signal = self.spec.signal.signal();
-        let mut asked: Vec<ProcessId> = Vec::new();
-        let deadline = Instant::now() + EXIT_TIMEOUT;
+        let (asked, began) = (&mut self.signalled, Instant::now());
         loop {
             // Check for survivors before listing the processes. If there are none, nothing can fork, so the list is
             // complete.
             let left = asked.iter().find(|process| !process.has_ended()).copied();
             let mut all = [servers, &self.servers.all()].concat();
             all.retain(|process| !asked.contains(process));
-            if left.is_none() && all.is_empty() {
+            let is_doomed = signal == Signal::SIGKILL && began.elapsed() > SIGKILL_TIMEOUT;
+            if (left.is_none() || is_doomed) && all.is_empty() {
                 return Ok(());
             }
             // Signal the descendants too, including any that were forked since the last pass.
@@ -181,7 +187,7 @@ impl Kill {
                 asked.push(process);
             }
             if let Some(left) = left
-                && Instant::now() > deadline
+                && began.elapsed() > EXIT_TIMEOUT
             {
                 let seconds = EXIT_TIMEOUT.as_secs();
                 return Err(failed(format!(
@@ -195,17 +201,32 @@ impl Kill {
     fn restart_later(&mut self) {
         let (now, asked) = mpsc::channel();
         let (restarter, killed) = (self.restarter.clone(), std::mem::take(&mut self.killed));
-        let after = self.spec.restart;
+        let (after, signalled) = (self.spec.restart, std::mem::take(&mut self.signalled));
         let thread = thread::spawn(move || {
             let _due_or_asked = match after {
                 Some(after) => asked.recv_timeout(after.duration()),
                 None => asked.recv().map_err(|_| RecvTimeoutError::Disconnected),
             };
+            await_exits(&signalled)?;
             let mut killed = killed.into_iter();
             killed.try_for_each(|server| restarter.get().restart(server).map(drop))
         });
         self.restarts = Some(ScheduledRestarts { now, thread });
     }
+}
+
+/// A server cannot be restarted while its old processes hold its files and ports.
+fn await_exits(processes: &[ProcessId]) -> Result<(), String> {
+    let began = Instant::now();
+    while let Some(left) = processes.iter().find(|process| !process.has_ended_wholly()) {
+        if began.elapsed() > EXIT_TIMEOUT {
+            return Err(format!(
+                "{left} has still not exited; it may be waiting for a disk"
+            ));
+        }
+        thread::sleep(Duration::from_millis(1));
+    }
+    Ok(())
 }
 
 impl Injector for Kill {
