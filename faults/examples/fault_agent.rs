@@ -70,7 +70,7 @@ fn context(order: &Order) -> Result<FaultContext, Failure> {
             })
         });
     Ok(FaultContext {
-        journal,
+        journal: journal.in_memory(),
         facts,
         cgroup: group.transpose()?,
         servers: servers.into_iter().collect(),

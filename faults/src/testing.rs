@@ -7,7 +7,7 @@ use crate::kinds::FaultType;
 use crate::net::packet_fault::PacketFault;
 use crate::reading::{Probe, Reading};
 use crate::verify::{effect, residue};
-pub(crate) use support::{Reason, rows, skip};
+pub(crate) use support::{rows, skip};
 
 /// Checks the verdicts on a fault. Each row has the readings before the fault, those during it, and the expected
 /// message. Readings are numbers in the order of `probes`, with `-` for a missing one.

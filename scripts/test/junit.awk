@@ -25,6 +25,7 @@ BEGIN { OFS = "\t" }
 }
 line ~ /^skipped: / && outcome != "failed" { outcome = ""; print "skipped", test, unescape(substr(line, 10)) }
 line ~ /^repeated: / { print "repeated", test, unescape(substr(line, 11)) }
+line ~ /^kept: / && outcome == "failed" { print "kept", test, unescape(substr(line, 7)) }
 # The summary quotes the first panic, because a log may keep only the end of the output. The report's own excerpt has the last.
 /<system-err>/ { quoted = 0 }
 # Between an assertion and the value that broke it lies its message, which may be the whole output of a run.

@@ -237,7 +237,7 @@ mod tests {
     use std::net::{Ipv4Addr, Ipv6Addr};
 
     use super::*;
-    use crate::testing::{Reason, skip};
+    use crate::testing::skip;
 
     #[test]
     fn recognises_replies_to_our_echoes() {
@@ -280,9 +280,9 @@ mod tests {
             match echo(target, EchoBurst::FEW, Duration::from_secs(1)) {
                 Ok(echoes) => assert!(echoes.lost() == 0.0 && echoes.duplicated() == 0.0),
                 Err(error) if nix::unistd::geteuid().is_root() => {
-                    skip(test, Reason::Kernel(&format!("{target}: {error}")));
+                    skip(test, &format!("{target}: {error}"));
                 }
-                Err(_) => skip(test, Reason::Machine("needs root")),
+                Err(_) => skip(test, "needs root"),
             }
         }
     }

@@ -9,7 +9,7 @@ use depbench_faults::{Effect, Fault, FaultError, HelperProgram, Reading};
 use node::cgroup::{Child, Scope};
 use testenv::MachineLock;
 
-use crate::common::support::{Reason, skip};
+use crate::common::support::skip;
 use crate::common::{
     self, Rig, assert_not_injected, busy, has_cgroups, idle, judged, kind, pinned, probe_until,
     refusal, state, until_confirmed, until_gone, value,
@@ -336,7 +336,7 @@ fn refuses_to_stop_another_users_server() {
     }
     let setpriv = Path::new("/usr/bin/setpriv");
     if !setpriv.exists() {
-        return skip(test, Reason::Machine("setpriv is not installed"));
+        return skip(test, "setpriv is not installed");
     }
     let mut rig = Rig::bare();
     let server = rig.serve(busy());

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use testenv::MachineLock;
 
 use crate::common::network::{self, Network};
-use crate::common::support::{Reason, skip};
+use crate::common::support::skip;
 use crate::common::{
     self, Server, busy, example, has_cgroups, is_root, is_yes, run_name, state, wait_for,
 };
@@ -214,7 +214,7 @@ fn a_delay_line_lets_packets_through_at_once_and_its_rule_is_healed() {
     }
     let network = Network::new();
     if Facts::gather().unwrap().netem.is_yes() {
-        return skip(test, Reason::Kernel("netem is taken first"));
+        return skip(test, "netem is taken first");
     }
     let journal = tempfile::tempdir().unwrap();
     // This process holds the namespace, as agents and servers do, so that a heal finds it.

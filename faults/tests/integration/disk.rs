@@ -7,7 +7,7 @@ use depbench_faults::{FaultContext, Reading};
 use node::blockdev::WholeDisk;
 use node::cgroup::{CgroupMode, Child, Scope};
 
-use crate::common::support::{Reason, skip};
+use crate::common::support::skip;
 use crate::common::{
     self, Rig, assert_not_injected, has_disks, judged, probe_until, refusal, shell,
     until_confirmed, until_gone, value, wait_for, with_disks, writing,
@@ -125,7 +125,7 @@ fn reports_that_buffered_writes_escape_cgroup_v1_limits() {
             file.display()
         )));
         if rig.context().facts.cgroups.mode() != CgroupMode::V1 {
-            return skip(test, Reason::Kernel("version 2 limits them too"));
+            return skip(test, "needs cgroup v1, because v2 limits them too");
         }
         let mut fault = rig.prepare("{disk.throughput: {rate: 1MB/s}}");
         fault.inject().unwrap();

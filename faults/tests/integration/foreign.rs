@@ -7,7 +7,7 @@ use node::netns::NetNs;
 use node::tool::{Tool, ToolCall};
 
 use crate::common::network::{Network, within};
-use crate::common::support::{Reason, skip};
+use crate::common::support::skip;
 use crate::common::{Rig, is_root, kind, until_confirmed, until_gone};
 
 /// Another program's rules, with priorities before and after those of depbench.
@@ -37,7 +37,7 @@ fn rules_set_with_nft_stay_as_they_are() {
     let (network, rig) = (Network::new(), Rig::bare());
     let hub = &network.hub;
     if let Err(reason) = nft(hub, &[RULESET]) {
-        return skip(test, Reason::Machine(&reason));
+        return skip(test, &reason);
     }
     let state = || nft(hub, &["list", "table", "inet", "somebody"]).unwrap();
     let alone = state();
@@ -68,7 +68,7 @@ fn removes_a_table_created_for_a_partition_unless_it_is_in_use() {
     let (network, rig) = (Network::new(), Rig::bare());
     let machine = &network.nodes[1];
     if let Err(reason) = nft(machine, &["list", "tables"]) {
-        return skip(test, Reason::Machine(&reason));
+        return skip(test, &reason);
     }
     let tables = || nft(machine, &["list", "tables"]).unwrap();
     let mut context = rig.context_of_link(network.link_at_node(1));

@@ -5,7 +5,7 @@ use nix::sys::statfs::{TMPFS_MAGIC, statfs};
 use node::cgroup::{CgroupMode, CgroupStat, Child, Hierarchies, Scope};
 use testenv::MachineLock;
 
-use crate::common::support::{Reason, skip};
+use crate::common::support::skip;
 use crate::common::{
     self, Rig, assert_gone, assert_not_injected, has_cgroups, idle, is_root_with, judged,
     probe_until, refusal, shell, until_confirmed, unwanted, value, wait_for,
@@ -18,7 +18,7 @@ fn has_version(test: &str, version: CgroupMode) -> bool {
     }
     let has = Hierarchies::detect().mode() == version;
     if !has {
-        skip(test, Reason::Kernel(&format!("needs {version}")));
+        skip(test, &format!("needs {version}"));
     }
     has
 }
@@ -37,10 +37,7 @@ fn a_limit_is_reached_by_page_cache_without_a_kill_and_is_restored() {
     }
     let dir = tempfile::tempdir().unwrap();
     if statfs(dir.path()).unwrap().filesystem_type() == TMPFS_MAGIC {
-        return skip(
-            test,
-            Reason::Machine("the temporary directory is in memory"),
-        );
+        return skip(test, "the temporary directory is in memory");
     }
     let file = dir.path().join("data");
     std::fs::write(&file, vec![7; 64 << 20]).unwrap();
@@ -252,7 +249,7 @@ fn with_swap_space_of_its_own_a_server_that_grows_swaps_and_lives() {
     let _swap = MachineLock::swap();
     let swaps = || std::fs::read_to_string("/proc/swaps").unwrap();
     if swaps().lines().count() > 1 {
-        return skip(test, Reason::Kernel("the machine has swap already"));
+        return skip(test, "the machine has swap already");
     }
     let mut rig = Rig::with_budget(1.0);
     let toucher = common::example("fault_helper");
@@ -265,7 +262,7 @@ fn with_swap_space_of_its_own_a_server_that_grows_swaps_and_lives() {
     let mut fault = rig.prepare("{memory.limit: {bytes: 30MB}}");
     let backend = fault.backend().to_string();
     if !backend.contains("swap") {
-        return skip(test, Reason::Machine(&backend));
+        return skip(test, &backend);
     }
     let before = fault.probe().unwrap();
     let applied = rig.applied();

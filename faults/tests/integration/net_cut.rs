@@ -12,7 +12,7 @@ use node::tool::Tool;
 use crate::common::network::{
     Network, assert_no_chains, clear, filter, hub_address, inject, node_address, probe, within,
 };
-use crate::common::support::{Reason, skip};
+use crate::common::support::skip;
 use crate::common::{self, Rig, is_root, is_root_with, judged, kind, until_gone, value};
 
 const CUT: &str = "{net.partition: {}}";
@@ -155,7 +155,7 @@ fn partitions_with_nft_when_iptables_is_missing() {
         return;
     }
     if Tool::Nft.find().is_none() {
-        return skip(test, Reason::Machine("nft is not installed"));
+        return skip(test, "nft is not installed");
     }
     without_iptables(|| {
         let (network, rig) = (Network::new(), Rig::bare());

@@ -105,10 +105,7 @@ fn a_cluster_that_breaks_before_its_fault_is_tried_again() {
     }
     let lab = Lab::new("again");
     let rest = format!("phases: {{warmup: 0s, baseline: 3s, fault: 2s}}\n{FAULT}");
-    let ended = lab.until_valid(|| {
-        let _none = fs::remove_dir(lab.path().join("broke"));
-        lab.start(&breaks_once(&lab, &rest)).end()
-    });
+    let ended = lab.start(&breaks_once(&lab, &rest)).end();
     lab.assert_sound(&ended, 1);
     ended.says(&[
         "is tried again (attempt 2 of 3)",

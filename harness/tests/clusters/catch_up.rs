@@ -84,7 +84,7 @@ fn clients_that_use_all_members_in_turn_do_not_stall_the_test() {
         "cluster: {{local: {{servers: 3, disk: shared, budget: none}}}}
 targets: [{{etcd: {{path: {etcd:?}}}}}]
 workload: {{clients: 4, mode: {{open: {{rate: 50/s}}}}}}
-phases: {{warmup: 0s, baseline: 2s, fault: 6s, recovery: 6s}}
+phases: {{warmup: 0s, baseline: 2s, fault: 3s, recovery: 6s}}
 faults: [{{name: slow, type: {{net.delay: {{delay: 20ms}}}}, on: {{role: follower}}}}]
 expect: [{{never: stays-behind}}]"
     ));

@@ -8,7 +8,7 @@ use std::process::Command;
 use crate::support::lab::Lab;
 use crate::support::leftovers::{pids, texts};
 use crate::support::program::{Ended, Program};
-use crate::support::{Missing, skip, wait_until_none};
+use crate::support::{skip, wait_until_none};
 
 /// A lab with `compose.yaml` and its image.
 struct Project {
@@ -28,7 +28,7 @@ impl Project {
     fn new(test: &str, kind: &str) -> Option<Project> {
         let lab = Lab::as_root(test)?;
         if docker(&["info"]).is_none() {
-            skip(test, Missing::Setup("Docker is not running"));
+            skip(test, "Docker is not running");
             return None;
         }
         let (folder, image) = (
@@ -112,7 +112,7 @@ fn etcd_needs_no_extra_line_and_its_faults_take_effect() {
     let Some(project) = Project::new("compose-etcd", "etcd") else {
         return;
     };
-    project.lab.until_valid(|| {
+    project.lab.valid(|| {
         project.start("run compose.yaml --out out --rate 50 --clients 4 --on s3 --fault disk.latency=30ms \
             --fault process.kill=restart=1s --set phases.baseline=2s --set phases.fault=4s --set phases.warmup=0s --set cluster.local.disk.own=256MiB").end()
     });

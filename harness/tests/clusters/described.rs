@@ -7,7 +7,7 @@ use results::EventKind;
 use crate::databases::assert_linearizable;
 use crate::support::lab::{LIGHT, Lab};
 use crate::support::program::Ended;
-use crate::support::repeat::until_conclusive;
+use crate::support::repeat::repeat_if_stalled;
 use crate::support::{PROGRAM, needs_program};
 
 /// Returns the text of a committed experiment without its name.
@@ -40,7 +40,7 @@ fn measure(lab: &Lab, name: &str, trials: usize) {
     ];
     let options = changes.iter().flat_map(|change| ["--set", change]);
     let options: Vec<&str> = ["--trials", "1"].into_iter().chain(options).collect();
-    let ended = lab.until_valid(|| {
+    let ended = lab.valid(|| {
         let ended = lab.start_with(&options, &committed(name)).end();
         assert!(matches!(ended.status.code(), Some(0..=2)), "{ended}");
         ended
@@ -236,7 +236,7 @@ fn sentinel_replaces_a_primary_that_hangs() {
         "--set=cluster.local={servers: 3, budget: none, pin: none, disk: shared}",
         "--set=phases={warmup: 0s, baseline: 2s, fault: 12s}",
     ];
-    let ended = lab.until_valid(|| lab.start_with(&options, &committed("sentinel")).end());
+    let ended = lab.valid(|| lab.start_with(&options, &committed("sentinel")).end());
     lab.assert_sound(&ended, 1);
     let trial = &lab.results().trials().unwrap()[0];
     let events = trial.events().unwrap();
@@ -272,7 +272,7 @@ fn sticky_clients_expose_the_two_primaries_of_a_partitioned_sentinel() {
         let log = format!("trials/sentinel/1/logs/{node}-sentinel-out.log");
         fs::read_to_string(lab.out().join(log)).is_ok_and(|log| log.contains("MASTER MODE enabled"))
     };
-    let ended = until_conclusive(&lab.out(), || {
+    let ended = repeat_if_stalled(&lab.out(), || {
         let ended = lab.start_with(&options, &committed("sentinel")).end();
         let ended = ended.decided()?;
         // A Sentinel that has stalled for two seconds starts no failover for the next thirty, so there is only one primary.

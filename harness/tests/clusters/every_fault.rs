@@ -9,7 +9,7 @@ use testenv::MachineLock;
 use crate::support::lab::{LIGHT, Lab};
 use crate::support::leftovers::{pids, texts};
 use crate::support::program::Program;
-use crate::support::{skip_fault, wait_until_none};
+use crate::support::{skip, wait_until_none};
 
 /// Returns the examples from the documentation page of the fault type `name`.
 fn examples(name: &str) -> Vec<FaultType> {
@@ -41,7 +41,7 @@ pub(crate) fn possible(topology: Topology) -> Vec<FaultType> {
     kinds.retain(|kind| match available(kind, &facts, topology) {
         Availability::Yes { .. } => true,
         Availability::No { reason, .. } => {
-            skip_fault(kind, &reason);
+            skip(&kind.to_string(), &reason);
             false
         }
     });
@@ -60,7 +60,7 @@ pub(crate) fn experiment(kinds: &[FaultType], node: &str) -> String {
             let kind = serde_json::to_string(kind).unwrap();
             let fault =
                 format!("faults: [{{name: layered, type: {kind}, on: {{node: {node}}}}}]\n");
-            (", fault: 5s", fault)
+            (", fault: 3s", fault)
         }
         None => ("", String::new()),
     };

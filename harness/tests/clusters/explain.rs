@@ -11,7 +11,7 @@ use results::WaitGraph;
 use crate::support::lab::{LIGHT, Lab};
 use crate::support::needs_program;
 use crate::support::program::{Ended, Program};
-use crate::support::repeat::until_conclusive;
+use crate::support::repeat::repeat_if_stalled;
 use crate::support::store::{REDIS, describe_store, install_store};
 
 const CLUSTER: &str = "cluster: {local: {servers: 3, budget: none, pin: none, disk: shared}}\n";
@@ -30,10 +30,10 @@ fn explain(lab: &Lab, body: &str) -> Program {
     ])
 }
 
-/// Explains a system, and asserts the exit code. It tries again if a stall of the machine left too many windows without an answer.
+/// Explains a system, and asserts the exit code. A stall of the machine may leave too many windows without an answer.
 fn explained(lab: &Lab, body: &str, code: i32) -> Ended {
     const STALLED: &str = "too few requests were answered";
-    until_conclusive(&lab.path().join("why"), || {
+    repeat_if_stalled(&lab.path().join("why"), || {
         let ended = explain(lab, body).end();
         let stalled = ended.out.lines().find(|line| line.contains(STALLED));
         // A stall may leave the verdict undecided, but does not excuse a wrong one.

@@ -15,9 +15,7 @@ use testenv::MachineLock;
 use vocab::units::Span;
 
 use crate::support::state::TestState;
-use crate::support::{
-    Missing, WAIT_TIMEOUT, in_every_mode, needs_root, node, order, skip, skip_fault, small, spawn,
-};
+use crate::support::{WAIT_TIMEOUT, in_every_mode, needs_root, node, order, skip, small, spawn};
 
 const FAULTS: [&str; 9] = [
     "cpu.quota=10%",
@@ -50,7 +48,7 @@ async fn is_felt(cluster: &Cluster, server: &Node, fault: &str, is_expected: boo
     let kind = &order.kind;
     if let Availability::No { reason, .. } = available(kind, &facts, cluster.topology()) {
         if is_expected {
-            skip_fault(kind, &reason);
+            skip(&kind.to_string(), &reason);
         }
         return false;
     }
@@ -223,7 +221,7 @@ async fn the_swap_of_a_memory_share_stays_until_its_server_ends() {
             .await
             .unwrap();
     } else {
-        skip("swap", Missing::Kernel("the machine has swap already"));
+        skip("swap", "the machine has swap already");
     }
     cluster.down().await.unwrap();
     state.assert_clean();
@@ -238,8 +236,8 @@ async fn reports_an_out_of_memory_kill() {
     let cluster = state.up(small(1, 1, ModeSpec::Root)).await;
     let s1 = cluster.node(&node("s1")).unwrap();
     if s1.facts().await.unwrap().cgroups.mode() != CgroupMode::V1 {
-        let reason = "with cgroup v2 a server that grows past its limit is slowed, not killed";
-        skip("oom", Missing::Kernel(reason));
+        let reason = "needs cgroup v1, because v2 slows a growing server instead of killing it";
+        skip("oom", reason);
     } else {
         // The process grows without bound once its limit is set.
         let grow = "until [ -e go ]; do sleep 0.01; done; exec tail /dev/zero";

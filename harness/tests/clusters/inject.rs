@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use crate::support::bystander::Bystander;
 use crate::support::lab::Lab;
 use crate::support::program::Program;
-use crate::support::{Missing, needs_program, skip, wait_for};
+use crate::support::{needs_program, skip, wait_for};
 
 fn inject(lab: &Lab, bystander: &Bystander, fault: &[&str]) -> Program {
     let on_it = ["inject", "--pid", &bystander.pid(), "--fault"];
@@ -35,7 +35,7 @@ impl Group {
             Ok(()) => Some(group),
             Err(error) => {
                 let reason = format!("no group has a quota: {error}");
-                skip("a user's own group", Missing::Kernel(&reason));
+                skip("a user's own group", &reason);
                 None
             }
         }

@@ -1,12 +1,12 @@
-//! The two quickest experiments of `experiments/known-bugs`, and the links by role, which another one needs.
+//! The links by role, which an experiment of `experiments/known-bugs` needs.
+
+mod live;
 
 use results::stats::{BoundVerdict, CellAnalysis, Symptom};
 use results::{Absence, Analysis, Metric, Ops};
 use vocab::ids::Phase;
 
 use crate::support::lab::{LIGHT, Lab};
-use crate::support::needs_program;
-use crate::support::repeat::until_conclusive;
 
 fn never(never: Symptom, cell: &CellAnalysis) -> BoundVerdict {
     let expectation = Absence {
@@ -14,46 +14,6 @@ fn never(never: Symptom, cell: &CellAnalysis) -> BoundVerdict {
         target: None,
     };
     expectation.judge(cell).unwrap().verdict
-}
-
-/// Checks that the affected case shows the symptom and that its control does not.
-fn fails_only_where_affected(test: &str, program: &str, file: &str, symptom: Symptom) {
-    let Some(lab) = Lab::as_root(test).filter(|_| needs_program(test, program)) else {
-        return;
-    };
-    let body = Vec::from_iter(file.lines().filter(|line| !line.starts_with("name:"))).join("\n");
-    until_conclusive(&lab.out(), || {
-        let ended = lab.run_valid(&body);
-        let analysis = Analysis::of(&lab.results()).unwrap();
-        let verdict = |case| {
-            let cell = analysis
-                .cells
-                .iter()
-                .find(|cell| cell.id.as_str().ends_with(case));
-            never(symptom, cell.unwrap())
-        };
-        let [affected, control] = ["affected", "control"].map(verdict);
-        assert_ne!(affected, BoundVerdict::Inside, "{ended}");
-        assert_ne!(control, BoundVerdict::Outside, "{ended}");
-        if [affected, control] == [BoundVerdict::Outside, BoundVerdict::Inside] {
-            ended.expect(1).says(&[symptom.as_str()]);
-            return Ok(());
-        }
-        println!("{ended}");
-        Err("a verdict was undecided".to_owned())
-    });
-}
-
-#[test]
-fn a_returning_follower_deposes_the_leader_of_etcd_without_pre_vote() {
-    let file = include_str!("../../../experiments/known-bugs/etcd-returning-follower.yaml");
-    fails_only_where_affected("prevote", "etcd", file, Symptom::NeedlessElection);
-}
-
-#[test]
-fn a_stalled_first_standby_stops_postgres() {
-    let file = include_str!("../../../experiments/known-bugs/postgres-first-standby.yaml");
-    fails_only_where_affected("standby", "pg_ctlcluster", file, Symptom::StaysDown);
 }
 
 #[test]

@@ -75,7 +75,7 @@ fn run(test: &str, target: &str, refusal: &[&str]) -> String {
     fs::write(lab.path().join("password.txt"), "\u{feff}HUSH-file\r\n").unwrap();
     let out = lab.out();
     let arguments = ["run", "experiment.yaml", "--out", out.to_str().unwrap()];
-    lab.until_valid(|| depbench(&lab, &arguments, &[]));
+    lab.valid(|| depbench(&lab, &arguments, &[]));
     let written = public_text(&out);
 
     fs::remove_dir_all(&out).unwrap();

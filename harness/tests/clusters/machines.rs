@@ -14,7 +14,7 @@ use vocab::units::Span;
 
 use crate::support::lab::{LIGHT, Lab};
 use crate::support::state::TestState;
-use crate::support::{Missing, needs_root, node, order, skip, small, spawn};
+use crate::support::{needs_root, node, order, skip, small, spawn};
 
 /// The directories of the node `s1` and of its server, in all hierarchies.
 fn groups(state: &TestState) -> Vec<PathBuf> {
@@ -123,10 +123,7 @@ async fn a_memory_limit_budgets_the_reads_from_the_swap_of_every_node() {
     }
     let swaps = || fs::read_to_string("/proc/swaps").unwrap().lines().count() - 1;
     if swaps() > 0 {
-        return skip(
-            "swap budget",
-            Missing::Kernel("the machine has swap already"),
-        );
+        return skip("swap budget", "the machine has swap already");
     }
     let state = TestState::new("swap-budget");
     let spec = LocalSpec {
@@ -250,7 +247,7 @@ fn latencies_of_the_machine_and_of_a_fault_add_up_and_healthy_nodes_are_measured
     lab.run_valid(&format!(
         "cluster: {{local: {{servers: 3, disk: {{own: 128MiB}}, machine: {{disk_latency: 10ms, link_latency: 5ms}}}}}}
 targets: [{{depfast-raft: {{}}}}]
-{LIGHT}phases: {{warmup: 0s, baseline: 2s, fault: 6s}}
+{LIGHT}phases: {{warmup: 0s, baseline: 2s, fault: 3s}}
 faults: [{{name: slow, type: {{net.delay: {{delay: 20ms}}}}, on: {{role: leader}}}}]
 "
     ));

@@ -20,6 +20,7 @@ mod every_fault;
 mod evidence;
 mod explain;
 mod faults;
+mod frozen_disk;
 mod inject;
 mod killed;
 mod known_bugs;

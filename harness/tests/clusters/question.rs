@@ -20,7 +20,7 @@ fn a_frozen_leader_is_answered_on_one_screen_and_leads_to_the_election() {
          --for 10s --within 1s --out out --set phases.baseline=3s --set phases.recovery=2s --set name={}",
         lab.name()
     );
-    let ended = lab.until_valid(|| Program::start(briefly(PROGRAM, &line), lab.path()).end());
+    let ended = lab.valid(|| Program::start(briefly(PROGRAM, &line), lab.path()).end());
     lab.assert_clean();
     ended
         .expect(1)

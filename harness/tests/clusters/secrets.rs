@@ -86,7 +86,7 @@ fn no_file_or_message_holds_a_secret() {
     let Some(lab) = lab("secrets") else { return };
     let out = lab.out();
     let dir = out.to_str().unwrap();
-    lab.until_valid(|| depbench(&lab, &["run", "experiment.yaml", SET, "--out", dir], &[ODD]));
+    lab.valid(|| depbench(&lab, &["run", "experiment.yaml", SET, "--out", dir], &[ODD]));
     let logged = "started with *** --token=*** a://me:***@b *** *** 1\n";
     let written = public_text(&out);
     assert!(written.contains(logged) && written.contains("own-metrics.csv"));

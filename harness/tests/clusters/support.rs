@@ -4,6 +4,8 @@
 pub mod bystander;
 pub mod calls;
 pub mod features;
+pub mod freezable_disk;
+pub mod kept;
 pub mod lab;
 pub mod leftovers;
 pub mod live;
@@ -13,6 +15,7 @@ pub mod repeat;
 pub mod replicas;
 mod skip;
 pub mod small_disk;
+mod stalls;
 pub mod state;
 pub mod store;
 mod wait;
@@ -30,7 +33,7 @@ use testenv::MachineLock;
 use vocab::ids::NodeName;
 use vocab::units::Bytes;
 
-pub use skip::{Missing, build_folder, needs_program, needs_root, skip, skip_fault};
+pub use skip::{build_folder, needs_program, needs_root, skip};
 pub use wait::{WAIT_TIMEOUT, wait_for, wait_until, wait_until_none};
 
 /// The program under test.
@@ -114,7 +117,7 @@ pub fn is_root() -> bool {
 fn modes(test: &str) -> Vec<ModeSpec> {
     let mut modes = vec![ModeSpec::Plain];
     match Facts::gather().unwrap().isolation {
-        IsolationSupport::None(reason) => skip(test, Missing::Setup(&reason)),
+        IsolationSupport::None(reason) => skip(test, &reason),
         _ => modes.push(ModeSpec::User),
     }
     if needs_root(test) {

@@ -7,7 +7,7 @@ use testenv::MachineLock;
 
 use crate::support::lab::Lab;
 use crate::support::program::Program;
-use crate::support::repeat::{MAX_ATTEMPTS, report_repeat};
+use crate::support::repeat::repeat_if_stalled;
 use crate::support::{PROGRAM, needs_program};
 
 const PAGE: &str = include_str!("../../../docs/start/tutorial.md");
@@ -45,31 +45,25 @@ fn read(file: &str) -> String {
     fs::read_to_string(Path::new(FOLDER).join(file)).unwrap()
 }
 
-/// Runs a command line of the page. It is repeated only if depbench itself says that it could not decide.
+/// Runs a command line of the page.
 fn run(lab: &Lab, line: &str, code: i32, phrases: &[&str]) {
     let arguments = line.strip_prefix("$ sudo depbench ").unwrap();
     let script = format!("exec \"$0\" {arguments}");
-    for _ in 0..MAX_ATTEMPTS {
+    let out = line.split_once(" --out ").map_or("out", |(_, out)| out);
+    repeat_if_stalled(&lab.path().join(out), || {
         let command = lab.command("sh", &["-c", &script, PROGRAM]);
         let ended = Program::start(command, lab.path()).end();
         lab.assert_clean();
-        let said = ended.said();
-        if ended.status.code() == Some(code) && phrases.iter().all(|phrase| said.contains(phrase)) {
-            return;
+        let ended = if code == 2 { ended } else { ended.decided()? };
+        let said = ended.expect(code).said();
+        if said.contains("The cause is unknown") && !phrases.iter().all(|part| said.contains(part))
+        {
+            println!("{ended}");
+            return Err(format!("`{line}` named no cause"));
         }
-        let is_inconclusive = ended.status.code() == Some(2)
-            || (ended.status.code() == Some(code) && said.contains("The cause is unknown"));
-        assert!(
-            is_inconclusive,
-            "`{line}` should exit with {code} and print {phrases:?}: {ended}"
-        );
-        println!("{line}: {ended}");
-        report_repeat(lab.path(), &format!("`{line}` was inconclusive"));
-        if let Some((_, out)) = line.split_once(" --out ") {
-            let _none = fs::remove_dir_all(lab.path().join(out));
-        }
-    }
-    panic!("`{line}` was inconclusive {MAX_ATTEMPTS} times");
+        ended.says(phrases);
+        Ok(())
+    });
 }
 
 /// Runs all commands that belong to one part, which uses this experiment.

@@ -10,7 +10,7 @@ use vocab::units::Span;
 use crate::runs::stretches;
 use crate::support::lab::Lab;
 use crate::support::needs_program;
-use crate::support::repeat::until_conclusive;
+use crate::support::repeat::repeat_if_stalled;
 use crate::support::store::{REDIS, describe_store, install_store};
 
 #[test]
@@ -30,7 +30,7 @@ expect:
   - {of: throughput, at_most: 1000x}
   - {of: p99, at_most: 0x}
 ";
-    let ratios = until_conclusive(&lab.out(), || {
+    let ratios = repeat_if_stalled(&lab.out(), || {
         lab.start(body).end().decided()?.expect(1);
         let analysis = Analysis::of(&lab.results()).unwrap();
         let ratios = analysis.cells[0].tolerance.clone().unwrap();

@@ -9,12 +9,13 @@ fn summarize(bodies: &[&str], must_run_all: bool) -> (bool, String) {
     let cases = bodies.iter().enumerate().map(|(index, body)| {
         format!("<testcase name=\"t{index}\" classname=\"suite\">\n{body}\n</testcase>")
     });
-    let pipeline = r#"printf '%s\n' "$@" | awk -f junit.awk | awk -f summary.awk"#;
+    let pipeline =
+        r#"printf '%s\n' "$@" | awk -f scripts/test/junit.awk | awk -f scripts/test/summary.awk"#;
     let output = Command::new("sh")
         .args(["-c", pipeline, "sh"])
         .args(cases)
         .env("DEPBENCH_TEST_ALL", if must_run_all { "1" } else { "" })
-        .current_dir(repository("scripts/test"))
+        .current_dir(repository("."))
         .output()
         .unwrap();
     (
@@ -24,7 +25,7 @@ fn summarize(bodies: &[&str], must_run_all: bool) -> (bool, String) {
 }
 
 const NEEDS_ROOT: &str = "<system-err>skipped: it needs &quot;root&quot;\n</system-err>";
-const NEEDS_KERNEL: &str = "<system-out>\ntest t ... skipped: not on this kernel\n</system-out>";
+const NEEDS_KERNEL: &str = "<system-out>\ntest t ... skipped: needs cgroup v2\n</system-out>";
 
 #[test]
 fn lists_skips_and_repeats() {
@@ -33,7 +34,7 @@ fn lists_skips_and_repeats() {
     for part in [
         "suite t1: it needs \"root\"",
         "suite t3: noise",
-        "2 passed, 0 failed, 2 not run",
+        "2 passed, 0 failed, 2 not run, 1 repeated",
     ] {
         assert!(summary.contains(part), "{summary}");
     }
@@ -57,6 +58,29 @@ fn only_the_kernel_excuses_a_skip_in_the_gate() {
         !succeeds && summary.contains("0 passed, 2 failed, 1 not run"),
         "{summary}"
     );
+}
+
+#[test]
+fn a_refused_fault_fails_the_gate_even_if_it_blames_the_kernel() {
+    for reason in [
+        "net.delay: not on this kernel: creating network links needs root",
+        "net.partition: the kernel refuses packet filter rules",
+        "disk.latency: does the kernel have the module fuse?",
+    ] {
+        let (succeeds, summary) = summarize(&[&format!("skipped: {reason}")], true);
+        assert!(!succeeds && summary.contains(reason), "{summary}");
+    }
+}
+
+#[test]
+fn names_the_files_of_a_failed_run() {
+    let (_, summary) = summarize(
+        &["<failure/>\n<system-out>kept: /runs/7\n</system-out>"],
+        false,
+    );
+    for part in ["failed runs:\n  suite t0: /runs/7", "0 passed, 1 failed"] {
+        assert!(summary.contains(part), "{summary}");
+    }
 }
 
 #[test]

@@ -67,7 +67,7 @@ mod tests {
     }
 
     fn of_kernel(value: &str) -> Undo {
-        Undo::write_file("/sys/depbench-missing", value)
+        Undo::write_file("/sys/depbench-missing/limit", value)
     }
 
     #[test]

@@ -26,7 +26,7 @@ use node::loopdisk::{LoopDisk, LoopDiskSpec};
 use node::tool::Tool;
 use vocab::units::Bytes;
 
-use support::{Reason, skip};
+use support::skip;
 
 /// Parses a fault in the syntax of experiment files.
 pub(crate) fn kind(text: &str) -> FaultType {
@@ -76,7 +76,7 @@ pub(crate) fn helper() -> HelperProgram {
 /// Skips a test unless the machine has what it needs.
 fn has(test: &str, has: bool, needs: &str) -> bool {
     if !has {
-        skip(test, Reason::Machine(needs));
+        skip(test, needs);
     }
     has
 }
@@ -105,13 +105,10 @@ pub(crate) fn has_disks(test: &str) -> bool {
 
 /// Returns whether a capability is present, and reports the test as skipped otherwise.
 pub(crate) fn is_yes(test: &str, answer: &Capability) -> bool {
-    match answer.reason() {
-        None => return true,
-        // Distinguish the kernel's limitations from those that root or a package could remove.
-        Some(reason) if reason.contains("the kernel") => skip(test, Reason::Kernel(reason)),
-        Some(reason) => skip(test, Reason::Machine(reason)),
+    if let Some(reason) = answer.reason() {
+        skip(test, reason);
     }
-    false
+    answer.is_yes()
 }
 
 /// Whether a test is run by root, on a machine that has the given capability.
@@ -276,7 +273,8 @@ impl Rig {
 
     fn entries(&self) -> Vec<PathBuf> {
         let dir = self.dir.path().join(self.journal.owner().to_string());
-        let files = std::fs::read_dir(dir).unwrap().flatten();
+        let in_memory = std::fs::read_dir(dir.join("memory")).into_iter().flatten();
+        let files = std::fs::read_dir(dir).unwrap().chain(in_memory).flatten();
         files
             .map(|file| file.path())
             .filter(|path| path.extension().is_some_and(|e| e == "json"))

@@ -11,7 +11,7 @@ use node::netns::NetNs;
 use node::tool::{Tool, ToolCall};
 
 use crate::common::kind;
-use crate::common::support::{Reason, skip};
+use crate::common::support::skip;
 
 /// The test's network namespaces, which are removed when this value is dropped.
 pub(crate) struct Network {
@@ -76,7 +76,7 @@ impl Network {
     /// Adds IPv6 addresses, or returns `false` if the kernel lacks IPv6.
     pub(crate) fn add_version_6(&self) -> bool {
         if !std::path::Path::new("/proc/net/if_inet6").exists() {
-            skip("version 6", Reason::Kernel("the kernel has none"));
+            skip("version 6", "this kernel has no version 6");
             return false;
         }
         for (number, node) in self.nodes.iter().enumerate() {

@@ -102,7 +102,7 @@ fn a_standby_without_a_volume_follows_a_primary_that_admits_only_its_subnet() {
     let Some(project) = Project::new("compose-pg", "postgres") else {
         return;
     };
-    project.lab.until_valid(|| project.start(SHORT_RUN).end());
+    project.lab.valid(|| project.start(SHORT_RUN).end());
     assert_eq!(
         project.derived()["compose"]["data"],
         json!(["/home/db/data"])
@@ -152,7 +152,7 @@ fn mongodb_runs_with_an_arbiter_a_key_file_and_a_memory_limit() {
         [header.as_flattened(), &[0], &body].concat(),
     )
     .unwrap();
-    project.lab.until_valid(|| project.start(SHORT_RUN).end());
+    project.lab.valid(|| project.start(SHORT_RUN).end());
     project.shell("grep -q '\"s3\": *\"arbiter' out/trials/*/1/trial.json; grep -rq cache_size=256M out/trials");
     project.assert_clean();
 }

@@ -6,7 +6,7 @@ use std::fs;
 use crate::support::lab::Lab;
 use crate::support::needs_program;
 use crate::support::program::Ended;
-use crate::support::repeat::until_conclusive;
+use crate::support::repeat::repeat_if_stalled;
 use crate::support::store::install_store;
 
 const EXPERIMENT: &str = include_str!("../explain/flaws.yaml");
@@ -24,15 +24,20 @@ fn diagnose(lab: &Lab, flaw: &str, more: &str) -> (Vec<String>, Ended) {
         None => !line.starts_with("name:"),
     };
     install_store(lab.path());
+    let _none = fs::remove_dir_all(lab.out());
     let body = Vec::from_iter(EXPERIMENT.lines().filter(is_kept))
         .join("\n")
         .replace("../../store.py", "store.py");
-    let ended = lab.run_valid(&format!("{body}\n{more}\n"));
+    let ended = lab.start(&format!("{body}\n{more}\n")).end();
+    lab.assert_clean();
     let verdict: serde_json::Value =
         serde_json::from_slice(&fs::read(lab.out().join("verdict.json")).unwrap()).unwrap();
-    let found = ["causes", "symptoms"]
-        .into_iter()
-        .flat_map(|kind| verdict["diagnoses"][0][kind].as_array().unwrap());
+    let found = ["causes", "symptoms"].into_iter().flat_map(|kind| {
+        verdict["diagnoses"][0][kind]
+            .as_array()
+            .into_iter()
+            .flatten()
+    });
     (
         found
             .map(|entry| entry["name"].as_str().unwrap().to_owned())
@@ -41,9 +46,9 @@ fn diagnose(lab: &Lab, flaw: &str, more: &str) -> (Vec<String>, Ended) {
     )
 }
 
-/// Other work on the machine may leave the cause of one run unknown, but it must never lead to a wrong one.
+/// A stall of the machine may leave the cause of one run unknown, but it must never lead to a wrong one.
 fn assert_named(lab: &Lab, flaw: &str, more: &str) -> Ended {
-    until_conclusive(&lab.out(), || {
+    repeat_if_stalled(&lab.out(), || {
         let (named, ended) = diagnose(lab, flaw, more);
         // A symptom is also reported when the cause is unknown.
         if let Some(first) = named.first().filter(|name| *name != "memory-growth") {

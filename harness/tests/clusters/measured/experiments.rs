@@ -34,7 +34,7 @@ fn reading(trial: &TrialDir, moment: ProbeMoment, probe: &str) -> f64 {
 
 #[test]
 fn other_faults_take_effect_and_are_cleared() {
-    let Some(lab) = Lab::as_root("faults").map(Lab::alone) else {
+    let Some(lab) = Lab::as_root("faults") else {
         return;
     };
     lab.run_valid(&with_faults(&[
@@ -60,7 +60,7 @@ fn other_faults_take_effect_and_are_cleared() {
 #[test]
 fn a_memory_limit_takes_effect() {
     let _swap = MachineLock::swap();
-    let Some(lab) = Lab::as_root("memory").map(Lab::alone) else {
+    let Some(lab) = Lab::as_root("memory") else {
         return;
     };
     lab.run_valid(&with_faults(&["{memory.limit: {share: 75%}}"]));
@@ -115,7 +115,7 @@ fn without_root_the_quickstart_runs_and_says_what_it_lacks() {
     if !needs_program("user", "setpriv") {
         return;
     }
-    let Some(lab) = Lab::as_root("user").map(Lab::alone) else {
+    let Some(lab) = Lab::as_root("user") else {
         return;
     };
     let file = lab.file(
@@ -126,7 +126,7 @@ phases: {warmup: 1s, baseline: 2s, fault: 3s, recovery: 2s}
 faults: [{name: slow-follower, type: {cpu.quota: {share: 5%}}, on: {role: follower}}]
 ",
     );
-    let ended = lab.until_valid(|| {
+    let ended = lab.valid(|| {
         let out = lab.out();
         let run = [
             "run",

@@ -36,7 +36,7 @@ fn compares_requested_and_measured_severities() {
 
 #[test]
 fn reports_partial_results_when_interrupted() {
-    let Some(lab) = Lab::as_root("fidelity-cut").map(Lab::alone) else {
+    let Some(lab) = Lab::as_root("fidelity-cut") else {
         return;
     };
     let csv = lab.path().join("fidelity.csv");

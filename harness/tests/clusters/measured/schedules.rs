@@ -16,7 +16,7 @@ fn share_of_machine(detail: &str) -> f64 {
 
 #[test]
 fn a_ramp_and_an_intermittent_fault_at_once() {
-    let Some(lab) = Lab::as_root("schedules").map(Lab::alone) else {
+    let Some(lab) = Lab::as_root("schedules") else {
         return;
     };
     lab.run_valid(

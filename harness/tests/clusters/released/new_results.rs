@@ -12,8 +12,8 @@ use vocab::time::Wall;
 use super::fixtures::{Release, files, json, names, read, words};
 use super::formats::Formats;
 use crate::support::lab::Lab;
-use crate::support::repeat::until_conclusive;
-use crate::support::{Missing, skip};
+use crate::support::repeat::repeat_if_stalled;
+use crate::support::skip;
 
 /// Returns the formats of what runs have recorded, with the files of all their trials merged by name.
 fn recordings(runs: &[&Path]) -> Formats {
@@ -135,7 +135,7 @@ fn own_metrics_and_the_samples_of_twins_have_the_same_columns() {
 fn an_explanation_has_the_same_files_and_keys() {
     let releases = Release::with_command("explain");
     let lab = releases[0].unpack("results");
-    let obstacle = until_conclusive(&lab.out(), || {
+    let obstacle = repeat_if_stalled(&lab.out(), || {
         let ended = lab
             .depbench(&words("explain experiments/explained.yaml --out out"))
             .end();
@@ -154,7 +154,7 @@ fn an_explanation_has_the_same_files_and_keys() {
         Err(reason)
     });
     if let Some(reason) = obstacle {
-        return skip("the files of explain", Missing::Setup(&reason));
+        return skip("the files of explain", &reason);
     }
     let today = Formats::of_folder(&lab.out());
     for release in releases {

@@ -7,7 +7,7 @@ use results::EventKind;
 use vocab::time::TrialTime;
 
 use super::hosts::Hosts;
-use crate::support::{Missing, skip};
+use crate::support::skip;
 
 /// The clock offsets in seconds of the server's host and of the load's host. The start of the load defines time zero.
 const AHEAD: [(usize, u64); 2] = [(1, 86_400), (2, 250_000)];
@@ -24,7 +24,7 @@ const MAX_TRIAL_SECONDS: f64 = 3600.0;
 #[test]
 fn timestamps_use_the_controllers_clock() {
     if !Path::new("/proc/self/ns/time").exists() {
-        return skip("clocks", Missing::Kernel("it has no namespaces of time"));
+        return skip("clocks", "this kernel has no time namespaces");
     }
     let Some(hosts) = Hosts::up(2) else { return };
     for (host, seconds) in AHEAD {

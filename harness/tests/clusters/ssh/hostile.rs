@@ -4,7 +4,7 @@ use std::fs;
 
 use super::QUIET;
 use super::hosts::Hosts;
-use crate::support::{Missing, skip};
+use crate::support::skip;
 
 /// Printed by a login shell before everything else.
 const GARBAGE: &str = r#"printf 'Welcome \033[31m\033]0;title\007 "$(touch /tmp/witness)" \047; touch /tmp/witness\r\n'
@@ -31,10 +31,7 @@ fn tolerates_output_from_the_login_shell() {
     let file = hosts.experiment("talkative", QUIET);
     fs::write(hosts.dir().join("h1/root/.bashrc"), GARBAGE).unwrap();
     if !hosts.on(1, "true").contains("Welcome") {
-        return skip(
-            "a talkative shell",
-            Missing::Setup("root's shell reads no .bashrc"),
-        );
+        return skip("a talkative shell", "root's shell reads no .bashrc");
     }
     // `check` uploads, starts and queries the agent. `heal` runs afterwards.
     let checked = hosts.check(&file);

@@ -9,9 +9,10 @@ use std::sync::OnceLock;
 use results::RunDir;
 use tempfile::TempDir;
 
+use crate::support::kept::keep_if_failing;
 use crate::support::leftovers::{pids, texts};
 use crate::support::program::{Ended, Program};
-use crate::support::repeat::until_conclusive;
+use crate::support::repeat::repeat_if_stalled;
 use crate::support::{
     PROGRAM, install_program, needs_program, needs_root, wait_until, wait_until_none,
 };
@@ -139,10 +140,10 @@ impl Hosts {
         ])
     }
 
-    /// Runs an experiment until all its trials are valid, and returns the results.
+    /// Runs an experiment, asserts that it succeeds, and returns the results.
     pub(crate) fn run_valid(&self, file: &Path) -> RunDir {
         let out = file.with_extension("out");
-        until_conclusive(&out, || self.start_run(file).end().decided()).expect(0);
+        repeat_if_stalled(&out, || self.start_run(file).end().decided()).expect(0);
         RunDir::open(&out).unwrap()
     }
 
@@ -348,6 +349,7 @@ impl Drop for Hosts {
             }
         }
         let down = Down(self);
+        keep_if_failing(&down.0.dir());
         if !std::thread::panicking() {
             down.0.assert_clean();
             down.0.assert_no_masters();

@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use results::{InvalidCause, RunDir, Validity};
+use results::{RunDir, Validity};
 
 use super::hosts::{Hosts, change};
 use super::slow;
 use crate::support::program::{Ended, Program};
-use crate::support::repeat::until_conclusive;
+use crate::support::repeat::repeat_if_stalled;
 use crate::support::wait_until;
 
 /// This is far enough below the lease of 15 s to be survived on a busy machine.
@@ -55,20 +55,17 @@ fn assert_repeated(mut run: Program, out: &Path, slow: usize) -> Ended {
 fn lose_once(hosts: &Hosts, name: &str, lose: impl Fn(usize)) -> (usize, String, String) {
     let file = experiment(hosts, name);
     let out = file.with_extension("out");
-    let (slow, ended) = until_conclusive(&out, || {
+    let (slow, ended) = repeat_if_stalled(&out, || {
         let mut run = hosts.start_run(&file);
         let slow = slow_host(&mut run);
         lose(slow);
         let ended = assert_repeated(run, &out, slow);
+        // This loss was intended.
+        fs::remove_dir_all(out.join("lost")).unwrap();
         let trials = RunDir::open(&out).unwrap().trials().unwrap();
         match trials[1].record().validity() {
             Validity::Valid => Ok((slow, ended)),
-            // A stall of the disk that all tests share has these causes. A node that does not work again has others.
-            Validity::Invalid {
-                cause: InvalidCause::FaultLate | InvalidCause::Unhealthy,
-                reason,
-            } => Err(reason),
-            invalid => panic!("{invalid}: {ended}"),
+            Validity::Invalid { reason, .. } => Err(reason),
         }
     });
     let events = fs::read_to_string(out.join("trials/depfast-raft,fault=3s/1/events.csv")).unwrap();

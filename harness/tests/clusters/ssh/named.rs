@@ -9,7 +9,7 @@ use results::RunDir;
 use super::QUIET;
 use super::hosts::Hosts;
 use crate::support::leftovers::{pids, texts};
-use crate::support::{Missing, enter_private_mount_namespace, skip, wait_until};
+use crate::support::{enter_private_mount_namespace, skip, wait_until};
 
 #[test]
 fn reports_a_missing_interface_or_device() {
@@ -53,7 +53,7 @@ impl SpareDisk {
         let made = made.unwrap();
         if !made.status.success() {
             let reason = format!("no loop device: {made:?}");
-            skip("a spare disk", Missing::Kernel(&reason));
+            skip("a spare disk", &reason);
             return None;
         }
         let name = String::from_utf8(made.stdout).unwrap();

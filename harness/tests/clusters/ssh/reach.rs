@@ -8,7 +8,7 @@ use super::QUIET;
 use super::accounts::ACCOUNT;
 use super::hosts::{Hosts, change};
 use super::upload::cache;
-use crate::support::{Missing, PROGRAM, needs_program, skip};
+use crate::support::{PROGRAM, needs_program, skip};
 
 #[test]
 fn explains_connection_failures() {
@@ -104,10 +104,7 @@ const FOREIGN: &[u8] = b"\x7fELF\x01\x01\x01\0\0\0\0\0\0\0\0\0\x02\0\x03\0\x01\0
 fn a_machine_of_another_architecture_needs_a_program_of_its_own() {
     let test = "another architecture";
     if !cfg!(target_arch = "x86_64") {
-        return skip(
-            test,
-            Missing::Kernel("only x86_64 can pass for another one"),
-        );
+        return skip(test, "only x86_64 can pass for another one");
     }
     if !needs_program(test, "setarch") {
         return;

@@ -11,7 +11,7 @@ use trials::run::RunReport;
 
 use super::needs_program;
 use super::program::Ended;
-use super::repeat::until_conclusive;
+use super::repeat::repeat_if_stalled;
 
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../experiments");
 
@@ -33,11 +33,10 @@ pub fn windows(bed: &Testbed<'_>) {
     if !bed.copy_store() {
         return;
     }
-    // Beside the other tests, it takes up to 2 s to inject or to clear both delays.
-    bed.until_decided(&[
+    bed.decided(&[
         "run",
         "store.yaml",
-        "--set=phases={warmup: 0s, baseline: 1s, paired: {windows: 3, on: 5s, off: 4s, hold: 0s}}",
+        "--set=phases={warmup: 0s, baseline: 1s, paired: {windows: 3, on: 3s, off: 2s, hold: 0s}}",
         "--set=faults.slow.type.net.delay.direction=both",
     ])
     .expect(0)
@@ -58,7 +57,7 @@ pub fn explain(bed: &Testbed<'_>) {
         return;
     }
     // Other tests keep the machine busy, so the delay and the time are generous.
-    bed.until_decided(&[
+    bed.decided(&[
         "explain",
         "store.yaml",
         "--set=targets.store.env.ACKS='1'",
@@ -75,7 +74,7 @@ pub fn audit(bed: &Testbed<'_>) {
     if !needs_program(bed.name, "etcd") {
         return;
     }
-    bed.until_decided(&[
+    bed.decided(&[
         "audit",
         "--target=etcd",
         "--set=targets.etcd.endpoints=leader",
@@ -93,7 +92,7 @@ pub fn audit(bed: &Testbed<'_>) {
         .never_says(&["testing with"]);
     fs::rename(bed.dir.join("out"), bed.dir.join("audit")).unwrap();
     let finding = "audit/findings/leader-file-hangs-db.worse-than-dead.yaml";
-    bed.until_decided(&["run", finding, "--trials=1"])
+    bed.decided(&["run", finding, "--trials=1"])
         .expect(1)
         .says(&["with that member killed"]);
 }
@@ -112,7 +111,7 @@ pub fn comparison(bed: &Testbed<'_>) {
         fs::set_permissions(program, Permissions::from_mode(0o755)).unwrap();
     }
     // The candidate is offered a fifth of the load, so it is worse on any machine.
-    bed.until_decided(&[
+    bed.decided(&[
         "run",
         "two-builds.yaml",
         ONE_SECOND,
@@ -149,7 +148,7 @@ pub fn adapter(bed: &Testbed<'_>) {
         .says(&["adapter.py", "No such file"]);
     bed.copy("adapter.py");
     bed.call(&check).expect(0).says(&["the adapter starts"]);
-    bed.until_decided(
+    bed.decided(
         &[
             &["run"][..],
             &short,
@@ -180,8 +179,8 @@ impl Testbed<'_> {
         (self.depbench)(&[arguments, &[&name, &cluster]].concat())
     }
 
-    fn until_decided(&self, arguments: &[&str]) -> Ended {
-        until_conclusive(&self.dir.join("out"), || {
+    fn decided(&self, arguments: &[&str]) -> Ended {
+        repeat_if_stalled(&self.dir.join("out"), || {
             self.call(&[arguments, &["--out=out"]].concat()).decided()
         })
     }

@@ -9,9 +9,10 @@ use results::{RunDir, Validity};
 use tempfile::TempDir;
 use testenv::MachineLock;
 
+use super::kept::keep_if_failing;
 use super::leftovers::{self, Leftovers};
 use super::program::{Ended, Program};
-use super::repeat::until_conclusive;
+use super::repeat::repeat_if_stalled;
 use super::{NOBODY, PROGRAM, install_program, needs_root, wait_until_none};
 
 /// A load that leaves most of a CPU to the tests beside it.
@@ -115,16 +116,16 @@ impl Lab {
 
     /// Runs an experiment, whose cluster stays up after its valid trials until the program is interrupted.
     pub fn keep(&self, body: &str) -> Program {
-        self.until_valid(|| {
+        self.valid(|| {
             let mut run = self.start_with(&["--keep"], body);
             run.until("stays up until Ctrl-C", 1);
             run
         })
     }
 
-    /// Runs an experiment until all its trials are valid, and asserts that it leaves nothing behind.
+    /// Runs an experiment, and asserts that all its trials are valid and that it leaves nothing behind.
     pub fn run_valid(&self, body: &str) -> Ended {
-        self.until_valid(|| {
+        self.valid(|| {
             let ended = self.start(body).end();
             self.assert_clean();
             assert!(matches!(ended.status.code(), Some(0..=2)), "{ended}");
@@ -132,9 +133,9 @@ impl Lab {
         })
     }
 
-    /// Repeats a run whose trials are invalid.
-    pub fn until_valid<T>(&self, run: impl Fn() -> T) -> T {
-        until_conclusive(&self.out(), || {
+    /// Asserts that all trials of a run are valid. The run is repeated once if the machine has spoilt it.
+    pub fn valid<T>(&self, run: impl Fn() -> T) -> T {
+        repeat_if_stalled(&self.out(), || {
             let done = run();
             let reasons = self.reasons();
             if reasons.is_empty() {
@@ -229,5 +230,11 @@ impl Lab {
     /// Waits until nothing is left. Agents undo everything once their controller is gone.
     pub fn assert_clean_soon(&self) {
         wait_until_none("of the run", || self.leftovers());
+    }
+}
+
+impl Drop for Lab {
+    fn drop(&mut self) {
+        keep_if_failing(self.path());
     }
 }

@@ -69,6 +69,9 @@ impl Fixture {
 impl Drop for Fixture {
     fn drop(&mut self) {
         self.group.remove().unwrap();
+        // The entries of limits that a test has left in force are outside its directory.
+        self.journal.heal_own().unwrap();
+        self.journal.close().unwrap();
     }
 }
 
@@ -208,7 +211,7 @@ fn rejects_a_limit_below_current_usage_in_v1() {
     };
     let group = &fixture.group;
     if group.hierarchies().mode() != CgroupMode::V1 {
-        println!("skipped: only cgroup version 1 refuses");
+        println!("skipped: needs cgroup v1, which alone refuses");
         return;
     }
     let _no_swap = group.forbid_swap(SERVER).unwrap();

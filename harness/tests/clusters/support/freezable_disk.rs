@@ -1,0 +1,52 @@
+//! A file system that a test can bring to a standstill.
+
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use nix::mount::{MntFlags, umount2};
+
+use super::kept::keep_if_failing;
+
+/// An ext4 file system that is unmounted on drop. It is visible only to the mounting thread and its children, and needs root.
+pub struct FreezableDisk(PathBuf);
+
+impl FreezableDisk {
+    /// Mounts a new file system over an existing directory.
+    pub fn mount(path: &Path) -> FreezableDisk {
+        super::enter_private_mount_namespace();
+        let disk = FreezableDisk(path.to_owned());
+        disk.shell(
+            r#"truncate -s 2G "$0/image" && mkfs.ext4 -q -E nodiscard,lazy_journal_init "$0/image" &&
+            mount -o loop,noinit_itable "$0/image" "$0""#,
+        );
+        disk
+    }
+
+    /// Blocks all writes for this many seconds, and returns afterwards.
+    pub fn freeze(&self, seconds: f64) {
+        self.shell(&format!(
+            r#"fsfreeze -f "$0" && sleep {seconds}; fsfreeze -u "$0""#
+        ));
+    }
+
+    /// The script has its own process group, so that an interrupted test does not leave the file system frozen.
+    fn shell(&self, script: &str) {
+        let script = format!("PATH=$PATH:/usr/sbin:/sbin; {script}");
+        let mut shell = Command::new("sh");
+        let status = shell
+            .args(["-c", &script])
+            .arg(&self.0)
+            .process_group(0)
+            .status();
+        assert!(status.unwrap().success(), "{script}");
+    }
+}
+
+impl Drop for FreezableDisk {
+    fn drop(&mut self) {
+        // The files are gone before their lab could keep them.
+        keep_if_failing(&self.0);
+        let _never_mounted = umount2(&self.0, MntFlags::MNT_DETACH);
+    }
+}
