@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Records the runs that the tests in harness/tests/recorded judge. It needs root, Python 3, etcd and an idle machine.
+# Records the runs that the tests in harness/tests/recorded judge. It needs root, Python 3, etcd and an idle machine. The cases
+# known-* also need the systems of docs/evidence/known-bugs.md.
 #
 # Usage: scripts/record-runs.sh [CASE...]
 #
@@ -16,9 +17,9 @@ recorded=$root/harness/tests/recorded
 work=$(mktemp -d)
 trap 'wait; rm -rf "$work"' EXIT
 
-# The checkout, the program and the state directory get neutral names. Measurements contain no paths, so they stay as they are.
+# The checkout, the program, the state and the home get neutral paths. Measurements contain no paths, so they stay as they are.
 hide_paths() {
-    python3 - "$1" "$work" /scratch "$root" /checkout "$DEPBENCH_STATE_DIR" /var/lib/depbench <<'PYTHON'
+    python3 - "$1" "$work" /scratch "$root" /checkout "$DEPBENCH_STATE_DIR" /var/lib/depbench "$HOME/" /home/recorder/ <<'PYTHON'
 import pathlib, sys
 for file in filter(pathlib.Path.is_file, pathlib.Path(sys.argv[1]).rglob("*")):
     content = file.read_bytes()
@@ -47,11 +48,13 @@ record() {
     case $name in
         audit-*) command=(audit --only "backlog,follower-packets-late") ;;
         explain-*) command=(explain --delay 100ms --within 4m) ;;
+        guard-with-bug) command=(run --set targets.store.env.ACKS=2) ;;
+        known-etcd-slow-follower) command=(run --set 'measure={until: decided, longest: 3m}') ;;
         *) command=(run) ;;
     esac
     # The namespace keeps the name of this machine out of the records.
     unshare --uts sh -c 'hostname recorder && exec "$@"' sh \
-        "$work/depbench" "${command[@]}" "$recorded/cases/$name.yaml" --out "$out" > "$out.log" 2>&1 || status=$?
+        "$work/depbench" "${command[@]}" "$(realpath "$recorded/cases/$name.yaml")" --out "$out" > "$out.log" 2>&1 || status=$?
     # The exit codes up to 2 are verdicts.
     if ((status > 2)) || [[ ! -d $out ]]; then
         cat "$out.log" >&2
@@ -80,14 +83,15 @@ fi
 cp "$DEPBENCH" "$work/depbench"
 export DEPBENCH_STATE_DIR=${DEPBENCH_STATE_DIR:-/var/lib/depbench}
 
-# The stores with planted flaws use all the CPU time that they get, so they run alone. The others mostly sleep.
+# The stores with planted flaws use all the CPU time that they get, and the others here judge ratios. The rest mostly sleep.
+runs_alone() { [[ $1 =~ ^(flaw-|guard|known-etcd-slow) ]]; }
 for name in "${names[@]}"; do
-    [[ $name = flaw-* ]] || continue
+    runs_alone "$name" || continue
     record "$name" &
     wait
 done
 for name in "${names[@]}"; do
-    [[ $name != flaw-* ]] || continue
+    ! runs_alone "$name" || continue
     while (($(jobs -pr | wc -l) >= ${JOBS:-4})); do
         wait -n || true
     done

@@ -13,6 +13,8 @@ mod comparisons;
 mod expectations;
 mod explain;
 mod failures;
+mod guard;
+mod known_bugs;
 mod searches;
 mod support;
 mod systems;

@@ -1,0 +1,1 @@
+../../../../experiments/tutorial/guard.yaml

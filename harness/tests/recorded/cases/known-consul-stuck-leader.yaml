@@ -1,0 +1,1 @@
+../../../../experiments/known-bugs/consul-stuck-leader.yaml

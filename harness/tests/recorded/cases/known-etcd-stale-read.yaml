@@ -1,0 +1,1 @@
+../../../../experiments/known-bugs/etcd-stale-read.yaml

@@ -1,0 +1,1 @@
+../../../../experiments/known-bugs/galera-frozen-disk.yaml

@@ -1,0 +1,1 @@
+../../../../experiments/known-bugs/mongodb-stuck-primary.yaml

@@ -1,0 +1,1 @@
+../../../../experiments/known-bugs/postgres-first-standby.yaml

@@ -1,0 +1,1 @@
+../../../../experiments/known-bugs/valkey-resync-loop.yaml
