@@ -92,8 +92,8 @@ run_groups() {
     record_not_run "$(filter_of "$@")"
     # Otherwise the kernel writes what was installed and compiled while the tests' servers wait for the disk.
     sync
-    for profile in quick background overlapped light quiet; do
-        [ "$profile" != quiet ] || finish_background
+    for profile in quick background overlapped light lengthy quiet; do
+        [[ $profile != lengthy && $profile != quiet ]] || finish_background
         together=()
         for group; do
             [ "${group_profile[$group]}" != "$profile" ] || together+=("$group")

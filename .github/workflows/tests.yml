@@ -43,9 +43,9 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        group: [measured, ssh, kernel, servers, clusters, exhaustive, quick]
+        group: [lengthy, measured, ssh, kernel, servers, clusters, exhaustive, simulations, quick]
     env:
-      # Only the runner's kernel excuses a test that is skipped.
+      # A test may be skipped only for a reason in scripts/test/kernel-gaps.txt.
       DEPBENCH_TEST_ALL: "1"
     steps:
       - uses: actions/checkout@v5

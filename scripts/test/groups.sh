@@ -2,7 +2,11 @@
 # Sorts the tests into groups, with nextest's filtersets. Sourced by scripts/test.sh.
 
 # A test belongs to the first group that matches it. The last group matches every test, so none can be left out.
-all_groups=(measured ssh kernel servers clusters exhaustive quick)
+all_groups=(lengthy measured ssh kernel servers clusters exhaustive simulations quick)
+
+# The groups that .ci/run runs after quick. The other two must pass before a release.
+# shellcheck disable=SC2034
+gate_groups=(measured ssh kernel servers clusters simulations)
 
 # The cluster tests that need neither root nor namespaces nor other systems, and that pass on a busy machine.
 portable_clusters='test(/^(end_to_end|released|data_directories|support)::/) - test(released::new_results::an_explanation)
@@ -10,7 +14,9 @@ portable_clusters='test(/^(end_to_end|released|data_directories|support)::/) - t
     | test(tutorial::the_page_shows)'
 
 declare -A group_matches=(
-    [measured]="(binary(clusters) & test(/^(measured|tutorial|known_bugs)::/) - test(an_audit_) - ($portable_clusters))
+    [lengthy]='(binary(clusters) & test(/an_audit_|^tutorial::the_guard|^known_bugs::live::/))
+        | (test(/^processes::upgrade::/) - test(a_rolling_upgrade_from_0_5))'
+    [measured]="(binary(clusters) & test(/^(measured|tutorial)::/) - ($portable_clusters))
         | (binary(integration) & test(processes::idle_replicas))"
     [ssh]='binary(clusters) & test(/^ssh::/)'
     [kernel]='(package(depbench-faults) & kind(test) - test(/^spec_/))
@@ -22,11 +28,12 @@ declare -A group_matches=(
         | (package(/^depfast/) & kind(test) & test(/^(processes|redis_clients|stopped_peer|real)::/))
         | (binary(files) & test(/^browser::/))'
     [clusters]="binary(clusters) - ($portable_clusters)"
-    [exhaustive]='kind(test) & test(/^(simulation|storage|explore)::/) & (
+    [exhaustive]='test(/^(agreement|engine::(rates|claims))::/) | (package(depbench-model) & test(/^diagnosis::.*rarely/))
+        | (kind(test) & test(/^explore::/) & test(/of_five_replicas|cases::three_of_five|states_with_restarts_and_decisions/))'
+    [simulations]='kind(test) & test(/^(simulation|storage)::/) & (
         test(/::(planted|space)::/) | test(duels_end) | test(a_pilot_may_die_at_any) | test(what_a_pilot_proposed_alone)
-        | test(every_flipped_bit_is_refused) | test(a_missing_or_shortened_segment)
-        | test(of_five_replicas) | test(cases::three_of_five) | test(states_with_restarts_and_decisions))
-        | package(depbench-model) | test(/^(agreement|engine::(rates|claims))::/)'
+        | test(every_flipped_bit_is_refused) | test(a_missing_or_shortened_segment) | test(of_five_replicas))
+        | package(depbench-model)'
     [quick]='all()'
 )
 
@@ -35,7 +42,8 @@ declare -A group_profile=(
     [quick]=quick
     [clusters]=overlapped [ssh]=overlapped
     [kernel]=light [servers]=light
-    [exhaustive]=background
+    [exhaustive]=background [simulations]=background
+    [lengthy]=lengthy
     [measured]=quiet
 )
 

@@ -73,15 +73,15 @@ build_release() ( # version, commit
 install_for() {
     local -A packages=()
     local program missing=()
-    if [[ $* =~ kernel|ssh|servers|clusters|measured ]]; then
+    if [[ $* =~ lengthy|kernel|ssh|servers|clusters|measured ]]; then
         packages+=([ip]=iproute2 [iptables]=iptables [nft]=nftables [mkfs.ext4]=e2fsprogs [setpriv]=util-linux)
         packages+=([script]=bsdutils [python3]=python3 [ps]=procps)
     fi
-    if [[ $* =~ ssh ]]; then
+    if [[ $* =~ lengthy|ssh ]]; then
         packages+=([sshd]=openssh-server [ssh]=openssh-client [sudo]=sudo [doas]=opendoas [ansible-playbook]=ansible-core)
         packages+=([mkfs.btrfs]=btrfs-progs)
     fi
-    if [[ $* =~ ssh|servers|clusters|measured ]]; then
+    if [[ $* =~ lengthy|ssh|servers|clusters|measured ]]; then
         packages+=(
             [etcd]=etcd-server [redis-server]=redis-server [redis-benchmark]=redis-tools [pg_ctlcluster]=postgresql
             [/usr/share/zookeeper/bin/zkServer.sh]=zookeeper [/usr/lib/python3/dist-packages/redis]=python3-redis [openssl]=openssl
@@ -111,10 +111,13 @@ install_for() {
         fi
     fi
 
+    local needs_history="Cannot build the earlier releases, which needs a clone with the whole history."
     if [[ $* =~ servers ]]; then
-        { build_release 0.2.0 f1fe223ad182 && build_release 0.3.0 f800064e26e0 && build_release 0.4.0 a4cc51fdad92 &&
-            build_release 0.5.0 e22816f6916f; } ||
-            echo "Cannot build the earlier releases, which needs a clone with the whole history." >&2
+        build_release 0.5.0 e22816f6916f || echo "$needs_history" >&2
+    fi
+    if [[ $* =~ lengthy ]]; then
+        { build_release 0.2.0 f1fe223ad182 && build_release 0.3.0 f800064e26e0 && build_release 0.4.0 a4cc51fdad92; } ||
+            echo "$needs_history" >&2
     fi
 
     # Debian has no packages of these systems, or only old ones.

@@ -16,7 +16,7 @@ impl Release {
             .filter(|program| program.exists());
         if program.is_none() {
             eprintln!(
-                "skipped: it needs {store} {version}, which `scripts/test.sh servers` builds"
+                "skipped: it needs {store} {version}, which `scripts/test.sh --install` builds"
             );
         }
         program.map(Self)
