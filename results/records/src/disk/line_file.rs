@@ -73,7 +73,6 @@ impl LineFile {
 impl Drop for LineFile {
     fn drop(&mut self) {
         self.flush();
-        self.queue.wait();
     }
 }
 
@@ -87,6 +86,7 @@ mod tests {
         let mut full = LineFile::create(Path::new("/dev/full"), &queue);
         full.write(|out| out.write_all(b"line\n")).unwrap();
         drop(full);
+        queue.wait();
         let message = queue.check().unwrap_err().to_string();
         assert!(message.contains("cannot write /dev/full"), "{message}");
         assert!(message.contains("No space left"), "{message}");
@@ -106,9 +106,10 @@ mod tests {
             file.write(|out| writeln!(out, "{number}")).unwrap();
             file.sync();
         }
+        drop(file);
         assert!(!path.exists());
         thaw.send(()).unwrap();
-        drop(file);
+        queue.wait();
         assert_eq!(std::fs::read_to_string(path).unwrap(), "0\n1\n2\n");
     }
 }

@@ -267,7 +267,7 @@ impl TrialWriter {
         )?;
         slices.iter().try_for_each(|slice| file.push(slice))?;
         file.sync();
-        self.wait()
+        self.queue.check()
     }
 
     /// Writes the times at which health checks succeeded to `health-checks.csv`.
@@ -276,7 +276,7 @@ impl TrialWriter {
         let mut file = RowFile::create(&path, rows::health_check_columns(), &self.queue)?;
         served.iter().try_for_each(|check| file.push(check))?;
         file.sync();
-        self.wait()
+        self.queue.check()
     }
 
     /// Adds an event to `events.csv`.
