@@ -38,6 +38,7 @@ declare -A group_matches=(
 )
 
 # Groups with the same profile of .config/nextest.toml run together. scripts/test.sh has the order of the profiles.
+# shellcheck disable=SC2034
 declare -A group_profile=(
     [quick]=quick
     [clusters]=overlapped [ssh]=overlapped
