@@ -37,9 +37,11 @@ fn explained(lab: &Lab, body: &str, code: i32) -> Ended {
         let ended = explain(lab, body).end();
         let stalled = ended.out.lines().find(|line| line.contains(STALLED));
         // A stall may leave the verdict undecided, but does not excuse a wrong one.
-        if stalled.is_none() || ended.status.code() != Some(2) {
-            ended.expect(code);
+        if ended.status.code() == Some(2) && code != 2 {
+            println!("{ended}");
+            return Err("the explanation was undecided".to_owned());
         }
+        ended.expect(code);
         match stalled {
             Some(line) => Err(line.trim().to_owned()),
             None => Ok(ended),

@@ -11,6 +11,7 @@ use vocab::time::Wall;
 
 use crate::support::freezable_disk::FreezableDisk;
 use crate::support::lab::{LIGHT, Lab};
+use crate::support::repeat::repeat_if_stalled;
 
 const NETWORK: [&str; 7] = [
     "net.delay=40ms",
@@ -40,15 +41,17 @@ const DISK: [&str; 6] = [
     "disk.contention",
 ];
 
-/// The disk stands still for 2.5 s from just before the fault. If the fault waited for it, less than a second would be left.
-fn gives_valid_trials(faults: &[&str], durability: &str) {
+/// The disk stands still for 2.5 s from just before the fault. The fault must begin meanwhile, and its trial must be valid.
+fn gives_valid_trials(test: &str, faults: &[&str], durability: &str) {
     for fault in faults {
-        let Some(lab) = Lab::as_root("frozen") else {
+        let Some(lab) = Lab::as_root(test) else {
             return;
         };
         let disk = FreezableDisk::mount(lab.path());
         // The kernel sets a memory limit only after it has swapped, and the swap space is on that disk.
-        let length = if fault.starts_with("memory.limit") {
+        let must_swap = fault.starts_with("memory.limit");
+        // The probe in the middle of the fault can see an effect on the disk only while that works.
+        let length = if must_swap || fault.starts_with("disk") {
             5
         } else {
             3
@@ -64,38 +67,51 @@ faults: [{{type: '{fault}', on: {{role: follower}}}}]
         );
         println!("{fault}");
         let intervals = lab.out().join("trials/depfast-raft/1/intervals.csv");
-        let ended = lab.valid(|| {
+        let ended = repeat_if_stalled(&lab.out(), || {
             let mut run = lab.start(&body);
             run.wait_until("the first second has ended", || {
                 fs::read_to_string(&intervals).is_ok_and(|rows| rows.contains("baseline"))
             });
             sleep(Duration::from_millis(1500));
-            disk.freeze(2.5);
-            run.end()
+            let thawed = disk.freeze(2.5);
+            let ended = run.end();
+            lab.all_valid()?;
+            if must_swap || came_before(&lab, EventKind::FaultEffective, thawed) {
+                Ok(ended)
+            } else {
+                Err(format!("{fault} began only when the disk worked again"))
+            }
         });
         lab.assert_sound(&ended, 1);
     }
 }
 
+/// Returns whether an event happened while the disk still stood still. What waits for the disk happens when it thaws.
+fn came_before(lab: &Lab, kind: EventKind, thawed: Wall) -> bool {
+    let events = lab.results().trials().unwrap()[0].events().unwrap();
+    let event = events.iter().find(|event| event.kind == kind);
+    event.unwrap().wall < thawed
+}
+
 #[test]
 fn faults_of_the_network_are_on_time() {
-    gives_valid_trials(&NETWORK, "memory");
+    gives_valid_trials("coldnet", &NETWORK, "memory");
 }
 
 #[test]
 fn faults_of_the_cpu_and_of_processes_are_on_time() {
-    gives_valid_trials(&PROCESS, "memory");
+    gives_valid_trials("coldcpu", &PROCESS, "memory");
 }
 
 #[test]
 fn faults_of_the_memory_give_valid_trials() {
     let _swap = MachineLock::swap();
-    gives_valid_trials(&MEMORY, "memory");
+    gives_valid_trials("coldmem", &MEMORY, "memory");
 }
 
 #[test]
 fn faults_of_servers_that_use_the_disk_are_on_time() {
-    gives_valid_trials(&DISK, "fsync");
+    gives_valid_trials("colddisk", &DISK, "fsync");
 }
 
 /// The requests of all windows are written when the load ends, which is also when the last fault is cleared.
@@ -117,18 +133,9 @@ faults: [{{type: process.pause, on: {{role: follower}}}}]
     run.wait_until("the fifth window has begun", || {
         fs::read_to_string(&events).is_ok_and(|rows| rows.matches("window-started").count() >= 5)
     });
-    disk.freeze(7.0);
-    let thawed = Wall::now();
-    run.end();
-    let events = lab.results().trials().unwrap()[0].events().unwrap();
-    let ended = events
-        .iter()
-        .find(|event| event.kind == EventKind::LoadEnded);
-    let margin = Duration::from_millis(200).as_nanos() as i64;
-    assert!(
-        ended.unwrap().wall.unix_nanos() < thawed.unix_nanos() - margin,
-        "{events:?}"
-    );
+    let thawed = disk.freeze(7.0);
+    let ended = run.end();
+    assert!(came_before(&lab, EventKind::LoadEnded, thawed), "{ended}");
 }
 
 #[test]

@@ -23,7 +23,7 @@ fn clients_leave_a_leader_that_is_cut_off_from_its_followers() {
     };
     lab.run_valid(&format!(
         "cluster: {{local: {{servers: 3}}}}
-targets: [{{depfast-raft: {{}}}}]
+targets: [{{depfast-raft: {{durability: memory}}}}]
 {LIGHT}phases: {{warmup: 0s, baseline: 2s, fault: 10s}}
 faults: [{{name: cut, type: {{net.partition: {{}}}}, on: {{role: follower, count: 2, to: leader, allow_majority: true}}}}]
 sweep: {{workload.exactly_once: [false, true]}}
@@ -45,7 +45,7 @@ fn a_delay_from_the_leader_to_one_follower_spares_the_clients() {
     };
     lab.run_valid(&format!(
         "cluster: {{local: {{servers: 3}}}}
-targets: [{{depfast-raft: {{}}}}]
+targets: [{{depfast-raft: {{durability: memory}}}}]
 {LIGHT}phases: {{warmup: 0s, baseline: 2s, fault: 6s}}
 faults: [{{type: net.delay=400ms, on: leader->follower}}]
 "

@@ -115,7 +115,7 @@ fn without_root_the_quickstart_runs_and_says_what_it_lacks() {
     if !needs_program("user", "setpriv") {
         return;
     }
-    let Some(lab) = Lab::as_root("user") else {
+    let Some(lab) = Lab::as_root("user").map(Lab::alone) else {
         return;
     };
     let file = lab.file(

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use nix::mount::{MntFlags, umount2};
+use vocab::time::Wall;
 
 use super::kept::keep_if_failing;
 
@@ -23,23 +24,21 @@ impl FreezableDisk {
         disk
     }
 
-    /// Blocks all writes for this many seconds, and returns afterwards.
-    pub fn freeze(&self, seconds: f64) {
-        self.shell(&format!(
-            r#"fsfreeze -f "$0" && sleep {seconds}; fsfreeze -u "$0""#
-        ));
+    /// Blocks all writes for this many seconds. Returns afterwards, with the last moment at which they were still blocked.
+    pub fn freeze(&self, seconds: f64) -> Wall {
+        let script =
+            format!(r#"fsfreeze -f "$0" && sleep {seconds} && date +%s%N; fsfreeze -u "$0""#);
+        Wall::from_unix_nanos(self.shell(&script).trim().parse().unwrap())
     }
 
     /// The script has its own process group, so that an interrupted test does not leave the file system frozen.
-    fn shell(&self, script: &str) {
+    fn shell(&self, script: &str) -> String {
         let script = format!("PATH=$PATH:/usr/sbin:/sbin; {script}");
         let mut shell = Command::new("sh");
-        let status = shell
-            .args(["-c", &script])
-            .arg(&self.0)
-            .process_group(0)
-            .status();
-        assert!(status.unwrap().success(), "{script}");
+        shell.args(["-c", &script]).arg(&self.0).process_group(0);
+        let output = shell.output().unwrap();
+        assert!(output.status.success(), "{script}: {output:?}");
+        String::from_utf8(output.stdout).unwrap()
     }
 }
 

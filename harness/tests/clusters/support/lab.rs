@@ -5,6 +5,7 @@ use std::os::unix::fs::chown;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use results::stats::TrialData;
 use results::{RunDir, Validity};
 use tempfile::TempDir;
 use testenv::MachineLock;
@@ -137,12 +138,7 @@ impl Lab {
     pub fn valid<T>(&self, run: impl Fn() -> T) -> T {
         repeat_if_stalled(&self.out(), || {
             let done = run();
-            let reasons = self.reasons();
-            if reasons.is_empty() {
-                Ok(done)
-            } else {
-                Err(reasons.join("; "))
-            }
+            self.all_valid().map(|()| done)
         })
     }
 
@@ -203,11 +199,18 @@ impl Lab {
             .collect()
     }
 
-    /// Returns the reasons of all invalid trials.
-    fn reasons(&self) -> Vec<String> {
-        let validities = self.validities();
-        let reasons = validities.iter().filter_map(Validity::reason);
-        reasons.map(str::to_owned).collect()
+    /// Fails with the reasons of all invalid trials, including those whose baseline turns out to be unusable when it is judged.
+    pub fn all_valid(&self) -> Result<(), String> {
+        let trials = self.results().trials().unwrap();
+        let reasons = Vec::from_iter(trials.iter().filter_map(|trial| {
+            let validity = TrialData::load(trial).unwrap().record.validity();
+            validity.reason().map(str::to_owned)
+        }));
+        if reasons.is_empty() {
+            Ok(())
+        } else {
+            Err(reasons.join("; "))
+        }
     }
 
     /// Asserts that the run succeeded with this many valid trials and left nothing behind.
