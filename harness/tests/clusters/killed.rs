@@ -14,7 +14,7 @@ use crate::support::{PROGRAM, is_root};
 fn experiment(trials: u32) -> String {
     format!(
         "cluster: {{local: {{servers: 3, clients: 1, disk: {{own: 64MiB}}}}}}
-targets: [{{depfast-raft: {{}}}}]
+targets: [{{depfast-raft: {{durability: memory}}}}]
 {LIGHT}phases: {{warmup: 0s, baseline: 1s, fault: 7s, recovery: 1s}}
 faults: [{{name: slow, type: {{process.pause: {{for: 100ms, period: 300ms}}}}, on: {{role: follower}}}}]
 trials: {trials}

@@ -35,8 +35,8 @@ use results::RunDir;
 use crate::support::lab::LIGHT;
 use crate::support::needs_program;
 
-/// An experiment without faults, which needs only one server.
-const QUIET: &str = "targets: [{depfast-raft: {}}]
+/// An experiment without faults, which needs only one server. One stall of the disk would outlast its baseline, so it uses none.
+const QUIET: &str = "targets: [{depfast-raft: {durability: memory}}]
 workload: {clients: 8, connections: 4, mode: {open: {rate: 200/s}}}
 phases: {warmup: 0s, baseline: 1s}
 ";
@@ -44,7 +44,7 @@ phases: {warmup: 0s, baseline: 1s}
 /// Returns an experiment in which a follower is slow for the duration `fault`.
 fn slow(fault: &str) -> String {
     format!(
-        "targets: [{{depfast-raft: {{}}}}]
+        "targets: [{{depfast-raft: {{durability: memory}}}}]
 {LIGHT}phases: {{warmup: 0s, baseline: 1s, fault: {fault}, recovery: 1s}}
 faults: [{{name: slow, type: {{process.pause: {{for: 100ms, period: 300ms}}}}, on: {{role: follower}}}}]
 "

@@ -19,7 +19,10 @@ fn a_data_disk_must_be_mounted_and_may_have_btrfs() {
     };
     let fault =
         "faults: [{name: slow, type: {disk.throughput: {rate: 128KB/s}}, on: {node: h1}}]\n";
-    let rest = QUIET.replace("baseline: 1s", "baseline: 1s, fault: 5s") + fault;
+    let rest = QUIET
+        .replace("baseline: 1s", "baseline: 1s, fault: 5s")
+        .replace("memory", "fsync")
+        + fault;
     let file = hosts.experiment_with(
         "btrfs",
         "login: {state_dir: /run/data, require_mount: true}",

@@ -170,7 +170,11 @@ fn a_machine_of_another_architecture_needs_a_program_of_its_own() {
 fn reports_a_program_that_is_missing_on_one_machine() {
     let Some(hosts) = Hosts::up(3) else { return };
     let file = hosts.experiment("missing", QUIET);
-    change(&file, "{depfast-raft: {}}", "{etcd: {path: /tmp/etcd}}");
+    change(
+        &file,
+        "{depfast-raft: {durability: memory}}",
+        "{etcd: {path: /tmp/etcd}}",
+    );
     hosts.on(1, "ln -s /bin/echo /tmp/etcd");
     hosts
         .check(&file)

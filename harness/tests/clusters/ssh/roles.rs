@@ -13,8 +13,9 @@ fn load_comes_from_several_machines() {
     let Some(hosts) = Hosts::up(3) else { return };
     // A closed loop ensures that every client sends requests.
     let load = "workload: {clients: 4, connections: 2, write: 50%, sample_keys: 20, keys: {uniform: {count: 20}}}\n";
-    let rest =
-        format!("targets: [{{depfast-raft: {{}}}}]\n{load}phases: {{warmup: 0s, baseline: 2s}}\n");
+    let rest = format!(
+        "targets: [{{depfast-raft: {{durability: memory}}}}]\n{load}phases: {{warmup: 0s, baseline: 2s}}\n"
+    );
     let file = hosts.experiment("several", &rest);
     change(
         &file,
