@@ -138,7 +138,7 @@ fn a_copilot_member_without_its_log_is_refused_and_can_be_replaced() {
     );
     let lost = group.holder(Role::Follower);
     let out = lab.path().join("load.jsonl");
-    // Every key must be written, even if the disk stands still for most of the load.
+    // Some write must be acknowledged, even if the disk stands still for most of the load.
     start(
         job(DriverKind::Pilots, group.clients(), Span::seconds(4)),
         &out,

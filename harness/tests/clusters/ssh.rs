@@ -94,7 +94,7 @@ fn a_whole_experiment() {
     let targets = if needs_program("etcd over SSH", "etcd") {
         change(
             &file,
-            "[{depfast-raft: {}}]",
+            "[{depfast-raft: {durability: memory}}]",
             "[{depfast-raft: {}}, {etcd: {}}]",
         );
         2

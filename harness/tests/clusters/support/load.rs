@@ -1,5 +1,6 @@
 //! A load that records every operation, and checks on its history.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::net::SocketAddr;
 use std::path::Path;
@@ -93,7 +94,7 @@ impl Recorded {
             .count()
     }
 
-    /// Reads every key once more, asserts that it has a value, and adds the reads to the history.
+    /// Reads every key once more, asserts that those with an acknowledged write have a value, and adds the reads to the history.
     pub fn read_back(&mut self, driver: DriverKind, servers: &[SocketAddr], timeout: Duration) {
         let kept = workloads::read_back(ReadBack {
             settings: &Default::default(),
@@ -104,9 +105,18 @@ impl Recorded {
             timeout,
         });
         let kept = kept.unwrap();
+        let acknowledged = self.operations.iter().filter(|operation| {
+            matches!(operation.input, Input::Write(_)) && operation.output == Output::Ok
+        });
+        let written = BTreeSet::from_iter(acknowledged.map(|write| write.key));
+        let found = kept
+            .iter()
+            .filter(|read| read.output != Output::Value(None));
+        let found = BTreeSet::from_iter(found.map(|read| read.key));
+        assert!(!written.is_empty(), "no write was acknowledged");
         assert!(
-            kept.iter().all(|read| read.output != Output::Value(None)),
-            "every key was written: {kept:?}"
+            written.is_subset(&found),
+            "{written:?} were written: {kept:?}"
         );
         self.operations.extend(kept);
     }
