@@ -47,7 +47,7 @@ run_profile() { # profile, nextest's arguments
 # These tests get only the CPU time that the others leave while they wait.
 start_background() { # nextest's arguments
     rm -f target/nextest/background/junit.xml
-    chrt --idle 0 cargo-nextest nextest run --locked --profile background --show-progress none "$@" &
+    exec_when_idle cargo-nextest nextest run --locked --profile background --show-progress none "$@" &
     background=$!
 }
 

@@ -10,6 +10,10 @@ export DEPBENCH_TEST_RELEASES=$tools/releases
 # setting, because Redis would follow it too.
 compile() { MALLOC_CONF=thp:always,metadata_thp:always "$@"; }
 
+# Replaces this shell by a command that gets only the CPU time that others leave. A kernel with autogroups divides the CPUs between
+# sessions first, so an idle command in our own session would use up the share of the tests' programs, and delay them.
+exec_when_idle() { exec setsid sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec chrt --idle 0 "$@"' sh "$@"; }
+
 has() { command -v "$1" >/dev/null; }
 
 from_conda() { # folder, packages

@@ -19,7 +19,7 @@ fn paired_windows_give_a_ratio_with_its_interval() {
         return;
     };
     let body = "cluster: {local: {servers: 3, clients: 1}}
-targets: [{depfast-raft: {}}]
+targets: [{depfast-raft: {durability: memory}}]
 workload: {clients: 8, connections: 4, mode: {open: {rate: 200/s}}}
 phases: {warmup: 0s, baseline: 2s, paired: {windows: 3, on: 2s, off: 2s, hold: 0s}}
 faults:
