@@ -4,9 +4,18 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::probes::{ALLOWED_SHARE, CPU_SHARE, OOM_KILLS, SERVER_PROCESSES};
+use crate::probes::{
+    ALLOWED_SHARE, CPU_SHARE, LEAST_SHARE, OOM_KILLS, RUNNABLE_TIME, SERVER_PROCESSES, STOPPED_TIME,
+};
 use crate::reading::{Probe, Reading, value};
 use crate::tolerance::Tolerance;
+
+/// A server is busy if one of its threads wanted a CPU for this percentage of the time. The CPU time of any other server may have
+/// fallen because it had less work.
+const MIN_BUSY_PERCENT: f64 = 90.0;
+
+/// A busy server must get this fraction of what the fault leaves it. Interrupts and the hypervisor take some of the rest.
+const MIN_DUE_FRACTION: f64 = 0.8;
 
 /// The verdict on whether a fault took effect.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -147,8 +156,24 @@ impl BeforeAndAfter<'_> {
         self.now(probe).filter(|left| *left > 0.0).map(describe)
     }
 
-    /// Returns a failing verdict if the server used more CPU than the fault allows.
-    pub(crate) fn above_allowed_cpu(&self) -> Option<Effect> {
+    /// Returns a failing verdict if the server got clearly more or clearly less CPU time than the fault leaves it.
+    pub(crate) fn outside_cpu_share(&self) -> Option<Effect> {
+        self.above_allowed_cpu().or_else(|| self.below_least_cpu())
+    }
+
+    fn below_least_cpu(&self) -> Option<Effect> {
+        let (got, least) = (self.now(CPU_SHARE)?, self.now(LEAST_SHARE)?);
+        // A duty cycle stops a server only when it has used its time.
+        let wanted = self.now(RUNNABLE_TIME)? + self.now(STOPPED_TIME).unwrap_or_default();
+        let is_short = got < MIN_DUE_FRACTION * least - self.tolerance.width(least, 1.0);
+        (wanted >= MIN_BUSY_PERCENT && is_short).then(|| {
+            Effect::outside(format!(
+                "the server was busy and got {got:.1}% of its machine, but should get at least {least:.1}%"
+            ))
+        })
+    }
+
+    fn above_allowed_cpu(&self) -> Option<Effect> {
         let (got, allowed) = (self.now(CPU_SHARE)?, self.now(ALLOWED_SHARE)?);
         (got > allowed + self.tolerance.width(allowed, 1.0)).then(|| {
             Effect::outside(format!(

@@ -90,8 +90,6 @@ pub enum DemandProof {
     None,
     /// The server's own quota throttled it in nearly every period.
     Throttled,
-    /// The server and the competing program together used the node's whole capacity.
-    UsedUp,
 }
 
 impl FidelityCase {

@@ -19,6 +19,10 @@ pub const CPUS_USED: Probe = Probe::new("cpus_used", "cpu");
 pub const CPU_CAPACITY: Probe = Probe::new("cpu_capacity", "cpu");
 /// The highest CPU usage that the fault permits during the probe interval, as a share of the node's capacity.
 pub const ALLOWED_SHARE: Probe = Probe::new("allowed_share", "%");
+/// The lowest CPU usage that the fault leaves a server that always has work, as a share of the node's capacity.
+pub const LEAST_SHARE: Probe = Probe::new("least_share", "%");
+/// The share of the time in which the server's busiest thread was running or waiting for a CPU.
+pub const RUNNABLE_TIME: Probe = Probe::new("runnable_time", "%");
 /// The share of periods in which the server was throttled.
 pub const THROTTLED_PERIODS: Probe = Probe::new("throttled_periods", "%");
 /// The time that the server's runnable threads waited for a CPU, summed over the threads, as a share of the elapsed

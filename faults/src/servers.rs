@@ -1,5 +1,6 @@
 //! Finds the server processes that a fault targets, and reads their state and resource usage.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::time::{Duration, Instant};
 
@@ -21,6 +22,13 @@ pub(crate) struct Servers {
     known: Vec<ProcessId>,
     cgroup: Option<NodeCgroup>,
     restarter: Option<Restarter>,
+}
+
+/// How long a thread has run, and how long it has waited for a CPU.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct ThreadTimes {
+    pub(crate) ran: Duration,
+    pub(crate) waited: Duration,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -118,9 +126,9 @@ impl Servers {
         counted.unwrap_or_else(|| cpu_time(&self.all()))
     }
 
-    /// Returns the total time that the existing threads have waited for a CPU.
-    pub(crate) fn cpu_wait(&self) -> Duration {
-        self.all().iter().filter_map(run_delay).sum()
+    /// Returns the scheduler's totals for each existing thread, by its ID.
+    pub(crate) fn thread_times(&self) -> BTreeMap<u32, ThreadTimes> {
+        self.all().iter().flat_map(thread_times).collect()
     }
 
     /// Returns the bytes that the running servers have written to files, whether synced or not.
@@ -136,6 +144,19 @@ impl Servers {
     pub(crate) fn own_memory(&self) -> Option<u64> {
         let of_process = |process: &ProcessId| {
             own_memory(&fs::read_to_string(format!("/proc/{}/smaps_rollup", process.pid)).ok()?)
+        };
+        self.all()
+            .iter()
+            .filter_map(of_process)
+            .reduce(u64::saturating_add)
+    }
+
+    /// The bytes of the servers' memory that are swapped out. Unlike `smaps_rollup`, `status` never waits for a server that
+    /// waits for a page.
+    pub(crate) fn swapped_memory(&self) -> Option<u64> {
+        let of_process = |process: &ProcessId| {
+            let status = fs::read_to_string(format!("/proc/{}/status", process.pid)).ok()?;
+            bytes_of(&status, "VmSwap:")
         };
         self.all()
             .iter()
@@ -168,26 +189,31 @@ pub(crate) fn wait_until_stopped(processes: &[ProcessId]) {
 
 /// Reads `smaps_rollup`, whose proportional sizes count a page once however many processes share it.
 fn own_memory(rollup: &str) -> Option<u64> {
-    let bytes = |key: &str| {
-        let rest = rollup.lines().find_map(|line| line.strip_prefix(key))?;
-        Some(rest.split_whitespace().next()?.parse::<u64>().ok()? * 1024)
-    };
     ["Pss_Anon:", "Pss_Shmem:", "SwapPss:"]
         .into_iter()
-        .map(bytes)
+        .map(|key| bytes_of(rollup, key))
         .sum()
 }
 
-/// Field 2 of `schedstat`, of all threads.
-fn run_delay(process: &ProcessId) -> Option<Duration> {
-    let tasks = fs::read_dir(format!("/proc/{}/task", process.pid)).ok()?;
-    let of_task = |task: fs::DirEntry| -> Option<u64> {
+/// Reads a line such as `VmSwap: 12 kB`.
+fn bytes_of(text: &str, key: &str) -> Option<u64> {
+    let rest = text.lines().find_map(|line| line.strip_prefix(key))?;
+    Some(rest.split_whitespace().next()?.parse::<u64>().ok()? * 1024)
+}
+
+/// Reads the first two fields of each thread's `schedstat`.
+fn thread_times(process: &ProcessId) -> impl Iterator<Item = (u32, ThreadTimes)> + use<> {
+    let tasks = fs::read_dir(format!("/proc/{}/task", process.pid));
+    tasks.into_iter().flatten().flatten().filter_map(|task| {
         let text = fs::read_to_string(task.path().join("schedstat")).ok()?;
-        text.split_whitespace().nth(1)?.parse().ok()
-    };
-    Some(Duration::from_nanos(
-        tasks.flatten().filter_map(of_task).sum(),
-    ))
+        let mut fields = text.split_whitespace();
+        let mut next = || fields.next()?.parse().ok().map(Duration::from_nanos);
+        let times = ThreadTimes {
+            ran: next()?,
+            waited: next()?,
+        };
+        Some((task.file_name().to_str()?.parse().ok()?, times))
+    })
 }
 
 fn state(process: &ProcessId) -> SchedulerState {

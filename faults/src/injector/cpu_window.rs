@@ -1,11 +1,14 @@
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use node::facts::tick;
 use vocab::units::Span;
 
-use crate::probes::{ALLOWED_SHARE, CPU_CAPACITY, CPU_SHARE, CPU_WAIT, CPUS_USED};
+use crate::probes::{
+    ALLOWED_SHARE, CPU_CAPACITY, CPU_SHARE, CPU_WAIT, CPUS_USED, LEAST_SHARE, RUNNABLE_TIME,
+};
 use crate::reading::Reading;
-use crate::servers::Servers;
+use crate::servers::{Servers, ThreadTimes};
 
 /// Shorter windows measure the scheduler's slices rather than shares.
 const MIN_WINDOW: Duration = Duration::from_millis(300);
@@ -19,7 +22,7 @@ pub(crate) struct CpuWindow {
     machine: f64,
     start: Instant,
     used: Duration,
-    waited: Duration,
+    threads: BTreeMap<u32, ThreadTimes>,
 }
 
 /// The CPU usage during one window.
@@ -43,7 +46,7 @@ impl CpuWindow {
             machine,
             start: Instant::now(),
             used: servers.cpu_time(),
-            waited: servers.cpu_wait(),
+            threads: servers.thread_times(),
         }
     }
 
@@ -52,13 +55,20 @@ impl CpuWindow {
         std::thread::sleep(MIN_WINDOW.saturating_sub(self.start.elapsed()));
         let now = CpuWindow::open(&self.servers, self.machine);
         let length = now.start - self.start;
-        let waited = now.waited.saturating_sub(self.waited).as_secs_f64() / length.as_secs_f64();
+        let (mut waited, mut runnable) = (Duration::ZERO, Duration::ZERO);
+        for (thread, times) in &now.threads {
+            let earlier = self.threads.get(thread).copied().unwrap_or_default();
+            let wait = times.waited.saturating_sub(earlier.waited);
+            waited += wait;
+            runnable = runnable.max(wait + times.ran.saturating_sub(earlier.ran));
+        }
         let used = now.used.saturating_sub(self.used);
         let readings = vec![
             CPU_SHARE.reading(self.share(used, length)),
             CPUS_USED.reading(used.div_duration_f64(length)),
             CPU_CAPACITY.reading(self.machine),
-            CPU_WAIT.reading(100.0 * waited),
+            CPU_WAIT.reading(100.0 * waited.div_duration_f64(length)),
+            RUNNABLE_TIME.reading(100.0 * runnable.div_duration_f64(length).min(1.0)),
         ];
         CpuMeasurement { length, readings }
     }
@@ -86,9 +96,22 @@ impl CpuWindow {
     /// Returns the largest CPU share that a quota permits in a window of this length. A quota holds only on average
     /// over its periods, and the kernel detects its exhaustion only at each CPU's next tick.
     pub(crate) fn allowed(&self, cpus: f64, period: Span, length: Duration) -> Reading {
-        let noticed = tick().duration() * self.servers.cpus().len().max(1) as u32;
-        let most = (length + period.duration()).mul_f64(cpus) + noticed;
+        let most = (length + period.duration()).mul_f64(cpus) + self.overrun();
         ALLOWED_SHARE.reading(self.share(most, length))
+    }
+
+    /// Returns the smallest CPU share that a busy server gets of `cpus` in a window of this length. The server may have only one
+    /// busy thread, and the window may begin just after it has used the time of a period and more.
+    pub(crate) fn least(&self, cpus: f64, period: Span, length: Duration) -> Reading {
+        let due = length
+            .saturating_sub(period.duration())
+            .mul_f64(cpus.min(1.0));
+        LEAST_SHARE.reading(self.share(due.saturating_sub(self.overrun()), length))
+    }
+
+    /// The CPU time that the servers can use before the kernel notices that it is not theirs.
+    fn overrun(&self) -> Duration {
+        tick().duration() * self.servers.cpus().len().max(1) as u32
     }
 
     /// Converts CPU time to a percentage of the node's capacity during `length`.

@@ -1,15 +1,14 @@
+mod spinners;
+
 use std::num::NonZeroU32;
 
-use node::cgroup::{self, Child, NodeCgroup, QuotaError, Scope};
-use vocab::units::{Span, Weight};
+use node::cgroup::{CpuBandwidth, NodeCgroup};
+use vocab::units::{Share, Weight};
 
+use self::spinners::Spinners;
+use super::cpu_quota::{self, CGROUP, CPU_QUOTA, CpuQuota, ShareBase};
 use super::prelude::*;
-use crate::applied::AppliedChanges;
 use crate::backend::lacks_cpu;
-use crate::helpers::spinner::SpinnerJob;
-use crate::injector::competitor::Competitor;
-use crate::injector::cpu_window::CpuWindow;
-use crate::process::REPLY_TIMEOUT;
 use crate::servers::Servers;
 
 /// Parameters of `cpu.contention`.
@@ -24,11 +23,17 @@ pub struct CpuContention {
 }
 
 /// Busy threads in a cgroup with a weight.
+///
+/// They suit only a node that has its CPUs to itself. No weight or budget keeps them from delaying other nodes, and within a budget
+/// they use it up before the server has had its share. Elsewhere the server gets that share as a quota, and no program runs.
 const SPINNER: Backend = Backend {
     name: "spinner in a weighted cgroup",
     needs: "root, cgroup controller cpu",
     site: Site::Node,
-    missing: |facts, _| lacks_cpu(facts, "weights"),
+    missing: |facts, topology| {
+        let disturbs = "a busy program would also slow the other nodes of this machine";
+        lacks_cpu(facts, "weights").or((topology == Topology::Hub).then(|| disturbs.to_owned()))
+    },
 };
 
 const CASES: &[FidelityCase] = &[
@@ -40,8 +45,7 @@ const CASES: &[FidelityCase] = &[
 
 const fn case(fault: &'static str, asked: f64) -> FidelityCase {
     FidelityCase {
-        proof: DemandProof::UsedUp,
-        note: "the kernel may put the server's processes on one CPU, where they face more competition",
+        proof: DemandProof::Throttled,
         ..FidelityCase::new(fault, Work::Compute, Measure::During(CPU_SHARE), asked)
     }
 }
@@ -51,6 +55,9 @@ const PRESETS: &str = "
     atc22-cpu-contention-leader   | ATC'22 table 2, leader     | {cpu.contention: {weight: 1x}}
     hotos21-cpu-contention        | HotOS'21 table 1, follower | {cpu.contention: {weight: 16x}}
 ";
+
+const REMEDY: &str =
+    "a program of this weight leaves it that much, so raise the `weight` or the load";
 
 /// An unaffected server keeps at least this fraction of its baseline CPU share.
 const MIN_UNAFFECTED_SHARE_RATIO: f64 = 0.9;
@@ -64,13 +71,13 @@ const MAX_RESIDUAL_SHARE_PERCENT: f64 = 5.0;
 impl FaultKind for CpuContention {
     fn about() -> FaultInfo {
         FaultInfo {
-            summary: "runs a busy program that competes for the server's CPU",
+            summary: "leaves the server the CPU time that it would get beside a busy program",
             examples: &[
                 "cpu.contention=15x",
                 "cpu.contention=1x",
                 "cpu.contention=20x",
             ],
-            backends: &[SPINNER],
+            backends: &[SPINNER, CGROUP],
             tolerance: Some(Tolerance::Points(1.0)),
             cases: CASES,
             presets: PRESETS,
@@ -81,8 +88,24 @@ impl FaultKind for CpuContention {
         Mechanism::CpuShare
     }
 
-    fn injector(&self, _: Backend, context: &FaultContext) -> InjectorResult {
-        Ok(Box::new(Spinners::new(self, context)?))
+    fn backend_on(&self, context: &FaultContext, best: Backend) -> Backend {
+        match context.cgroup.as_ref().and_then(NodeCgroup::budget) {
+            Some(_) => CGROUP,
+            None => best,
+        }
+    }
+
+    fn injector(&self, backend: Backend, context: &FaultContext) -> InjectorResult {
+        if backend == SPINNER {
+            return Ok(Box::new(Spinners::new(self, context)?));
+        }
+        context.group(CpuContention::NAME)?;
+        let quota = self.as_quota(context.machine_cpus(), Servers::of(context).cpus().len());
+        quota.injector(backend, context)
+    }
+
+    fn counts_demand(&self) -> bool {
+        true
     }
 
     fn in_words(&self, place: &Place) -> String {
@@ -95,7 +118,10 @@ impl FaultKind for CpuContention {
     }
 
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
-        if let Some(outside) = readings.above_allowed_cpu() {
+        if readings.now(CPU_QUOTA).is_some() {
+            return cpu_quota::throttling(readings, REMEDY);
+        }
+        if let Some(outside) = readings.outside_cpu_share() {
             return outside;
         }
         // A light program, or one thread among many CPUs, gets less than a per cent.
@@ -118,7 +144,9 @@ impl FaultKind for CpuContention {
     }
 
     fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
-        let share = readings.now(CONTENTION_SHARE)?;
+        let Some(share) = readings.now(CONTENTION_SHARE) else {
+            return cpu_quota::residual_throttling(readings);
+        };
         (share > MAX_RESIDUAL_SHARE_PERCENT)
             .then(|| format!("a competing program still gets {share:.1}% of the machine"))
     }
@@ -132,134 +160,22 @@ impl fmt::Display for CpuContention {
     }
 }
 
-const CONTENTION: Scope = Scope::Child(Child::Contention);
-const SERVER: Scope = Scope::Child(Child::Server);
-
-/// The largest weight that both cgroup versions can give the spinner; beyond it the server's is lowered.
-const MAX_SPINNER_WEIGHT: f64 = 100.0;
-
-/// Busy threads beside the server, in a cgroup with a weight of its own inside the node's budget.
-struct Spinners {
-    spec: CpuContention,
-    group: NodeCgroup,
-    servers: Servers,
-    machine: f64,
-    window: CpuWindow,
-    used: Duration,
-    /// The CPU bandwidth to which the server's weight entitles it while a spinner runs on each of its CPUs.
-    due: Option<cgroup::CpuBandwidth>,
-    spinner: Competitor,
-    applied: AppliedChanges,
-}
-
-impl Spinners {
-    fn new(spec: &CpuContention, context: &FaultContext) -> Result<Self, FaultError> {
-        let group = context.group(CpuContention::NAME)?;
-        let servers = Servers::of(context);
-        let machine = context.machine_cpus();
-        Ok(Spinners {
-            spec: spec.clone(),
-            window: CpuWindow::open(&servers, machine),
-            used: used(&group),
-            group,
-            servers,
-            machine,
-            due: None,
-            spinner: Competitor::new("spinner", context),
-            applied: AppliedChanges::new(&context.journal),
-        })
-    }
-
-    /// Caps the server at its weighted share of the node's budget.
-    ///
-    /// Whenever a throttled budget is refilled, the scheduler gives every group a tick on each CPU, regardless of its
-    /// weight. With weights alone, 15x within a sixth of two CPUs left the server 32% in periods of 10 ms and 9.7% in
-    /// periods of 250 ms (kernel 6.18), instead of 6.25%. A node without a budget is never throttled, so weights are
-    /// enough there.
-    fn cap_at_weighted_share(&mut self, due: cgroup::CpuBandwidth) -> Result<(), FaultError> {
-        if self.group.budget().is_some() {
-            self.applied.add(self.group.set_quota(SERVER, due)?);
+impl CpuContention {
+    /// Returns what the program would leave of a node's `capacity`, if the server may run on so many `cpus`. It takes nothing on a
+    /// CPU for which it has no thread.
+    fn as_quota(&self, capacity: f64, cpus: usize) -> CpuQuota {
+        let cpus = capacity.ceil().min(cpus.max(1) as f64);
+        let contended = self
+            .threads
+            .map_or(cpus, |threads| cpus.min(threads.get().into()));
+        let left = cpus - contended + contended / (1.0 + self.weight.ratio());
+        let share = (left / capacity.max(cpus)).max(CpuBandwidth::MIN_CPUS / capacity);
+        CpuQuota {
+            share: Share::from_fraction(share),
+            of: ShareBase::Capacity,
+            cpus: None,
+            period: None,
         }
-        self.due = Some(due);
-        Ok(())
-    }
-}
-
-/// Returns the server's weighted share of `cpus` as a quota. Its period is 100 ms, or longer if the kernel requires
-/// that for a small quota.
-fn due(cpus: f64, ratio: Weight) -> Result<cgroup::CpuBandwidth, QuotaError> {
-    let share = (cpus / (1.0 + ratio.ratio())).max(cgroup::CpuBandwidth::MIN_CPUS);
-    cgroup::CpuBandwidth::new(share, cgroup::CpuBandwidth::FAULT_PERIOD)
-        .or_else(|_| cgroup::CpuBandwidth::new(share, Span::seconds(1)))
-}
-
-fn used(group: &NodeCgroup) -> Duration {
-    Duration::from_nanos(group.stat(CONTENTION).cpu_ns.unwrap_or_default())
-}
-
-/// The weights of spinner and server with the ratio asked for.
-fn weights(ratio: Weight) -> (Weight, Weight) {
-    let weight = |ratio: f64| format!("{ratio}x").parse().ok();
-    let scaled = |most: f64| Some((weight(most)?, weight(most / ratio.ratio())?));
-    let plain = weight(1.0).map(|unit_weight| (ratio, unit_weight));
-    if ratio.ratio() > MAX_SPINNER_WEIGHT {
-        scaled(MAX_SPINNER_WEIGHT).or(plain)
-    } else {
-        plain
-    }
-    .unwrap_or((ratio, ratio))
-}
-
-impl Injector for Spinners {
-    fn inject(&mut self) -> Result<String, FaultError> {
-        // Weights apply per CPU, so a spinner on any other CPU would only consume the node's budget.
-        let cpus = self.servers.cpus();
-        let each = NonZeroU32::new(cpus.len() as u32).unwrap_or(NonZeroU32::MIN);
-        let threads = self.spec.threads.unwrap_or(each);
-        // The server is not limited on a CPU without a spinner.
-        if threads >= each {
-            let due = due(self.machine.min(f64::from(each.get())), self.spec.weight);
-            self.cap_at_weighted_share(due.map_err(|error| {
-                FaultError::unavailable(CpuContention::NAME, error.to_string())
-            })?)?;
-        }
-        let (spinner, server) = weights(self.spec.weight);
-        self.applied
-            .add(self.group.set_weight(CONTENTION, spinner)?);
-        self.applied.add(self.group.set_weight(SERVER, server)?);
-
-        let detail = format!(
-            "{threads} busy threads on CPUs {cpus:?} with {} the server's weight",
-            self.spec.weight
-        );
-        self.spinner
-            .start(&SpinnerJob { threads, cpus }, REPLY_TIMEOUT)?;
-        Ok(detail)
-    }
-
-    fn mark(&mut self) {
-        self.window.restart();
-        self.used = used(&self.group);
-    }
-
-    fn probe(&mut self, _patience: Duration) -> Result<Vec<Reading>, FaultError> {
-        let measured = self.window.measure();
-        let used = used(&self.group).saturating_sub(self.used);
-        let share = self.window.share(used, measured.length);
-        let due = self.due.iter();
-        let mut readings = measured.readings;
-        readings.push(CONTENTION_SHARE.reading(share));
-        readings.extend(due.map(|due| {
-            self.window
-                .allowed(due.cpus(), due.period(), measured.length)
-        }));
-        Ok(readings)
-    }
-
-    fn clear(&mut self) -> Result<(), FaultError> {
-        self.due = None;
-        let ended = self.spinner.end();
-        self.applied.undo().and(ended)
     }
 }
 
@@ -284,29 +200,30 @@ mod tests {
     }
 
     #[test]
-    fn computes_the_servers_weighted_share() {
-        let due = |cpus, ratio: &str| due(cpus, ratio.parse().unwrap()).unwrap();
-        assert_eq!(due(1.0, "1x").to_string(), "0.5 CPUs in periods of 100ms");
-        assert_eq!(
-            due(0.32, "15x").to_string(),
-            "0.02 CPUs in periods of 100ms"
-        );
-        assert_eq!(due(0.1, "24x").to_string(), "0.004 CPUs in periods of 1s");
-        // The quota never falls below the kernel's minimum, whatever the spinner's weight.
-        assert_eq!(due(0.1, "1000x").cpus(), cgroup::CpuBandwidth::MIN_CPUS);
+    fn a_busy_server_gets_no_less_than_its_weight_is_due() {
+        let probes = [CPU_SHARE, LEAST_SHARE, RUNNABLE_TIME, CONTENTION_SHARE];
+        let table = "
+            | 49 48 100 50 | the fault took effect
+            | 11 48 100 88 | the server was busy and got 11.0% of its machine
+            | 11 48 30  88 | the fault took effect
+        ";
+        assert_effects("cpu.contention=1x", probes, table);
     }
 
     #[test]
-    fn weights_have_the_requested_ratio() {
-        for text in ["0.5x", "1x", "15x", "100x", "400x", "1000x"] {
-            let asked: Weight = text.parse().unwrap();
-            let (spinner, server) = weights(asked);
-            assert!(spinner.ratio() <= MAX_SPINNER_WEIGHT);
-            let ratio = spinner.ratio() / server.ratio();
-            assert!(
-                (ratio / asked.ratio() - 1.0).abs() < 0.01,
-                "{text}: {ratio}"
-            );
+    fn the_quota_is_what_the_program_would_leave() {
+        for (fields, capacity, cpus, expected) in [
+            ("{weight: 1x}", 0.32, 2, 0.16),
+            ("{weight: 15x, threads: 1}", 0.32, 64, 0.02),
+            ("{weight: 3x}", 4.0, 64, 1.0),
+            ("{weight: 3x}", 4.0, 1, 0.25),
+            ("{weight: 3x, threads: 1}", 4.0, 64, 3.25),
+            ("{weight: 1000x}", 0.1, 2, CpuBandwidth::MIN_CPUS),
+        ] {
+            let contention: CpuContention = serde_yaml::from_str(fields).unwrap();
+            let share = contention.as_quota(capacity, cpus).share.unwrap();
+            let left = share.fraction() * capacity;
+            assert!((left - expected).abs() < 1e-9, "{fields}: {left}");
         }
     }
 }

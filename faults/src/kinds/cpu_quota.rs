@@ -50,7 +50,7 @@ impl ShareBase {
 const REMEDY: &str = "to slow it down on any machine, write `{cpu.quota: {share: 5%, of: usage}}`";
 
 /// `cpu.max` or `cpu.cfs_quota_us` on the server's cgroup.
-const CGROUP: Backend = Backend {
+pub(super) const CGROUP: Backend = Backend {
     name: "cgroup quota",
     needs: "root, cgroup controller cpu",
     site: Site::Node,
@@ -192,35 +192,42 @@ impl FaultKind for CpuQuota {
     }
 
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
-        if let Some(outside) = readings.above_allowed_cpu().or_else(|| overrun(readings)) {
-            return outside;
-        }
-        match (readings.now(THROTTLED_PERIODS), readings.now(ALLOWED_SHARE)) {
-            (Some(0.0), _) => {}
-            (None, Some(_)) => {
-                return Effect::unproven("no period of the quota had ended when it was probed");
-            }
-            _ => return Effect::Confirmed,
-        }
-        let [used, limit] =
-            [CPUS_USED, CPU_QUOTA].map(|probe| readings.now(probe).unwrap_or_default());
-        Effect::none(format!(
-            "the server used {used:.3} CPUs and never needed more than its quota of {limit:.3}; {}",
-            self.remedy()
-        ))
+        throttling(readings, self.remedy())
     }
 
-    /// Checks only for throttling. The CPU share proves nothing, because a healthy server may be catching up or idle.
     fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
-        let throttled = readings.now(THROTTLED_PERIODS)?;
-        let is_new = readings.before(THROTTLED_PERIODS)? == 0.0;
-        (is_new && throttled > MAX_RESIDUAL_THROTTLED_PERCENT)
-            .then(|| format!("the server is still throttled in {throttled:.0}% of all periods"))
+        residual_throttling(readings)
     }
 }
 
+/// Judges a quota. The `remedy` is advised if the server did not need more.
+pub(super) fn throttling(readings: &BeforeAndAfter<'_>, remedy: &str) -> Effect {
+    if let Some(outside) = readings.outside_cpu_share().or_else(|| overrun(readings)) {
+        return outside;
+    }
+    match (readings.now(THROTTLED_PERIODS), readings.now(ALLOWED_SHARE)) {
+        (Some(0.0), _) => {}
+        (None, Some(_)) => {
+            return Effect::unproven("no period of the quota had ended when it was probed");
+        }
+        _ => return Effect::Confirmed,
+    }
+    let [used, limit] = [CPUS_USED, CPU_QUOTA].map(|probe| readings.now(probe).unwrap_or_default());
+    Effect::none(format!(
+        "the server used {used:.3} CPUs and never needed more than its quota of {limit:.3}; {remedy}"
+    ))
+}
+
+/// Checks only for throttling. The CPU share proves nothing, because a healthy server may be catching up or idle.
+pub(super) fn residual_throttling(readings: &BeforeAndAfter<'_>) -> Option<String> {
+    let throttled = readings.now(THROTTLED_PERIODS)?;
+    let is_new = readings.before(THROTTLED_PERIODS)? == 0.0;
+    (is_new && throttled > MAX_RESIDUAL_THROTTLED_PERCENT)
+        .then(|| format!("the server is still throttled in {throttled:.0}% of all periods"))
+}
+
 /// The quota that is in force.
-const CPU_QUOTA: Probe = Probe::new("cpu_quota", "cpu");
+pub(super) const CPU_QUOTA: Probe = Probe::new("cpu_quota", "cpu");
 
 /// The most CPUs by which a server may exceed what its quota allows. On a large machine, the tolerance of one percentage point of
 /// the capacity is more than a whole server uses, so it would accept a quota that does not work.
@@ -317,6 +324,18 @@ mod tests {
             1  | 0.5 9 0.1 0.32 0.05 64 | the server got 0.320 CPUs, but should get at most 0.064
         ";
         assert_effects("cpu.quota=5%", probes, table);
+    }
+
+    #[test]
+    fn a_busy_server_must_get_its_quota() {
+        let probes = [CPU_SHARE, LEAST_SHARE, RUNNABLE_TIME, STOPPED_TIME];
+        let table = "
+            | 45 48 100   | the fault took effect
+            | 11 48 100   | the server was busy and got 11.0% of its machine, but should get at least 48.0%
+            | 11 48 12 85 | the server was busy and got 11.0%
+            | 11 48 60    | the fault took effect
+        ";
+        assert_effects("cpu.quota=50%", probes, table);
     }
 
     #[test]

@@ -85,7 +85,7 @@ fn a_fully_capable_machine_uses_kernel_backends() {
     let facts = machine(v2(), Capability::Yes, Capability::Yes);
     let table = "
         cpu.quota       | cgroup quota
-        cpu.contention  | spinner in a weighted cgroup
+        cpu.contention  | cgroup quota
         memory.limit    | cgroup v2 memory.high with swap space of its own
         disk.throughput | cgroup v2 io.max
         disk.iops       | cgroup v2 io.max
@@ -105,7 +105,7 @@ fn a_minimal_kernel_uses_version_1_and_the_delay_line() {
     let facts = machine(v1(), no("the kernel has no netem"), Capability::Yes);
     let table = "
         cpu.quota       | cgroup quota
-        cpu.contention  | spinner in a weighted cgroup
+        cpu.contention  | cgroup quota
         memory.limit    | cgroup v1 memory limit with swap space of its own
         disk.throughput | cgroup v1 blkio.throttle
         disk.iops       | cgroup v1 blkio.throttle

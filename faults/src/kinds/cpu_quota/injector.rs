@@ -224,6 +224,7 @@ impl Injector for QuotaInjector {
         let mut limits = vec![
             CPU_QUOTA.reading(cpus),
             self.window.allowed(cpus, period, measured.length),
+            self.window.least(cpus, period, measured.length),
         ];
         limits.extend(self.usage.map(|usage| USUAL_CPUS.reading(usage)));
         Ok([measured.readings, limits, throttling].concat())

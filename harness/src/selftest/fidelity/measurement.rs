@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use clusters::agent::wire::FaultOrder;
 use clusters::{Cluster, Node, NodeError};
 use faults::bench::{BackgroundWork, DemandProof, FidelityCase, Measure};
-use faults::probes::{CONTENTION_SHARE, CPU_SHARE, OOM_KILLS, THROTTLED_PERIODS};
+use faults::probes::{OOM_KILLS, THROTTLED_PERIODS};
 use faults::{Availability, FaultScope, Probe, Reading, available};
 use results::ProbeMoment;
 use vocab::units::Span;
@@ -16,8 +16,8 @@ use super::work::full_load;
 /// How many echoes each reading of a network probe sends.
 const ECHOES_PER_READING: u32 = 200;
 
-/// The percentage of periods that must be throttled, or of the CPU budget that must be used. Below it, the rest of the
-/// machine has limited the server, and not the fault.
+/// The percentage of periods that must be throttled. Below it, the rest of the machine
+/// has limited the server, and not the fault.
 const MIN_SATURATION_PERCENT: f64 = 95.0;
 
 /// Measures the severity, or returns the reason why that failed.
@@ -96,14 +96,6 @@ fn judged(
                 ));
             }
         }
-        DemandProof::UsedUp => {
-            let used = value(last, CPU_SHARE)? + value(last, CONTENTION_SHARE)?;
-            if used < MIN_SATURATION_PERCENT {
-                return Err(format!(
-                    "the rest of the machine left the node {used:.0}% of its CPU budget"
-                ));
-            }
-        }
     }
     let value = match case.measure {
         Measure::During(_) => value(last, probe)?,
@@ -132,7 +124,7 @@ fn value(readings: &[Reading], probe: Probe) -> Result<f64, String> {
 
 #[cfg(test)]
 mod tests {
-    use faults::probes::{LOST_ECHOES, MEMORY_USAGE, ROUND_TRIP};
+    use faults::probes::{CPU_SHARE, LOST_ECHOES, MEMORY_USAGE, ROUND_TRIP};
 
     use super::*;
 
@@ -154,12 +146,6 @@ mod tests {
         assert_eq!(got.map(|got| got.value), Ok(49.8));
         let starved = judged(quota, &[], &readings(24.9, 40.0));
         assert!(starved.is_err_and(|reason| reason.contains("in 60% of all periods")));
-        let weighed = [vec![
-            CPU_SHARE.reading(29.0),
-            CONTENTION_SHARE.reading(30.0),
-        ]];
-        let starved = judged(case("cpu.contention=1x"), &[], &weighed);
-        assert!(starved.is_err_and(|reason| reason.contains("59% of its CPU budget")));
     }
 
     #[test]

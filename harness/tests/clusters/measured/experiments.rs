@@ -53,7 +53,7 @@ fn other_faults_take_effect_and_are_cleared() {
         "{before} {during} {after}"
     );
     let contended = trial("cpu.contention");
-    assert!(reading(contended, ProbeMoment::During, "contention_share") > 1.0);
+    assert!(reading(contended, ProbeMoment::During, "throttled_periods") > 0.0);
 }
 
 /// The limit is a share, because the server's size depends on the machine's speed.
