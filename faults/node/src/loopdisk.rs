@@ -45,6 +45,7 @@ pub struct LoopDisk {
     mount_point: PathBuf,
     device: PathBuf,
     number: DeviceNumber,
+    is_direct: bool,
     delay: Option<Box<DelayDevice>>,
 }
 
@@ -90,6 +91,7 @@ impl LoopDisk {
         Ok(LoopDisk {
             mount_point: spec.mount_point.clone(),
             number: device.number(),
+            is_direct: device.is_direct(),
             device: device.path().to_owned(),
             delay: delay.map(Box::new),
         })
@@ -108,6 +110,11 @@ impl LoopDisk {
     /// Returns the device number, for throttling.
     pub fn number(&self) -> DeviceNumber {
         self.number
+    }
+
+    /// Whether the disk has direct I/O. Without it, the page cache holds its blocks a second time.
+    pub fn is_direct(&self) -> bool {
+        self.is_direct
     }
 
     /// Returns the handle of the disk's `dm-delay` device, if it has one.
@@ -144,6 +151,15 @@ pub enum LoopDiskError {
     TooSmall {
         /// The size asked for.
         size: Bytes,
+    },
+    /// Swap space would go through the page cache.
+    #[error(
+        "cannot swap to a file in {}, because its file system has no direct I/O: put the state directory on a disk with ext4 or XFS, or give the machine swap space",
+        dir.display()
+    )]
+    NoDirectIo {
+        /// The directory of the image.
+        dir: PathBuf,
     },
     /// `mkfs.ext4` is missing or has failed.
     #[error(transparent)]

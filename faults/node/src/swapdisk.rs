@@ -38,7 +38,7 @@ impl SwapDisk {
     /// Makes swap space of `size` in a file in `dir`.
     ///
     /// # Errors
-    /// Fails if loop devices are inaccessible (root is needed), or there is no room.
+    /// Fails if loop devices are inaccessible (root is needed), there is no room, or the file system has no direct I/O.
     pub fn make(dir: &Path, size: Bytes) -> Result<SwapDisk, LoopDiskError> {
         let image = loopdisk::reserve(dir, size)?;
         let page = procfs::system(SysconfVar::PAGE_SIZE, 4096);
@@ -53,8 +53,14 @@ impl SwapDisk {
             Ok(image.metadata()?.ino())
         };
         let inode = format().map_err(cannot("write the header of a swap area"))?;
+        let device = LoopDevice::attach(&image)?;
+        // Otherwise the device needs memory to free memory, and blocks for good under the very limit that it should relieve.
+        if !device.is_direct() {
+            let dir = dir.to_owned();
+            return Err(LoopDiskError::NoDirectIo { dir });
+        }
         Ok(SwapDisk {
-            device: LoopDevice::attach(&image)?,
+            device,
             image: inode,
         })
     }

@@ -76,6 +76,8 @@ const NEED: &str = "memory limits need the memory controller";
 const MEMORY_LIMIT: Probe = Probe::new("memory_limit", "B");
 /// Times the server wanted more memory than its limit.
 const MEMORY_LIMIT_HITS: Probe = Probe::new("memory_limit_hits", "");
+/// Memory of the server that is swapped out.
+const SWAPPED_MEMORY: Probe = Probe::new("swapped_memory", "B");
 /// Pages the server waited for from disk.
 const MAJOR_FAULTS: Probe = Probe::new("major_faults", "/s");
 
@@ -228,8 +230,11 @@ impl FaultKind for MemoryLimit {
                 "the server used {used:.1} MB, limited to {most:.1} MB"
             ));
         }
+        // The kernel counts no hit for what it takes at the moment at which the limit is set.
+        let has_shrunk = readings.before(MEMORY_USAGE) > Some(limit)
+            || readings.gained(SWAPPED_MEMORY) > Some(0.0);
         match readings.now(MEMORY_LIMIT_HITS) {
-            Some(0.0) => Effect::none(format!(
+            Some(0.0) if !has_shrunk => Effect::none(format!(
                 "the server used {used:.1} MB and never reached its limit of {most:.1} MB; {REMEDY}"
             )),
             _ => Effect::Confirmed,
@@ -296,6 +301,23 @@ mod tests {
             | 5e7 5.6e7 9    | not have the requested severity: the server used 56.0 MB, limited to 50.0 MB
             | 5e7 2e7   0  0 | no effect: the server used 20.0 MB and never reached its limit of 50.0 MB
             | 5e7 2e7   9  1 | the fault stopped the server: the kernel killed 1
+        ";
+        assert_effects("memory.limit=50MB", probes, table);
+    }
+
+    #[test]
+    fn a_limit_that_took_memory_at_once_needs_no_further_hit() {
+        let probes = [
+            MEMORY_LIMIT,
+            MEMORY_USAGE,
+            MEMORY_LIMIT_HITS,
+            SWAPPED_MEMORY,
+        ];
+        let table = "
+            - 292e6 0 0   | 5e7 11e6 0 281e6 | the fault took effect
+            - 292e6 0 0   | 5e7 11e6 0 0     | the fault took effect
+            - 48e6  0 0   | 5e7 45e6 0 9e6   | the fault took effect
+            - 40e6  0 9e6 | 5e7 45e6 0 9e6   | never reached its limit
         ";
         assert_effects("memory.limit=50MB", probes, table);
     }

@@ -15,10 +15,14 @@ const LOOP_CLR_FD: libc::Ioctl = 0x4C01;
 const LOOP_SET_STATUS64: libc::Ioctl = 0x4C04;
 const LOOP_GET_STATUS64: libc::Ioctl = 0x4C05;
 const LOOP_SET_DIRECT_IO: libc::Ioctl = 0x4C08;
+const LOOP_SET_BLOCK_SIZE: libc::Ioctl = 0x4C09;
 /// Combines the setup requests above in one call, since Linux 5.8.
 const LOOP_CONFIGURE: libc::Ioctl = 0x4C0A;
 const AUTOCLEAR: u32 = 4;
 const DIRECT_IO: u32 = 16;
+
+/// The sizes that the sectors of a disk can have. The kernel allows direct I/O only if a loop device's are no smaller.
+const SECTOR_SIZES: [libc::c_ulong; 4] = [512, 1024, 2048, 4096];
 
 /// The backing file name that marks a loop device as ours.
 const LABEL: &[u8] = b"depbench";
@@ -65,6 +69,7 @@ struct LoopConfig {
 pub(crate) struct LoopDevice {
     path: PathBuf,
     number: DeviceNumber,
+    is_direct: bool,
     _file: File,
 }
 
@@ -75,7 +80,7 @@ type SetUp = fn(RawFd, RawFd) -> nix::Result<()>;
 const MAX_ATTEMPTS: u32 = 64;
 
 impl LoopDevice {
-    /// Makes `image` a block device with direct I/O.
+    /// Makes `image` a block device, with direct I/O if its file system allows that.
     pub(crate) fn attach(image: &File) -> Result<LoopDevice, SystemError> {
         LoopDevice::attach_by(image, set_up)
     }
@@ -97,7 +102,7 @@ impl LoopDevice {
                 Ok(device) => return Ok(device),
                 Err(error) if error.raw_os_error() == Some(libc::EBUSY) => last = error,
                 Err(error) => {
-                    let attempt = format!("make {} a disk with direct I/O", path.display());
+                    let attempt = format!("make {} a disk", path.display());
                     return Err(cannot(attempt)(error));
                 }
             }
@@ -112,6 +117,11 @@ impl LoopDevice {
     pub(super) fn number(&self) -> DeviceNumber {
         self.number
     }
+
+    /// Whether the kernel reports that the device bypasses the page cache.
+    pub(crate) fn is_direct(&self) -> bool {
+        self.is_direct
+    }
 }
 
 fn configure(path: &Path, image: &File, set_up: SetUp) -> io::Result<LoopDevice> {
@@ -121,8 +131,34 @@ fn configure(path: &Path, image: &File, set_up: SetUp) -> io::Result<LoopDevice>
     Ok(LoopDevice {
         path: path.to_owned(),
         number: DeviceNumber::of(device),
+        is_direct: use_direct_io(&file)?,
         _file: file,
     })
+}
+
+/// Switches direct I/O on, and returns whether it is. `LOOP_CONFIGURE` drops it silently if it is impossible, as it is with the
+/// default sectors of older kernels on a disk that has larger ones.
+fn use_direct_io(device: &File) -> nix::Result<bool> {
+    let is_direct = || Ok::<_, Errno>(status(device)?.flags & DIRECT_IO != 0);
+    let request = |request, value: libc::c_ulong| {
+        // SAFETY: both requests take a number. The flags show whether they have worked.
+        unsafe { libc::ioctl(device.as_raw_fd(), request, value) };
+    };
+    for size in SECTOR_SIZES {
+        if is_direct()? {
+            break;
+        }
+        request(LOOP_SET_BLOCK_SIZE, size);
+        request(LOOP_SET_DIRECT_IO, 1);
+    }
+    is_direct()
+}
+
+fn status(device: &File) -> nix::Result<LoopInfo> {
+    let mut info = LoopInfo::ours(0);
+    // SAFETY: the request writes one `loop_info64`, which outlives the call.
+    Errno::result(unsafe { libc::ioctl(device.as_raw_fd(), LOOP_GET_STATUS64, &raw mut info) })?;
+    Ok(info)
 }
 
 fn set_up(device: RawFd, image: RawFd) -> nix::Result<()> {
@@ -153,9 +189,6 @@ fn set_up_in_steps(device: RawFd, image: RawFd) -> nix::Result<()> {
         unsafe { libc::ioctl(device, LOOP_CLR_FD) };
         return Err(error);
     }
-    // This fails if the image's file system lacks direct I/O, which `LOOP_CONFIGURE` also ignores.
-    // SAFETY: this request takes a number.
-    let _without = unsafe { libc::ioctl(device, LOOP_SET_DIRECT_IO, 1_u64) };
     Ok(())
 }
 
@@ -165,12 +198,8 @@ pub(crate) fn owned_image_inode(path: &Path) -> io::Result<Option<u64>> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         file => file?,
     };
-    // SAFETY: all fields are plain numbers, for which zero is valid.
-    let mut info: LoopInfo = unsafe { std::mem::zeroed() };
-    // SAFETY: the request writes one `loop_info64`, which outlives the call.
-    let told = unsafe { libc::ioctl(file.as_raw_fd(), LOOP_GET_STATUS64, &raw mut info) };
-    match Errno::result(told) {
-        Ok(_) => Ok(info.file_name.starts_with(LABEL).then_some(info.inode)),
+    match status(&file) {
+        Ok(info) => Ok(info.file_name.starts_with(LABEL).then_some(info.inode)),
         // The device has no backing file.
         Err(Errno::ENXIO) => Ok(None),
         Err(error) => Err(error.into()),
@@ -184,14 +213,39 @@ mod tests {
 
     use super::*;
 
+    fn has_loop_devices() -> bool {
+        let control = File::options().write(true).open("/dev/loop-control");
+        if control.is_err() {
+            println!("skipped: no loop devices within reach");
+        }
+        control.is_ok()
+    }
+
+    /// Only newer kernels choose the right sectors by themselves, and only with `LOOP_CONFIGURE`.
+    #[test]
+    fn a_device_on_a_disk_with_large_sectors_has_direct_io() {
+        if !has_loop_devices() {
+            return;
+        }
+        let image = tempfile::tempfile().unwrap();
+        image.set_len(1 << 20).unwrap();
+        let disk = LoopDevice::attach(&image).unwrap();
+        let mut options = File::options();
+        let disk = options.read(true).write(true).open(disk.path()).unwrap();
+        // SAFETY: this request takes a number.
+        let set = unsafe { libc::ioctl(disk.as_raw_fd(), LOOP_SET_BLOCK_SIZE, 4096_u64) };
+        assert_eq!(set, 0);
+        for way in [set_up, set_up_in_steps] {
+            let device = LoopDevice::attach_by(&disk, way).unwrap();
+            let name = device.path().file_name().unwrap().display();
+            let told = fs::read_to_string(format!("/sys/block/{name}/loop/dio")).unwrap();
+            assert_eq!((device.is_direct(), told.trim()), (true, "1"));
+        }
+    }
+
     #[test]
     fn both_setup_methods_configure_the_same_device() {
-        if File::options()
-            .write(true)
-            .open("/dev/loop-control")
-            .is_err()
-        {
-            println!("skipped: no loop devices within reach");
+        if !has_loop_devices() {
             return;
         }
         let ways: [SetUp; 2] = [set_up, set_up_in_steps];

@@ -8,8 +8,8 @@ use node::swapdisk::SwapDisk;
 use vocab::units::Bytes;
 
 use super::{
-    MAJOR_FAULTS, MEMORY_LIMIT, MEMORY_LIMIT_HITS, MIN_LIMIT, MemoryLimit, Swap, brings_swap,
-    throttles,
+    MAJOR_FAULTS, MEMORY_LIMIT, MEMORY_LIMIT_HITS, MIN_LIMIT, MemoryLimit, SWAPPED_MEMORY, Swap,
+    brings_swap, throttles,
 };
 use crate::applied::AppliedChanges;
 use crate::kinds::prelude::*;
@@ -200,6 +200,10 @@ impl Injector for MemoryLimitInjector {
         let values = [
             (MEMORY_LIMIT, self.limit.map(|bytes| bytes.0 as f64)),
             (MEMORY_USAGE, now.memory_bytes.map(|bytes| bytes as f64)),
+            (
+                SWAPPED_MEMORY,
+                self.servers.swapped_memory().map(|bytes| bytes as f64),
+            ),
             (MEMORY_LIMIT_HITS, grown(|stat| stat.memory_limit_hits)),
             (
                 MAJOR_FAULTS,

@@ -36,7 +36,14 @@ pub(super) fn node(
         .unwrap_or("the machine's disk");
     let disk = match &prepared.disk {
         DataLocation::Own(size) => {
-            format!("own disk of {size}: ext4 on a loop device with direct I/O, stored on {below}")
+            let with = if prepared.is_disk_buffered {
+                "without"
+            } else {
+                "with"
+            };
+            format!(
+                "own disk of {size}: ext4 on a loop device {with} direct I/O, stored on {below}"
+            )
         }
         DataLocation::Device(format) => {
             format!("{}, formatted for the run: ext4", format.device.display())

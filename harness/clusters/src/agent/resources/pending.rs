@@ -207,6 +207,7 @@ impl PendingResources {
         let links = self.prepare.machine.link_latency;
         let links = links.map(|latency| size::delay_links(latency, setup));
         let prepared = Prepared {
+            is_disk_buffered: matches!(&disk, Some(OwnDisk::Loop(disk)) if !disk.is_direct()),
             file_system: FileSystem::of(dir).map(|found| found.to_string()),
             disk_budget,
             budget: match self.groups {

@@ -360,6 +360,8 @@ pub struct Prepared {
     pub budget: Budget,
     /// The disk in force.
     pub disk: DataLocation,
+    /// Whether that disk is a loop device without direct I/O.
+    pub is_disk_buffered: bool,
     /// The device and the type of the file system that holds the node's directory, if they are known.
     pub file_system: Option<String>,
     /// The layer in force.
