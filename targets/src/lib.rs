@@ -166,6 +166,11 @@ pub trait Target: Validate {
         None
     }
 
+    /// Returns an explanation if the program lacks one of the settings, given the first line of its [`Target::version_command`].
+    fn version_problem(&self, _version: &str) -> Option<String> {
+        None
+    }
+
     /// Returns an explanation if the target does not support the workload.
     fn load_problem(&self, _workload: &Workload) -> Option<LoadProblem> {
         None

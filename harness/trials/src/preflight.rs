@@ -94,7 +94,18 @@ impl Preflight {
             };
             for server in cluster.servers().take(asked) {
                 match programs.ask(server, &cell.target).await? {
-                    Ok(version) => found.programs.add(cell, server.name(), version),
+                    Ok(version) => {
+                        let problem = version
+                            .as_ref()
+                            .and_then(|version| target.version_problem(version));
+                        if let Some(problem) = problem {
+                            found.add(
+                                cell,
+                                format!("target {} on {}: {problem}", target.name(), server.name()),
+                            );
+                        }
+                        found.programs.add(cell, server.name(), version);
+                    }
                     Err(obstacle) => {
                         let name = target.name().to_owned();
                         found.of_programs.insert(obstacle.clone(), name);

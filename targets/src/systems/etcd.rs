@@ -29,7 +29,7 @@ pub struct Etcd {
     /// Sets `--election-timeout`. It must be a whole number of milliseconds, from five heartbeat intervals to 50s.
     pub election_timeout: Span,
     /// Sets `--pre-vote`, which makes a member check that it could win before it starts an election. A slow follower then
-    /// does not depose the leader. The default is etcd's own, which is off in 3.4 and on since 3.5.
+    /// does not depose the leader. It needs etcd 3.4 or later. The default is etcd's own, which is off in 3.4 and on since 3.5.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pre_vote: Option<bool>,
     /// The members that clients connect to: `all`, `leader` or the name of a node.
@@ -193,6 +193,31 @@ impl Target for Etcd {
             "--version".into(),
         ])
     }
+
+    fn version_problem(&self, version: &str) -> Option<String> {
+        let installed = version.strip_prefix("etcd Version: ")?.trim();
+        let numbers = |version: &str| {
+            let parts = version.split(|c: char| !c.is_ascii_digit()).take(3);
+            parts.map(str::parse).collect::<Result<Vec<u32>, _>>().ok()
+        };
+        let found = numbers(installed)?;
+        // The latest need comes first, so that one upgrade is enough.
+        let needs = [
+            (
+                self.durability == Durability::Memory,
+                "`durability: memory`",
+                "3.4.10",
+            ),
+            (self.pre_vote.is_some(), "`pre_vote`", "3.4.0"),
+            (true, "depbench's compaction of old values", "3.3.0"),
+        ];
+        let mut used = needs.into_iter().filter(|(is_used, ..)| *is_used);
+        let (_, setting, since) =
+            used.find(|(.., since)| numbers(since).as_ref() > Some(&found))?;
+        Some(format!(
+            "{setting} needs etcd {since} or later, but version {installed} is installed; install a later one, or give its `path` in the file"
+        ))
+    }
 }
 
 #[cfg(test)]
@@ -231,6 +256,45 @@ mod tests {
         assert_eq!(refused(Span::millis(200), Some(" ".into())), 2);
         assert_eq!(refused(Span::millis(50_000), None), 0);
         assert_eq!(refused(Span::millis(50_001), None), 1);
+    }
+
+    #[test]
+    fn settings_that_the_installed_version_lacks_are_named_with_both_versions() {
+        for (fields, version, expected) in [
+            ("{}", "3.3.25", None),
+            (
+                "{}",
+                "3.2.26",
+                Some("needs etcd 3.3.0 or later, but version 3.2.26"),
+            ),
+            (
+                "{pre_vote: true}",
+                "3.3.25",
+                Some("`pre_vote` needs etcd 3.4.0 or later, but version 3.3.25"),
+            ),
+            ("{pre_vote: true}", "3.4.0-rc.1", None),
+            (
+                "{pre_vote: true, durability: memory}",
+                "3.3.25",
+                Some("needs etcd 3.4.10"),
+            ),
+            (
+                "{durability: memory}",
+                "3.4.9",
+                Some("`durability: memory` needs"),
+            ),
+            ("{durability: memory}", "3.10.0", None),
+            ("{durability: memory}", "unknown", None),
+        ] {
+            let etcd: Etcd = serde_yaml::from_str(fields).unwrap();
+            match (
+                etcd.version_problem(&format!("etcd Version: {version}")),
+                expected,
+            ) {
+                (Some(said), Some(expected)) => assert!(said.contains(expected), "{said}"),
+                (said, _) => assert_eq!(said.as_deref(), expected, "{fields} on {version}"),
+            }
+        }
     }
 
     #[test]

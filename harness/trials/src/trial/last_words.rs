@@ -20,6 +20,22 @@ const FATAL_MARKERS: [&str; 10] = [
     "fatal",
 ];
 
+/// The words with which the option parsers of Go, C, Python, Rust and Java refuse an argument, in lower case.
+const REFUSALS: [&str; 9] = [
+    "flag provided but not defined",
+    "unknown flag",
+    "unknown option",
+    "unrecognized option",
+    "unrecognised option",
+    "unrecognized argument",
+    "unexpected argument",
+    "invalid option",
+    "invalid value",
+];
+
+/// A program refuses its options before it does anything else, so it says that within this many lines.
+const REFUSAL_LINES: usize = 5;
+
 /// The number of final lines that are searched, because the markers also occur in harmless lines. A Redis crash report
 /// has a few hundred lines.
 const SEARCHED_LINES: usize = 500;
@@ -44,13 +60,28 @@ pub(super) fn last_words(logs: [&str; 2], cause: Option<ExitCause>) -> Option<St
         // The process was killed before it could log anything.
         Some(ExitCause::OutOfMemory | ExitCause::Signal(nix::libc::SIGKILL)) => None,
         Some(ExitCause::Signal(_)) | None => telling(),
-        Some(ExitCause::Code(_)) => telling().or_else(|| ends(logs).next().map(str::to_owned)),
+        Some(ExitCause::Code(_)) => logs
+            .into_iter()
+            .find_map(|log| log.lines().nth(refusal(log)?).map(str::to_owned))
+            .or_else(telling)
+            .or_else(|| ends(logs).next().map(str::to_owned)),
     }?;
     let mut words = Vec::from_iter(line.split_whitespace()).join(" ");
     if let Some((cut, _)) = words.char_indices().nth(MAX_CHARS) {
         words.replace_range(cut.., "…");
     }
     Some(escape_control(&words))
+}
+
+/// Returns the number of the line, from 0, in which a program refuses an option. A long usage text may follow it.
+pub(super) fn refusal(log: &str) -> Option<usize> {
+    let mut lines = log.lines().map(str::to_lowercase);
+    let refuses = |line: String| REFUSALS.iter().any(|words| line.contains(words));
+    let number = lines.by_ref().take(REFUSAL_LINES).position(refuses)?;
+    // A server that only warned of an option goes on with its ordinary log.
+    let next = Vec::from_iter(lines.take(REFUSAL_LINES));
+    let has_ended = next.len() < REFUSAL_LINES || next.iter().any(|line| line.contains("usage"));
+    has_ended.then_some(number)
 }
 
 /// Returns whether the program complained of a full disk towards its end.
@@ -144,6 +175,26 @@ mod tests {
             "Redis crashed by signal: 11"
         );
         assert_eq!(said("up\ngiving up\n\n", "bye"), "giving up");
+    }
+
+    #[test]
+    fn quotes_a_refused_option_instead_of_the_usage_text() {
+        let refusal = "flag provided but not defined: -pre-vote";
+        let usage = "--log-level 'info'\n  Only supports error, panic, or fatal.\n".repeat(40);
+        assert_eq!(
+            said(&format!("{refusal}\nusage: etcd [flags]\n{usage}"), ""),
+            refusal
+        );
+        let refusal = "Error parsing command line: unrecognised option '--x'";
+        assert_eq!(
+            said(&format!("{refusal}\ntry 'mongod --help'\n"), ""),
+            refusal
+        );
+        let warned = format!(
+            "ignoring unknown option x\n{}giving up",
+            "serving\n".repeat(9)
+        );
+        assert_eq!(said(&warned, ""), "giving up");
     }
 
     #[test]

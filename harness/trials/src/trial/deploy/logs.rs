@@ -16,6 +16,8 @@ use vocab::ids::NodeName;
 use vocab::terminal::escape_control;
 use vocab::time::TrialTime;
 
+use crate::trial::last_words::refusal;
+
 /// The maximum number of lines of a log that a message quotes.
 const QUOTED_LINES: usize = 5;
 
@@ -240,13 +242,15 @@ fn place(node: &Node, program: &str, stream: &str, files: &TrialWriter) -> PathB
     files.log_path(node.name(), &format!("{program}-{stream}"))
 }
 
-/// The end of a log; if the program panicked, its message instead of the stack trace below.
+/// The end of a log; if the program panicked or refused an option, its message instead of the stack trace or the usage text below.
 fn last_lines(log: &str) -> String {
     let lines: Vec<&str> = log.lines().collect();
     let panicked = lines
         .iter()
         .position(|line| line.starts_with("panic: ") || line.contains("panicked at "));
-    let from = panicked.unwrap_or(lines.len().saturating_sub(QUOTED_LINES));
+    let from = panicked
+        .or_else(|| refusal(log))
+        .unwrap_or(lines.len().saturating_sub(QUOTED_LINES));
     let to = lines.len().min(from + QUOTED_LINES);
     lines[from..to].join("\n").trim().to_owned()
 }
@@ -331,5 +335,7 @@ mod tests {
         assert_eq!(last_lines(""), "");
         let panicked = format!("before\npanic: no disk\n{}", lines(9));
         assert_eq!(last_lines(&panicked), "panic: no disk\n1\n2\n3\n4");
+        let refused = format!("unknown flag: --x\nUsage:\n{}", lines(9));
+        assert_eq!(last_lines(&refused), "unknown flag: --x\nUsage:\n1\n2\n3");
     }
 }
