@@ -7,6 +7,7 @@ mod deadline;
 mod explain;
 mod heal;
 mod host;
+mod host_names;
 mod launch;
 mod master;
 mod provision;
@@ -33,6 +34,7 @@ use super::state::Settings;
 use super::user_files::Manifest;
 use builds::ProgramBuilds;
 pub use heal::{HealedMachine, heal};
+use host_names::MachineId;
 use socket_dir::SocketDir;
 
 /// The provider that connects to machines, at the start and whenever one was lost.
@@ -56,6 +58,16 @@ struct NodeFacts {
     boot: String,
     /// The connection to the controller.
     control: Option<TcpFlow>,
+}
+
+impl NodeFacts {
+    fn id(&self) -> MachineId<'_> {
+        MachineId {
+            host: &self.machine.host,
+            boot: &self.boot,
+            address: self.environment.address.parse().ok(),
+        }
+    }
 }
 
 /// Connects to all machines, uploads this program to them, and starts an agent for each role.
@@ -86,11 +98,31 @@ impl Ssh {
     pub(super) fn machines(&self) -> Vec<Machine> {
         let mut machines: Vec<Machine> = Vec::new();
         for given in self.given.values() {
-            if !machines.contains(&given.machine) {
-                machines.push(given.machine.clone());
+            let machine = Machine {
+                host: self.host_name(given),
+                ..given.machine.clone()
+            };
+            if !machines.contains(&machine) {
+                machines.push(machine);
             }
         }
         machines
+    }
+
+    /// Returns the name that only this node's machine has in the results.
+    fn host_name(&self, given: &NodeFacts) -> String {
+        let host = nix::unistd::gethostname().unwrap_or_default();
+        let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
+        let controller = MachineId {
+            host: &host.to_string_lossy(),
+            boot: boot.trim(),
+            address: None,
+        };
+        let nodes = self
+            .given
+            .iter()
+            .map(|(node, given)| (node.as_str(), given.id()));
+        given.id().name(controller, &Vec::from_iter(nodes))
     }
 
     /// Returns whether the control connection of a node is known, so that network faults can spare it.
@@ -113,6 +145,7 @@ impl Ssh {
     pub(super) fn environment(&self, node: &Node) -> NodeEnvironment {
         NodeEnvironment {
             clock: Some(node.clock().into()),
+            host: self.host_name(&self.given[node.name()]),
             ..self.given[node.name()].environment.clone()
         }
     }

@@ -1,5 +1,7 @@
 use nix::libc;
 use std::collections::BTreeMap;
+use std::env;
+use std::ffi::OsString;
 use std::fs::{File, OpenOptions};
 use std::io;
 use std::os::fd::OwnedFd;
@@ -84,6 +86,7 @@ pub(super) fn start(
     let mut command = Command::new(program);
     command
         .args(arguments)
+        .envs(path_under_sudo().map(|path| ("PATH", path)))
         .envs(&spawn.env)
         .env("TMPDIR", &spawn_context.tmp)
         .envs(spawn_context.env.iter().cloned())
@@ -122,6 +125,18 @@ pub(super) fn start(
         stdout: child.stdout.take().map(OwnedFd::from),
         stdin,
     })
+}
+
+/// Adds the folders of locally installed programs to the PATH, if sudo or doas has replaced it by one without them.
+fn path_under_sudo() -> Option<OsString> {
+    env::var_os("SUDO_USER").or_else(|| env::var_os("DOAS_USER"))?;
+    let mut folders = Vec::from_iter(env::split_paths(&env::var_os("PATH")?));
+    for local in ["/usr/local/sbin", "/usr/local/bin"].map(PathBuf::from) {
+        if !folders.contains(&local) {
+            folders.push(local);
+        }
+    }
+    env::join_paths(folders).ok()
 }
 
 /// Gives a new process its own session and the ordinary priority, and has the kernel kill it when the agent dies.
