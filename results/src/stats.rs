@@ -2,5 +2,5 @@
 
 pub use evidence::*;
 pub use records::{Ops, WindowSummary, tolerated_overhang};
-pub use verdict::{Bound, BoundVerdict, CellAnalysis, CellDiagnosis, Check, Repeated};
+pub use verdict::{Bound, BoundVerdict, CellAnalysis, CellDiagnosis, Check, Reason, Repeated};
 pub use vocab::numbers::MedianRange;

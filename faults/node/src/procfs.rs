@@ -16,7 +16,7 @@ use nix::unistd::{SysconfVar, sysconf};
 pub(crate) use family::all_pids;
 pub use family::{own_children, process_name};
 pub use listeners::Listener;
-pub use machine::{MachineMemory, MachineUsage};
+pub use machine::{CpuUsage, MachineMemory, MachineUsage};
 pub use network::NetworkSample;
 pub use pressure::MachinePressure;
 pub(crate) use pressure::waited_us;

@@ -82,7 +82,7 @@ impl CellEvidence {
     }
 
     /// The trials whose numbers count.
-    pub fn valid_trials(&self) -> impl Iterator<Item = &TrialAnalysis> {
+    pub fn valid_trials(&self) -> impl Iterator<Item = &TrialAnalysis> + Clone {
         counted(&self.trials)
     }
 
@@ -142,7 +142,12 @@ impl CellEvidence {
     pub fn not_local(&self) -> Vec<String> {
         let all = self.healthy_nodes();
         let slowed = all.iter().filter(|nodes| nodes.slowed_by_fault);
-        slowed.map(HealthyNodes::sentence).collect()
+        let shared = self.valid_trials().any(|trial| trial.locality.shares_memory).then(|| {
+            "Memory contention cannot be kept on one node of a machine, because all nodes share its memory and caches. The \
+             system may therefore look less tolerant than it is. Give each server a machine of its own."
+                .to_owned()
+        });
+        slowed.map(HealthyNodes::sentence).chain(shared).collect()
     }
 
     /// The valid trials, unless others crashed: the survivors alone would flatter the system.
@@ -249,7 +254,7 @@ impl CellEvidence {
 
 /// The valid trials. Plain trials replace those with windows, and longer faults replace shorter ones, as soon as they have an
 /// interval, which takes two. Until then, a trial with a longer fault counts like the others.
-fn counted(trials: &[TrialAnalysis]) -> impl Iterator<Item = &TrialAnalysis> {
+fn counted(trials: &[TrialAnalysis]) -> impl Iterator<Item = &TrialAnalysis> + Clone {
     let valid = || trials.iter().filter(|trial| trial.is_valid());
     let mut counts = BTreeMap::<_, usize>::new();
     for trial in valid() {

@@ -78,6 +78,16 @@ impl<'a> Comparison<'a> {
         ratio.doubts.few_clients = best
             .filter(|best| metric.worse(*best, ratio.estimate) == ratio.estimate)
             .map(|best| (best.min(ratio.estimate), best.max(ratio.estimate)));
+        let cell = self
+            .own_cell()
+            .filter(|_| self.subject.phase() > Phase::Baseline);
+        ratio.doubts.mild_fault = cell.and_then(CellEvidence::negligible_loss).map(|_| {
+            if metric.more_is_better() {
+                (0.0, ratio.estimate)
+            } else {
+                (ratio.estimate, f64::INFINITY)
+            }
+        });
         Some(ratio)
     }
 

@@ -5,7 +5,7 @@ mod machine;
 use std::collections::{BTreeMap, BTreeSet};
 
 use records::{Environment, string_enum};
-use vocab::ids::Phase;
+use vocab::ids::{NodeName, Phase};
 use vocab::time::TrialTime;
 
 use self::machine::disturbances;
@@ -104,11 +104,17 @@ fn moments(
     for machine in &environment.machines {
         let nodes = environment.nodes.iter();
         let nodes = nodes.filter(|node| node.host == machine.host);
-        let nodes = nodes.map(|node| CounterSeries::of(&node.node, &trial.samples));
+        let pinned = |name: &NodeName| {
+            let node = environment.nodes.iter().find(|node| node.node == *name);
+            node.map_or(&[][..], |node| &node.pinned_to)
+        };
+        let series = |name, samples| (pinned(name), CounterSeries::of(name, samples));
+        let nodes = nodes.map(|node| series(&node.node, &trial.samples));
+        // A twin's node is pinned like the node of the same name.
         let twins = BTreeSet::from_iter(trial.twin_samples.iter().map(|sample| &sample.node));
         let twins = twins.into_iter();
         let nodes = twins
-            .map(|node| CounterSeries::of(node, &trial.twin_samples))
+            .map(|node| series(node, &trial.twin_samples))
             .chain(nodes);
         let cpus = f64::from(machine.cpus);
         for (source, moment) in disturbances(&nodes.collect::<Vec<_>>(), cpus) {

@@ -26,6 +26,7 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 mod baseline;
+mod bystander;
 mod cell;
 mod client_shortage;
 mod comparison;
@@ -39,10 +40,12 @@ mod failures;
 mod fault_activity;
 mod footprint;
 mod gauge;
+mod generator_limit;
 mod interference;
 mod locality;
 mod lost_time;
 mod metric;
+mod node_cpus;
 mod paired;
 mod phase;
 mod quiet;
@@ -75,6 +78,7 @@ mod bound;
 #[path = "../../verdict/src/check.rs"]
 mod check;
 
+pub use bystander::{BystanderPairs, BystanderWindow};
 pub use cell::{CellEvidence, CellPhase};
 pub use client_shortage::ClientShortage;
 pub use comparison::{Comparison, Selection};
@@ -86,6 +90,7 @@ pub use estimate::Estimate;
 pub use failures::{FailureCount, Failures};
 pub use footprint::Footprint;
 pub use gauge::Gauge;
+pub use generator_limit::GeneratorLimit;
 pub use interference::{Interference, InterferenceSource};
 pub use locality::{HealthyNodes, Locality, Resource};
 pub use metric::Metric;

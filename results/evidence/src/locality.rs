@@ -3,13 +3,16 @@
 //! Another program on the machine slows the healthy nodes as well, but it does not start when the fault does. So a fault is
 //! blamed only if they were slower during it, and also became slower at the moments at which it began.
 
+mod run_queue;
+
 use std::collections::BTreeSet;
 
-use records::{CanaryReading, EventKind, TrialEvent, string_enum};
-use vocab::ids::Phase;
+use records::{CanaryReading, Environment, EventKind, TrialEvent, string_enum};
+use vocab::ids::{NodeName, Phase};
 use vocab::numbers::MedianRange;
 use vocab::time::TrialTime;
 
+use self::run_queue::RunQueue;
 use crate::trial_data::TrialData;
 
 /// Readings within this many nanoseconds after a fault was injected or cleared are ignored.
@@ -44,12 +47,14 @@ const MIN_LASTING_SHARE: f64 = 0.75;
 const MIN_SLOWED_ONSET_SHARE: f64 = 2.0 / 3.0;
 
 string_enum! {
-    /// What the canary of a node measures.
+    /// What is measured on the healthy nodes.
     pub enum Resource {
         /// The time of a synced write.
         Disk = "flush",
         /// The wait for a CPU.
         Cpu = "cpu_wait",
+        /// The wait of the nodes' own programs, for each second of their CPU time.
+        RunQueue = "run_queue",
     }
 }
 
@@ -58,6 +63,7 @@ impl Resource {
         let value = match self {
             Resource::Disk => reading.flush_ms,
             Resource::Cpu => Some(reading.cpu_wait_ms),
+            Resource::RunQueue => None,
         };
         value.filter(|value| value.is_finite())
     }
@@ -67,7 +73,7 @@ impl Resource {
     fn is_slower(self, with_ms: f64, without_ms: f64) -> bool {
         let (factor, least_ms) = match self {
             Resource::Disk => MIN_DISK_SLOWDOWN,
-            Resource::Cpu => MIN_CPU_SLOWDOWN,
+            Resource::Cpu | Resource::RunQueue => MIN_CPU_SLOWDOWN,
         };
         with_ms >= without_ms * factor && with_ms >= without_ms + least_ms
     }
@@ -75,7 +81,12 @@ impl Resource {
 
 /// The flush times and CPU waits of a trial's healthy nodes, which are those that had no fault.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Locality(Vec<(Resource, Times)>);
+pub struct Locality {
+    canary: Vec<(Resource, Times)>,
+    run_queue: Option<RunQueue>,
+    /// Whether a program of a fault competed for the memory of a machine with healthy nodes.
+    pub(crate) shares_memory: bool,
+}
 
 /// The times of one resource, in milliseconds.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -113,9 +124,25 @@ struct Stretch {
 }
 
 impl Locality {
-    pub(crate) fn of(trial: &TrialData) -> Locality {
+    pub(crate) fn of(trial: &TrialData, environment: &Environment) -> Locality {
         let baseline = trial.planned(Phase::Baseline).map(|span| span.start);
-        Locality::from_readings(&trial.canary, &trial.events, baseline.unwrap_or_default())
+        let (start, hit) = (baseline.unwrap_or_default(), hit(&trial.events));
+        let stretches = stretches(&trial.events, start.nanos());
+        let nodes = || environment.nodes.iter();
+        let has_healthy_neighbour = |name: &NodeName| {
+            let own = nodes()
+                .find(|node| node.node == *name)
+                .map(|node| &node.host);
+            nodes().any(|other| Some(&other.host) == own && !hit.contains(&other.node))
+        };
+        let mut probes = trial.probes.iter();
+        Locality {
+            run_queue: RunQueue::of(trial, environment, &hit, &stretches),
+            shares_memory: probes.any(|reading| {
+                reading.probe == "contention_memory" && has_healthy_neighbour(&reading.node)
+            }),
+            ..Locality::from_readings(&trial.canary, &trial.events, start)
+        }
     }
 
     /// Uses only the readings since `start`.
@@ -124,8 +151,7 @@ impl Locality {
         events: &[TrialEvent],
         start: TrialTime,
     ) -> Locality {
-        let of_faults = events.iter().filter(|event| is_switch(event));
-        let hit: BTreeSet<_> = of_faults.filter_map(|event| event.node.as_ref()).collect();
+        let hit = hit(events);
         let mut healthy: Vec<_> = canary
             .iter()
             .filter(|reading| !hit.contains(&reading.node))
@@ -169,8 +195,17 @@ impl Locality {
             }
             (resource, times)
         };
-        Locality(Resource::ALL.into_iter().map(times).collect())
+        Locality {
+            canary: Resource::ALL.into_iter().map(times).collect(),
+            ..Locality::default()
+        }
     }
+}
+
+/// The nodes that had a fault.
+fn hit(events: &[TrialEvent]) -> BTreeSet<&NodeName> {
+    let of_faults = events.iter().filter(|event| is_switch(event));
+    of_faults.filter_map(|event| event.node.as_ref()).collect()
 }
 
 fn is_switch(event: &TrialEvent) -> bool {
@@ -220,8 +255,12 @@ fn median(times: &[f64]) -> Option<f64> {
 
 impl HealthyNodes {
     /// Pools several trials. A resource is omitted unless it was measured both with and without the faults.
-    pub(crate) fn over<'a>(trials: impl Iterator<Item = &'a Locality>) -> Vec<HealthyNodes> {
-        let times: Vec<&(Resource, Times)> = trials.flat_map(|trial| &trial.0).collect();
+    pub(crate) fn over<'a>(
+        trials: impl Iterator<Item = &'a Locality> + Clone,
+    ) -> Vec<HealthyNodes> {
+        let times: Vec<&(Resource, Times)> =
+            trials.clone().flat_map(|trial| &trial.canary).collect();
+        let queues = Vec::from_iter(trials.filter_map(|trial| trial.run_queue));
         let of_resource = |resource: Resource| {
             let mut all = Times::default();
             for (_, times) in times.iter().filter(|(of, _)| *of == resource) {
@@ -231,7 +270,8 @@ impl HealthyNodes {
             }
             HealthyNodes::of(resource, &all)
         };
-        Resource::ALL.into_iter().filter_map(of_resource).collect()
+        let of_canary = Resource::ALL.into_iter().filter_map(of_resource);
+        of_canary.chain(RunQueue::over(&queues)).collect()
     }
 
     fn of(resource: Resource, times: &Times) -> Option<HealthyNodes> {
@@ -265,10 +305,20 @@ impl HealthyNodes {
                 "a disk of its own with a smaller budget",
             ),
             Resource::Cpu => ("CPUs", "the wait for a CPU", "a smaller CPU budget"),
+            Resource::RunQueue => (
+                "programs",
+                "the wait for each second of CPU time",
+                "a smaller CPU budget",
+            ),
+        };
+        let digits = if self.resource == Resource::RunQueue {
+            0
+        } else {
+            2
         };
         format!(
-            "The fault was not local: it also slowed the {part} of the healthy nodes, where {measured} took {:.2} ms with the \
-             fault and {:.2} ms without it. The system may therefore look less tolerant than it is. Give each server {remedy}, \
+            "The fault was not local: it also slowed the {part} of the healthy nodes, where {measured} took {:.digits$} ms with the \
+             fault and {:.digits$} ms without it. The system may therefore look less tolerant than it is. Give each server {remedy}, \
              or a machine of its own.",
             self.with_ms, self.without_ms
         )

@@ -54,6 +54,8 @@ pub struct Doubts {
     pub growing_harm: Option<(f64, f64)>,
     /// Requests waited for a free client, which is no fault of the system.
     pub few_clients: Option<(f64, f64)>,
+    /// A fault took almost nothing from its member, so one that does may do any harm.
+    pub mild_fault: Option<(f64, f64)>,
 }
 
 impl Ratio {

@@ -9,9 +9,10 @@ use std::fmt;
 use records::{Environment, NodeSample, SampleScope};
 use vocab::ids::Phase;
 
+use crate::node_cpus::NodeCpus;
 use crate::trial_data::TrialData;
 
-/// A machine is starved if it loses this share of its CPU time, which is as much as typical bounds allow a fault to cost.
+/// A machine is starved if a node's CPUs lose this share of their time, which is as much as typical bounds allow a fault to cost.
 const MIN_STOLEN_SHARE: f64 = 0.1;
 
 /// The CPU time that a starved machine lost.
@@ -30,24 +31,13 @@ impl Starvation {
         last: &NodeSample,
         environment: &Environment,
     ) -> Option<Starvation> {
-        let host = &environment
-            .nodes
-            .iter()
-            .find(|node| node.node == first.node)?
-            .host;
-        let machine = environment
-            .machines
-            .iter()
-            .find(|machine| machine.host == *host)?;
-        let stolen = last
-            .machine_steal_ns?
-            .checked_sub(first.machine_steal_ns?)? as f64;
-        let busy = last.machine_cpu_ns?.checked_sub(first.machine_cpu_ns?)? as f64;
-        let capacity = f64::from(machine.cpus) * (last.at.nanos() as f64 - first.at.nanos() as f64);
-        // In a container, the counters also cover CPUs that it may not use.
-        let stolen = stolen / capacity.max(busy + stolen);
+        let mut nodes = environment.nodes.iter();
+        let node = nodes.find(|node| node.node == first.node)?;
+        let stolen = NodeCpus::of(node, environment)?
+            .load(first, last)?
+            .stolen_share;
         (stolen >= MIN_STOLEN_SHARE).then(|| Starvation {
-            host: host.clone(),
+            host: node.host.clone(),
             stolen,
         })
     }

@@ -10,6 +10,7 @@ use crate::effects::Effects;
 use crate::failures::FailureCount;
 use crate::fault_activity::FaultActivity;
 use crate::footprint::Footprint;
+use crate::generator_limit::GeneratorLimit;
 use crate::interference::Interference;
 use crate::locality::Locality;
 use crate::paired::WindowLog;
@@ -47,6 +48,8 @@ pub struct TrialAnalysis {
     pub effects: Effects,
     /// The CPU usage of the members and the load generators in the baseline.
     pub cpu: BaselineCpu,
+    /// The load generator that set the pace of the baseline, if one did.
+    pub generator_limit: Option<GeneratorLimit>,
     /// The share of the machine that the trial needed.
     pub footprint: Option<Footprint>,
     /// The resources that the faults took from their members.
@@ -92,6 +95,7 @@ impl TrialAnalysis {
     pub fn of(trial: &TrialData, environment: &Environment) -> TrialAnalysis {
         let phases = summarise(trial);
         let compared = compared(trial, &phases);
+        let cpu = BaselineCpu::of(trial);
         let interference = Interference::of(trial, environment);
         TrialAnalysis {
             record: trial.record.clone(),
@@ -101,7 +105,8 @@ impl TrialAnalysis {
             log: Arc::new(trial.log.clone()),
             outages: LongestOutage::by_phase(&trial.timeline),
             turns: trial.turns.clone(),
-            cpu: BaselineCpu::of(trial),
+            generator_limit: GeneratorLimit::of(&cpu, environment),
+            cpu,
             footprint: Footprint::of(trial),
             losses: ResourceLoss::all(&trial.probes),
             diagnosis: Diagnosis::of(trial, &[&compared[..], &phases].concat(), &interference),
@@ -116,7 +121,7 @@ impl TrialAnalysis {
             longest_window: trial.log.longest_fault(),
             timeline: Arc::new(trial.timeline.clone()),
             compared,
-            locality: Locality::of(trial),
+            locality: Locality::of(trial, environment),
             warmed_up_after: crate::warmup::length(trial.slots()),
             synced_files: Vec::from_iter(
                 trial.probes.iter().filter_map(|reading| {

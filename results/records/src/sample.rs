@@ -96,4 +96,10 @@ node_sample! {
     gauge_runs,
     /// The CPU time that those runs took, in nanoseconds.
     gauge_ns,
+    /// CPU time used by anybody on the CPUs that the node is pinned to, in nanoseconds.
+    pinned_cpu_ns,
+    /// The part of that time that went to interrupts, in nanoseconds.
+    pinned_interrupt_ns,
+    /// CPU time that the hypervisor took from those CPUs, in nanoseconds.
+    pinned_steal_ns,
 }

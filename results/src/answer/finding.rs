@@ -90,6 +90,8 @@ pub(super) fn of_all(analysis: &Analysis) -> Vec<Finding> {
                 .not_local()
                 .into_iter()
                 .chain(unused_members(cell))
+                .chain(losses::warning(cell))
+                .chain(super::remarks::generator_at_limit(cell))
                 .collect(),
             numbers: numbers(cell),
             after: [

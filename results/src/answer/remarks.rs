@@ -8,7 +8,7 @@ use vocab::ids::Phase;
 
 use super::caveats::cell::outages;
 use super::change::{Change, change, number, with_numbers};
-use super::counted;
+use super::{counted, losses};
 
 pub(super) fn throughput(cell: &CellAnalysis) -> Option<Ratio> {
     cell.ratio(&Metric::Throughput, Phase::Fault)
@@ -20,6 +20,13 @@ pub(super) fn unused_members(cell: &CellAnalysis) -> Option<String> {
          they communicate by other means, this run says nothing about a replicated system"
             .to_owned()
     })
+}
+
+pub(super) fn generator_at_limit(cell: &CellAnalysis) -> Option<String> {
+    let limit = cell.generator_at_limit()?;
+    Some(format!(
+        "{limit}, so the system may be faster than measured and may have had room to hide a loss; add client nodes, or use fewer connections"
+    ))
 }
 
 /// Returns a warning if interference in one of the two phases could explain the change in throughput.
@@ -104,6 +111,8 @@ pub(super) fn warnings(cell: &CellAnalysis, shown: &[Metric]) -> Vec<String> {
         .chain(
             [
                 unused_members(cell),
+                losses::warning(cell),
+                generator_at_limit(cell),
                 biased(cell),
                 // If the flaw could change the verdict on an expectation, it is already given as the reason.
                 poor_baseline(cell, shown).filter(|_| cell.expectations.is_empty()),

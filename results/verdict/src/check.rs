@@ -21,11 +21,14 @@ pub enum Check {
     SettledHarm,
     /// A failure does not rest on requests that waited for one of depbench's own clients.
     EnoughClients,
+    /// A pass does not rest on a fault that took almost nothing.
+    FeltFault,
 }
 
 impl Check {
     /// All checks, in the order in which their reasons are given.
-    pub const ALL: [Check; 5] = [
+    pub const ALL: [Check; 6] = [
+        Check::FeltFault,
         Check::EnoughClients,
         Check::AllCompared,
         Check::Undisturbed,
@@ -40,6 +43,7 @@ impl Check {
             Check::Undisturbed => ratio.doubts.disturbed,
             Check::SteadyBaseline => ratio.doubts.unsteady_baseline,
             Check::EnoughClients => ratio.doubts.few_clients,
+            Check::FeltFault => ratio.doubts.mild_fault,
             Check::SettledHarm => ratio.doubts.growing_harm,
         };
         possible.is_some_and(|range| {
@@ -81,6 +85,7 @@ impl fmt::Display for Check {
                  `phases.warmup`"
             }
             Check::EnoughClients => "requests waited inside depbench for a free client, so deciding it takes more clients",
+            Check::FeltFault => "the fault took almost nothing, so deciding it takes a more severe fault or a higher load",
             Check::SettledHarm => "the harm grew the longer the fault lasted, or one trial was far worse than the others, so deciding it takes longer faults",
         })
     }

@@ -18,14 +18,39 @@ pub struct MachineUsage {
     pub disk_bytes: Option<u64>,
 }
 
+/// The time that some CPUs of the machine have spent since boot, in nanoseconds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct CpuUsage {
+    /// The time of all processes and of the kernel.
+    pub busy_ns: u64,
+    /// The part of it that went to interrupts.
+    pub interrupt_ns: u64,
+    /// The time that the hypervisor gave to other machines while this one wanted it.
+    pub steal_ns: u64,
+}
+
+impl CpuUsage {
+    /// Reads the sum of these CPUs from `/proc/stat`. Returns `None` if there are none, or one of them is missing.
+    pub fn of(cpus: &[u32]) -> Option<CpuUsage> {
+        let ticks = CpuTicks::of(&fs::read_to_string("/proc/stat").ok()?, cpus)?;
+        Some(CpuUsage {
+            busy_ns: nanos(ticks.busy),
+            interrupt_ns: nanos(ticks.interrupts),
+            steal_ns: nanos(ticks.stolen),
+        })
+    }
+}
+
+fn nanos(ticks: u64) -> u64 {
+    ticks.saturating_mul(1_000_000_000 / system(SysconfVar::CLK_TCK, 100))
+}
+
 impl MachineUsage {
     /// Reads `/proc/stat` and `/proc/diskstats`; missing counters are `None`.
     pub fn read() -> MachineUsage {
         let ticks = fs::read_to_string("/proc/stat")
             .ok()
-            .and_then(|text| CpuTicks::parse(&text));
-        let nanos =
-            |ticks: u64| ticks.saturating_mul(1_000_000_000 / system(SysconfVar::CLK_TCK, 100));
+            .and_then(|text| CpuTicks::parse(&text, "cpu "));
         let disks = fs::read_to_string("/proc/diskstats").ok();
         MachineUsage {
             cpu_ns: ticks.map(|ticks| nanos(ticks.busy)),
@@ -38,14 +63,29 @@ impl MachineUsage {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct CpuTicks {
     busy: u64,
+    interrupts: u64,
     stolen: u64,
 }
 
 impl CpuTicks {
-    /// Parses the first line: user, nice, system, idle, iowait, irq, softirq and steal. Guest time is already included
+    fn of(text: &str, cpus: &[u32]) -> Option<CpuTicks> {
+        let mut each = cpus
+            .iter()
+            .map(|cpu| CpuTicks::parse(text, &format!("cpu{cpu} ")));
+        let first = each.next()??;
+        each.try_fold(first, |sum, ticks| {
+            Some(CpuTicks {
+                busy: sum.busy.saturating_add(ticks?.busy),
+                interrupts: sum.interrupts.saturating_add(ticks?.interrupts),
+                stolen: sum.stolen.saturating_add(ticks?.stolen),
+            })
+        })
+    }
+
+    /// Parses the line with this label: user, nice, system, idle, iowait, irq, softirq and steal. Guest time is already included
     /// in `user`.
-    fn parse(text: &str) -> Option<CpuTicks> {
-        let line = text.lines().find_map(|line| line.strip_prefix("cpu "))?;
+    fn parse(text: &str, label: &str) -> Option<CpuTicks> {
+        let line = text.lines().find_map(|line| line.strip_prefix(label))?;
         let ticks: Vec<u64> = line
             .split_whitespace()
             .map_while(|word| word.parse().ok())
@@ -55,6 +95,7 @@ impl CpuTicks {
             busy: [0, 1, 2, 5, 6]
                 .into_iter()
                 .fold(0, |sum, at| sum.saturating_add(tick(at))),
+            interrupts: tick(5).saturating_add(tick(6)),
             stolen: tick(7),
         })
     }
@@ -113,13 +154,24 @@ mod tests {
         let text = "cpu  100 20 30 4000 500 6 7 80 9 1\ncpu0 1 1 1 1\n";
         let expected = CpuTicks {
             busy: 163,
+            interrupts: 13,
             stolen: 80,
         };
-        assert_eq!(CpuTicks::parse(text), Some(expected));
+        assert_eq!(CpuTicks::parse(text, "cpu "), Some(expected));
         // Kernels before 2.6.11 counted no stolen time.
-        let old = CpuTicks::parse("cpu  1 2 3 4\n").unwrap();
+        let old = CpuTicks::parse("cpu  1 2 3 4\n", "cpu ").unwrap();
         assert_eq!((old.busy, old.stolen), (6, 0));
-        assert_eq!(CpuTicks::parse("intr 1 2 3"), None);
+        assert_eq!(CpuTicks::parse("intr 1 2 3", "cpu "), None);
+    }
+
+    #[test]
+    fn only_the_named_cpus_are_added_up() {
+        let text =
+            "cpu 9 9 9 9\ncpu0 1 0 0 5 0 0 2 3\ncpu1 10 0 0 5 0 0 20 30\ncpu10 100 0 0 5 0 0 0 0\n";
+        let ticks = CpuTicks::of(text, &[0, 1]).unwrap();
+        assert_eq!((ticks.busy, ticks.interrupts, ticks.stolen), (33, 22, 33));
+        assert_eq!(CpuTicks::of(text, &[]), None);
+        assert_eq!(CpuTicks::of(text, &[0, 2]), None);
     }
 
     #[test]
@@ -136,7 +188,7 @@ mod tests {
     proptest::proptest! {
         #[test]
         fn arbitrary_text_does_not_panic(text in "[0-9 a-z\n]{0,300}") {
-            CpuTicks::parse(&format!("cpu {text}"));
+            CpuTicks::of(&format!("cpu0 {text}"), &[0, 0]);
             disk_bytes(&text, |_| true);
         }
     }

@@ -1,7 +1,7 @@
 //! Resource usage of a node and its process groups.
 
 use node::cgroup::{CgroupStat, Child, Scope};
-use node::procfs::{MachinePressure, MachineUsage, NetworkSample, ProcessTree};
+use node::procfs::{CpuUsage, MachinePressure, MachineUsage, NetworkSample, ProcessTree};
 use records::{NodeSample, SampleScope};
 use vocab::ids::NodeName;
 use vocab::time::TrialTime;
@@ -80,6 +80,11 @@ pub(super) fn sample(
         whole.net_tx_bytes = Some(network.tx_bytes);
     }
     of_machine(&mut whole);
+    if let Some(pinned) = resources.and_then(|resources| CpuUsage::of(&resources.cpus)) {
+        whole.pinned_cpu_ns = Some(pinned.busy_ns);
+        whole.pinned_interrupt_ns = Some(pinned.interrupt_ns);
+        whole.pinned_steal_ns = Some(pinned.steal_ns);
+    }
     let gauge = resources.and_then(|resources| resources.gauge.totals());
     (whole.gauge_runs, whole.gauge_ns) = gauge.unzip();
     samples.push(whole);

@@ -35,23 +35,32 @@ pub(super) async fn here() -> Option<String> {
         let read = Command::new("sh").args(["-c", READ]).output().await.ok()?;
         Some(String::from_utf8_lossy(&read.stdout).into_owned())
     };
-    notice("this machine", read).await
+    notice("this machine", &[], read).await
 }
 
 /// The warnings about the machines of a cluster that are busy.
 pub(super) async fn on_machines(cluster: &Cluster) -> Vec<String> {
-    let notices = cluster.nodes().map(async |node| {
-        let name = format!("the machine of {}", node.name());
-        notice(&name, async || read_on(node).await).await
-    });
+    let described = cluster.environment();
+    let notices = cluster
+        .nodes()
+        .zip(&described)
+        .map(async |(node, described)| {
+            let name = format!("the machine of {}", node.name());
+            notice(&name, &described.pinned_to, async || read_on(node).await).await
+        });
     join_all(notices).await.into_iter().flatten().collect()
 }
 
-async fn notice(machine: &str, read: impl AsyncFn() -> Option<String>) -> Option<String> {
+/// Looks at the CPUs that a node is `pinned` to, or at all if there are none.
+async fn notice(
+    machine: &str,
+    pinned: &[u32],
+    read: impl AsyncFn() -> Option<String>,
+) -> Option<String> {
     let look = async {
-        let before = MachineCounters::of(&read().await?)?;
+        let before = MachineCounters::of(&read().await?, pinned)?;
         sleep(SAMPLE_PERIOD).await;
-        let after = MachineCounters::of(&read().await?)?;
+        let after = MachineCounters::of(&read().await?, pinned)?;
         after.disturbance(&before)
     };
     let disturbance = timeout(CHECK_TIMEOUT, look).await.ok()??;
@@ -87,23 +96,31 @@ struct MachineCounters {
 }
 
 impl MachineCounters {
-    fn of(text: &str) -> Option<MachineCounters> {
+    fn of(text: &str, pinned: &[u32]) -> Option<MachineCounters> {
         let seconds = text.split_whitespace().next()?.parse().ok()?;
-        let total = text.lines().find_map(|line| line.strip_prefix("cpu "))?;
-        let ticks: Vec<f64> = total
-            .split_whitespace()
-            .map_while(|number| number.parse().ok())
-            .collect();
-        let [user, nice, system, idle, waiting, irq, softirq, stolen, ..] = ticks[..] else {
-            return None;
+        let labels = match pinned {
+            [] => vec!["cpu ".to_owned()],
+            _ => Vec::from_iter(pinned.iter().map(|cpu| format!("cpu{cpu} "))),
         };
+        let mut ticks = [0.0; 8];
+        for label in &labels {
+            let line = text.lines().find_map(|line| line.strip_prefix(label))?;
+            let mut numbers = line.split_whitespace();
+            for sum in &mut ticks {
+                *sum += numbers.next()?.parse::<f64>().ok()?;
+            }
+        }
+        let [user, nice, system, idle, waiting, irq, softirq, stolen] = ticks;
         let busy = user + nice + system + irq + softirq;
         let is_cpu = |line: &&str| line.starts_with("cpu") && !line.starts_with("cpu ");
         let some = text.lines().find_map(|line| line.strip_prefix("some "));
         let waited = some.and_then(|line| line.rsplit_once("total=")?.1.trim().parse::<f64>().ok());
         Some(MachineCounters {
             seconds,
-            cpus: text.lines().filter(is_cpu).count() as f64,
+            cpus: match pinned.len() {
+                0 => text.lines().filter(is_cpu).count(),
+                count => count,
+            } as f64,
             busy,
             stolen,
             waiting,
@@ -197,7 +214,7 @@ mod tests {
             pressure.map(|_| 1_000_000),
         );
         let after = text(100.5, cpu, pressure.map(|more| 1_000_000 + more));
-        MachineCounters::of(&after)?.disturbance(&MachineCounters::of(&before)?)
+        MachineCounters::of(&after, &[])?.disturbance(&MachineCounters::of(&before, &[])?)
     }
 
     #[test]
@@ -219,12 +236,31 @@ mod tests {
     }
 
     #[test]
+    fn a_pinned_node_is_judged_by_its_own_cpus() {
+        let counters = |uptime: u32, pinned: &[u32]| {
+            let ticks = 100 * uptime;
+            let text = format!(
+                "{uptime} 0\ncpu {ticks} 0 0 {} 0 0 0 0\ncpu0 {ticks} 0 0 0 0 0 0 0\ncpu1 0 0 0 {ticks} 0 0 0 0\n",
+                63 * ticks
+            );
+            MachineCounters::of(&text, pinned).unwrap()
+        };
+        let told = |pinned| counters(2, pinned).disturbance(&counters(1, pinned));
+        assert!(told(&[0]).unwrap().starts_with("other programs use 1.0 of"));
+        assert_eq!((told(&[1]), told(&[])), (None, None));
+    }
+
+    #[test]
     fn names_the_busiest_program() {
         let of = |processes: [(u32, &str, u32); 3], cpu: &str| {
             let stat = |(number, name, used): (u32, &str, u32)| {
                 format!("{number} ({name}) R 1 9 9 0 -1 4194304 7 0 0 0 {used} 5 0 0 20 0 1 0 99\n")
             };
-            MachineCounters::of(&(text(100.0, cpu, None) + &processes.map(stat).concat())).unwrap()
+            MachineCounters::of(
+                &(text(100.0, cpu, None) + &processes.map(stat).concat()),
+                &[],
+            )
+            .unwrap()
         };
         let before = of(
             [(7, "idle", 9000), (8, "cc (1) x", 10), (9, "old", 800)],
@@ -242,8 +278,8 @@ mod tests {
 
     #[test]
     fn missing_counters_cause_no_warning() {
-        assert_eq!(MachineCounters::of(""), None);
-        assert_eq!(MachineCounters::of("100.0 5.0\nintr 5\n"), None);
+        assert_eq!(MachineCounters::of("", &[]), None);
+        assert_eq!(MachineCounters::of("100.0 5.0\nintr 5\n", &[]), None);
         assert_eq!(told("1000 50 500 9000 70 5 5 10", None), None);
     }
 }

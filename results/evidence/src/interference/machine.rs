@@ -1,20 +1,23 @@
 //! Uses a machine's counters to find the times at which other work disturbed its nodes.
 
+use std::collections::BTreeSet;
+
 use records::NodeSample;
 use vocab::time::TrialTime;
 use vocab::units::Span;
 
 use super::InterferenceSource;
 use crate::counters::{Counter, CounterSeries, TimeRange};
+use crate::node_cpus::NodeCpus;
 
-/// The CPU utilisation at which a machine counts as saturated. Below it, other programs can use CPU time that the nodes
+/// The CPU utilisation at which a node's CPUs count as saturated. Below it, other programs can use CPU time that the nodes
 /// leave idle.
 const SATURATION: f64 = 0.9;
 
-/// The minimum share of a saturated machine that other programs must use. The kernel's own work for the nodes stays below it.
+/// The minimum share of saturated CPUs that other programs must use. The kernel's own work for the nodes stays below it.
 const MIN_OTHERS_CPU: f64 = 0.2;
 
-/// The minimum share of a machine's CPU time that the hypervisor must steal. A lower share would mark more trials on
+/// The minimum share of a node's CPU time that the hypervisor must steal. A lower share would mark more trials on
 /// virtual machines as disturbed, for losses within the usual tolerances.
 const MIN_STEAL: f64 = 0.05;
 
@@ -38,11 +41,66 @@ fn disk_bytes(sample: &NodeSample) -> Option<u64> {
     Some(sample.disk_read_bytes.unwrap_or(0) + sample.disk_write_bytes.unwrap_or(0))
 }
 
+/// The CPUs that a node is pinned to, if any, and its samples.
+type SampledNode<'a> = (&'a [u32], CounterSeries<'a>);
+
 /// Returns the intervals between samples in which the nodes of one machine were disturbed.
 pub(super) fn disturbances(
-    nodes: &[CounterSeries<'_>],
+    nodes: &[SampledNode<'_>],
     cpus: f64,
 ) -> Vec<(InterferenceSource, TimeRange)> {
+    // In earlier versions the hub was not sampled.
+    let nodes = Vec::from_iter(nodes.iter().filter(|(_, samples)| !samples.0.is_empty()));
+    let sets = BTreeSet::from_iter(nodes.iter().map(|(pinned, _)| *pinned));
+    let mut found = Vec::from_iter(sets.iter().flat_map(|set| on_cpus(set, &nodes, cpus)));
+    found.extend(on_disk(&Vec::from_iter(
+        nodes.iter().map(|(_, samples)| samples),
+    )));
+    found.sort_by_key(|(_, moment)| *moment);
+    found
+}
+
+/// Finds the disturbances of the nodes that are pinned to `set`, or not at all if that is empty.
+fn on_cpus(
+    set: &[u32],
+    nodes: &[&SampledNode<'_>],
+    of_machine: f64,
+) -> Vec<(InterferenceSource, TimeRange)> {
+    let on_set = nodes.iter().filter(|(pinned, _)| *pinned == set);
+    let samples = on_set
+        .map(|(_, samples)| &samples.0)
+        .max_by_key(|all| all.len());
+    let pinned = (!set.is_empty()).then_some(set.len() as f64);
+    let mut found = Vec::new();
+    for two in samples.into_iter().flat_map(|all| all.windows(2)) {
+        let moment = (two[0].at, two[1].at);
+        let Some(load) = (NodeCpus { of_machine, pinned }).load(two[0], two[1]) else {
+            continue;
+        };
+        if load.stolen_share >= MIN_STEAL {
+            found.push((InterferenceSource::Hypervisor, moment));
+        }
+        let may_run_here = |pinned: &[u32]| {
+            load.capacity >= of_machine
+                || pinned.is_empty()
+                || pinned.iter().any(|cpu| set.contains(cpu))
+        };
+        let own = nodes.iter().filter(|(pinned, _)| may_run_here(pinned));
+        let own: Option<f64> = own
+            .map(|(_, samples)| samples.grown(moment, |sample| sample.cpu_ns))
+            .sum();
+        let own = own.map(|nanos| nanos / (moment.1.nanos() - moment.0.nanos()) as f64);
+        if let Some(own) = own
+            && load.busy / load.capacity >= SATURATION
+            && (load.busy - load.interrupts - own) / load.capacity >= MIN_OTHERS_CPU
+        {
+            found.push((InterferenceSource::Cpu, moment));
+        }
+    }
+    found
+}
+
+fn on_disk(nodes: &[&CounterSeries<'_>]) -> Vec<(InterferenceSource, TimeRange)> {
     let Some(first) = nodes.iter().max_by_key(|node| node.0.len()) else {
         return Vec::new();
     };
@@ -55,9 +113,7 @@ pub(super) fn disturbances(
             continue;
         }
         let all = |counter: Counter| {
-            // In earlier versions the hub was not sampled.
-            let sampled = nodes.iter().filter(|node| !node.0.is_empty());
-            let each = sampled.map(|node| node.grown(moment, counter));
+            let each = nodes.iter().map(|node| node.grown(moment, counter));
             each.sum::<Option<f64>>()
         };
         let most = |counter: Counter| {
@@ -65,20 +121,6 @@ pub(super) fn disturbances(
             each.fold(0.0, f64::max) / seconds
         };
         let machine = |counter: Counter| first.grown(moment, counter);
-        let capacity = cpus * 1e9 * seconds;
-        if let Some(stolen) = machine(|sample| sample.machine_steal_ns)
-            && stolen / capacity >= MIN_STEAL
-        {
-            found.push((InterferenceSource::Hypervisor, moment));
-        }
-        if let (Some(busy), Some(own)) = (
-            machine(|sample| sample.machine_cpu_ns),
-            all(|sample| sample.cpu_ns),
-        ) && busy / capacity >= SATURATION
-            && (busy - own) / capacity >= MIN_OTHERS_CPU
-        {
-            found.push((InterferenceSource::Cpu, moment));
-        }
         if let (Some(moved), Some(own)) =
             (machine(|sample| sample.machine_disk_bytes), all(disk_bytes))
         {
@@ -191,7 +233,7 @@ mod tests {
         let samples = [samples("s1", of), samples("s2", of), hub, Vec::new()];
         let nodes = samples
             .each_ref()
-            .map(|samples| CounterSeries(samples.iter().collect()));
+            .map(|samples| (&[][..], CounterSeries(samples.iter().collect())));
         let found = disturbances(&nodes, 2.0).into_iter();
         found
             .map(|(by, (start, _))| (by, start.nanos() / 1_000_000_000))
@@ -238,6 +280,32 @@ mod tests {
     }
 
     #[test]
+    fn another_program_on_the_core_of_a_node_is_found_on_a_large_machine() {
+        let found = |cpu, interrupt_share: u64| {
+            let second = Second {
+                cpu,
+                machine_cpu: 1.0,
+                ..Second::default()
+            };
+            let mut pinned = samples("s1", &[second]);
+            for sample in &mut pinned {
+                sample.pinned_cpu_ns = sample.machine_cpu_ns;
+                sample.pinned_interrupt_ns =
+                    sample.machine_cpu_ns.map(|all| all / 100 * interrupt_share);
+                sample.pinned_steal_ns = Some(0);
+            }
+            // What a node uses on other CPUs explains nothing.
+            let elsewhere = samples("c1", &[Second { cpu: 0.9, ..second }]);
+            let nodes = [(&[0][..], &pinned), (&[1], &elsewhere)];
+            let nodes = nodes.map(|(cpus, all)| (cpus, CounterSeries(all.iter().collect())));
+            Vec::from_iter(disturbances(&nodes, 8.0).into_iter().map(|(by, _)| by))
+        };
+        assert_eq!(found(0.47, 5), [InterferenceSource::Cpu]);
+        assert_eq!(found(0.95, 5), []);
+        assert_eq!(found(0.7, 25), []);
+    }
+
+    #[test]
     fn delayed_writeback_and_swapping_are_not_interference() {
         let writes = Second {
             disk: 300.0,
@@ -275,7 +343,7 @@ mod tests {
             sample.machine_disk_bytes = None;
         }
         assert_eq!(
-            disturbances(&[CounterSeries(samples.iter().collect())], 2.0),
+            disturbances(&[(&[], CounterSeries(samples.iter().collect()))], 2.0),
             []
         );
         assert_eq!(disturbances(&[], 2.0), []);

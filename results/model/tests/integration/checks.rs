@@ -25,7 +25,7 @@ fn misleading_ratio(check: Check, metric: &Metric) -> Ratio {
             // The starts that the fault harms also fail too many requests in their baselines to have a p99.
             Check::AllCompared if number > 4 => (store.failing, store.slowdown) = ([0.05; 2], 1.4),
             Check::AllCompared => store.slowdown = 1.0,
-            Check::EnoughClients => unreachable!("the model has no open loop"),
+            Check::EnoughClients | Check::FeltFault => unreachable!("recorded runs test these"),
             Check::Undisturbed => (store.start, store.slowdown) = (Start::Dipped(0.0..3.0), 2.1),
             Check::SteadyBaseline => store.start = Start::Stalled(1.0..2.0),
             // The harm begins after the short faults have ended, and takes a fifth of the one long fault's requests.
@@ -53,8 +53,8 @@ fn misleading_ratio(check: Check, metric: &Metric) -> Ratio {
 fn without_any_one_check_some_harm_passes() {
     for check in Check::ALL {
         let (metric, bound) = match check {
-            // This one prevents a wrong failure, which a recorded run tests.
-            Check::EnoughClients => continue,
+            // The model has neither an open loop nor probes, so recorded runs test these.
+            Check::EnoughClients | Check::FeltFault => continue,
             Check::AllCompared => (Metric::P99, Bound::AtMost(1.25)),
             _ => (Metric::Throughput, Bound::AtLeast(0.82)),
         };

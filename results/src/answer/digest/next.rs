@@ -87,7 +87,8 @@ fn for_verdict(analysis: &Analysis, cell: &CellAnalysis) -> Option<String> {
             .map(|comparison| comparison.outcome().verdict())
             .chain(cell.verdicts()),
     );
-    (verdict == BoundVerdict::Undecided && !cell.phases.is_empty()).then(|| to_decide(cell))
+    let can_help = !cell.phases.is_empty() && cell.negligible_loss().is_none();
+    (verdict == BoundVerdict::Undecided && can_help).then(|| to_decide(cell))
 }
 
 /// Returns a longer time limit, if the measurement ended before a figure's claims were decided.
@@ -95,7 +96,11 @@ fn for_open_figure(analysis: &Analysis) -> Option<String> {
     let mut figures = analysis.figures.iter();
     figures
         .find(|figure| !figure.claims.is_empty() && figure.verdict() == ClaimVerdict::Undecided)?;
-    let rule = analysis.cells.iter().find_map(rule_for_claims)?;
+    let mut felt = analysis
+        .cells
+        .iter()
+        .filter(|cell| cell.negligible_loss().is_none());
+    let rule = felt.find_map(rule_for_claims)?;
     let minutes = (rule.longest.duration() * LONGER).as_secs().div_ceil(60);
     Some(format!("--within {minutes}m"))
 }

@@ -119,7 +119,8 @@ pub(super) fn of(
                     .collect(),
             );
         }
-        if analysis.figures.is_empty() {
+        // A loss that is too small has its own warning.
+        if cell.negligible_loss().is_none() {
             add(NoteKind::Fault, name, losses::sentences(cell));
         }
         let events = [

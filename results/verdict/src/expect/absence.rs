@@ -6,6 +6,7 @@ use evidence::{CellEvidence, Sighting, Symptom};
 use serde::Serialize;
 
 use crate::bound::BoundVerdict;
+use crate::check::Check;
 use crate::sightings::symptom;
 
 /// A `never` expectation. It holds if every trial could have shown the symptom and none did, and is broken if most
@@ -75,6 +76,9 @@ impl Absence {
             _ if 2 * seen > all.len() => (BoundVerdict::Outside, tally),
             _ if seen > 0 => (BoundVerdict::Undecided, tally),
             (None, Some(reason)) => (BoundVerdict::Undecided, reason.to_owned()),
+            _ if cell.negligible_loss().is_some() => {
+                (BoundVerdict::Undecided, Check::FeltFault.to_string())
+            }
             (None, None) => (BoundVerdict::Inside, tally),
         };
         Some(AbsenceResult {

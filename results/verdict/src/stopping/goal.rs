@@ -16,7 +16,14 @@ pub(crate) fn is_reached(
     bounded: &[(Bound, Option<Ratio>)],
     throughput: Option<Ratio>,
 ) -> bool {
-    let mut verdicts = bounded.iter().map(|(bound, ratio)| bound.judge(*ratio));
+    let mut verdicts = bounded.iter().map(|(bound, ratio)| {
+        // Further trials would not make the fault any more severe.
+        let ratio = ratio.map(|mut ratio| {
+            ratio.doubts.mild_fault = None;
+            ratio
+        });
+        bound.judge(ratio)
+    });
     match goal {
         Goal::Decided => BoundVerdict::of_all(verdicts) != BoundVerdict::Undecided,
         Goal::Claims => verdicts.all(|verdict| verdict != BoundVerdict::Undecided),

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use experiment::Experiment;
 use results::Analysis;
 use results::figure::ClaimVerdict;
+use results::stats::{Check, Reason};
 use vocab::ids::CellId;
 
 /// Cells that claims compare with each other. Their trials are paired by number, so they must have equally many.
@@ -26,18 +27,22 @@ pub(super) fn compared_cells(analysis: &Analysis, experiment: &Experiment) -> Ve
         let mut all = figure.comparisons(&analysis.cells);
         all.retain(|comparison| comparison.verdict != ClaimVerdict::Impossible);
         let count = all.len();
-        all.into_iter()
-            .map(move |comparison| (comparison.verdict_among(count), comparison.cells))
+        all.into_iter().map(move |comparison| {
+            let is_decided = comparison.verdict_among(count) != ClaimVerdict::Undecided
+                // Further trials would not make the fault any more severe.
+                || comparison.reason == Some(Reason::Check(Check::FeltFault));
+            (is_decided, comparison.cells)
+        })
     });
     let mut sets = Vec::<ComparedCells>::new();
-    for (verdict, cells) in counted {
+    for (is_decided, cells) in counted {
         let own = BTreeSet::from_iter(cells.into_iter().filter(|id| by_trials.contains(id)));
         if own.is_empty() {
             continue;
         }
         let mut joined = ComparedCells {
             cells: own.clone(),
-            is_decided: verdict != ClaimVerdict::Undecided,
+            is_decided,
         };
         for other in sets.extract_if(.., |other| !other.cells.is_disjoint(&own)) {
             joined.cells.extend(other.cells);

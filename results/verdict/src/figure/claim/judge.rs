@@ -342,9 +342,14 @@ impl<'a> ClaimJudge<'a> {
             .filter(|_| promise.is_some());
         let (low, high) = claim.published_range();
         let (verdict, remark) = grade(claim, &judgement, published.filter(|_| hidden.is_none()));
+        let limit = cells
+            .iter()
+            .find_map(|cell| cell.cell()?.generator_at_limit());
+        let limited = limit.map(|limit| format!("; {limit}")).unwrap_or_default();
         ClaimComparison {
             ratio,
-            found: format!("{}{remark}", measured.show(2)),
+            found: format!("{}{remark}{limited}", measured.show(2)),
+            has_caveat: limit.is_some(),
             verdict,
             reason: judgement.reason,
             bounds: Some([Bound::AtLeast(low), Bound::AtMost(high)]),
