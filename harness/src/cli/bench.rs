@@ -41,17 +41,19 @@ enum Benchmark {
     Aa(aa::AaArgs),
 }
 
-/// Measures how accurately each fault is injected, over a range of severities.
+/// Measures how accurately each fault is injected, and whether it stays on its node.
 ///
 /// The faults are injected into one node that has half of the machine, and are measured by their own probes. Delays are
 /// also measured while every CPU is busy. If other work on the machine prevents a measurement, it is reported as not
-/// measured. Ctrl-C undoes everything and prints the results so far.
+/// measured. Each type of fault is then put on a spare node beside a group of DepFast-Raft, whose throughput must stay within
+/// 3 % and whose p99 must stay within 15 %. Ctrl-C undoes everything and prints the results so far.
 #[derive(Debug, Args)]
 #[command(
     after_help = "Examples:\n  sudo depbench bench faults --csv fidelity.csv\n  sudo depbench bench faults --type net.delay"
 )]
 struct FaultsArgs {
-    /// The minimum time for which each severity stays active. Operations that are still waiting at the end count too.
+    /// The minimum time for which each severity stays active. Operations that are still waiting at the end count too. Beside a group, a
+    /// fault is active for up to four times as long, until the result is clear.
     #[arg(long, default_value = "8s", value_name = "TIME")]
     hold: Span,
     /// Measure only faults of this type. Can be repeated.
@@ -133,7 +135,7 @@ impl BenchArgs {
 impl FaultsArgs {
     /// Measures the faults. After an interruption, it returns the results so far.
     fn measure(&self) -> Result<fidelity::Fidelity, CliError> {
-        let report = |line: &fidelity::CaseResult| output::print_error(&format!("{line}\n"));
+        let report = |line: &dyn std::fmt::Display| output::print_error(&format!("{line}\n"));
         let fidelity = fidelity::measure(self.hold, &self.types, report)?;
         if let Some(path) = &self.csv {
             let _handover = Handover::of_new(path);

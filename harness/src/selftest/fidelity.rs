@@ -1,16 +1,20 @@
-//! Compares the requested severity of each fault with the measured one, by the fault's own probes.
+//! Compares the requested severity of each fault with the measured one, by the fault's own probes, and checks that the fault
+//! stays on its node.
 //!
 //! - `work`: what the server does meanwhile;
 //! - `measurement`: measures one severity;
 //! - `line`: the result of one severity;
+//! - `bystander`: measures a group beside each type of fault;
 //! - `report`: all results as a table and as CSV.
 
+mod bystander;
 mod line;
 mod measurement;
 mod report;
 mod work;
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
@@ -22,7 +26,7 @@ use node::facts::Facts;
 use trials::run::RunError;
 use vocab::units::Span;
 
-pub use line::CaseResult;
+use line::CaseResult;
 pub use report::Fidelity;
 
 /// One server node with half of the machine.
@@ -33,7 +37,7 @@ const CLUSTER: &str = "name: fidelity\n\
 /// How long a server may take until its work is steady.
 const SETTLE_TIME: Duration = Duration::from_secs(2);
 
-/// Measures the cases of the given fault types in turn on one node, and stops early on Ctrl-C. An empty `types` selects
+/// Measures the cases of the given fault types in turn on one node, then their effect on bystanders, and stops early on Ctrl-C. An empty `types` selects
 /// all. Each severity is held for `hold` or longer. `on_result` is called after each.
 ///
 /// # Errors
@@ -41,7 +45,7 @@ const SETTLE_TIME: Duration = Duration::from_secs(2);
 pub fn measure(
     hold: Span,
     types: &[&str],
-    mut on_result: impl FnMut(&CaseResult),
+    mut on_result: impl FnMut(&dyn fmt::Display),
 ) -> Result<Fidelity, RunError> {
     let facts = Facts::gather().map_err(RunError::system("cannot inspect this machine"))?;
     let is_wanted = |case: &&FidelityCase| {
@@ -53,7 +57,10 @@ pub fn measure(
     for case in faults::bench::cases().filter(is_wanted) {
         groups.entry(case.work).or_default().push(case);
     }
-    let mut fidelity = Fidelity::new(&facts, hold, groups.values().map(Vec::len).sum());
+    let beside = bystander::faults(types);
+    let planned = groups.values().map(Vec::len).sum::<usize>()
+        + beside.len() * bystander::GroupLoad::ALL.len();
+    let mut fidelity = Fidelity::new(&facts, hold, planned);
     runtime::block_on(async {
         let mut stop = StopSignals::catch().map_err(RunError::system("cannot catch signals"))?;
         for (work, cases) in groups {
@@ -63,9 +70,14 @@ pub fn measure(
             };
             let flow = measure_during(work, &cases, hold, &mut stop, on_result).await?;
             if flow.is_break() {
-                break;
+                return Ok(fidelity);
             }
         }
+        let on_result = |result| {
+            on_result(&result);
+            fidelity.bystanders.push(result);
+        };
+        let _is_partial = bystander::measure(&beside, hold, &mut stop, on_result).await?;
         Ok(fidelity)
     })?
 }

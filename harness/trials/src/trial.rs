@@ -22,12 +22,14 @@
 //! - `tryout`: starts a target and proves its set-up, to see whether it can run; `rehearsal` prepares its faults;
 //! - `connections`: names the connections between machines that cannot be made;
 //! - `explain`: starts a target with one client, and adds delays to learn what a request waits for;
+//! - `bystander`: measures a group while a fault is on a node that does not belong to it;
 //! - `waits`: for which members a member has waited, and the alerts of its detectors;
 //! - `linearizability`: checks the recorded operations; `counterexample` puts a violation into words.
 
 mod announce;
 mod attempt;
 mod breakdown;
+mod bystander;
 mod clocks;
 mod connections;
 mod counterexample;
@@ -57,6 +59,7 @@ mod windows;
 mod workers;
 
 pub use attempt::{AfterTrial, Attempt, MAX_TRIAL_ATTEMPTS, Trial, run};
+pub use bystander::{BystanderTest, WINDOW as BYSTANDER_WINDOW};
 pub(crate) use error::NO_READS;
 pub use error::TrialError;
 pub use events::TrialUpdate;

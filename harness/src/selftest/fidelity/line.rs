@@ -5,7 +5,7 @@ use results::table::thousands;
 
 /// The result of one case.
 #[derive(Debug)]
-pub struct CaseResult {
+pub(super) struct CaseResult {
     pub(super) case: FidelityCase,
     /// The measured value, or the reason why there is none.
     pub(super) got: Result<MeasuredValue, String>,
