@@ -10,11 +10,13 @@ use vocab::numbers::MedianRange;
 use vocab::units::Span;
 
 use crate::crashes::Crashes;
+use crate::generator_limit::GeneratorLimit;
 use crate::locality::HealthyNodes;
 use crate::metric::Metric;
 use crate::paired::PairedRatios;
 use crate::paired::side_of;
 use crate::ratio::Looks;
+use crate::resource_loss::ResourceLoss;
 use crate::summary::{PhaseSummary, Quantiles, SteadyTail};
 use crate::trial::TrialAnalysis;
 
@@ -148,6 +150,29 @@ impl CellEvidence {
                 .to_owned()
         });
         slowed.map(HealthyNodes::sentence).chain(shared).collect()
+    }
+
+    /// Returns the losses of the valid trials for each fault that limits a resource, the mildest first.
+    pub fn losses(&self) -> Vec<Vec<&ResourceLoss>> {
+        ResourceLoss::by_fault(self.valid_trials().map(|trial| &trial.losses[..]))
+    }
+
+    /// Returns the typical loss to a fault that took almost nothing in at least half of the trials, if there is such a fault.
+    pub fn negligible_loss(&self) -> Option<&ResourceLoss> {
+        let mut typical = self
+            .losses()
+            .into_iter()
+            .map(|all| all[(all.len() - 1) / 2]);
+        typical.find(|loss| loss.is_negligible())
+    }
+
+    /// Returns the limit of the load generator, if it was reached in at least half of the valid trials.
+    pub fn generator_at_limit(&self) -> Option<&GeneratorLimit> {
+        let mut found = self
+            .valid_trials()
+            .filter_map(|trial| trial.generator_limit.as_ref());
+        let is_usual = 2 * found.clone().count() >= self.valid_trials().count();
+        found.next().filter(|_| is_usual)
     }
 
     /// The valid trials, unless others crashed: the survivors alone would flatter the system.

@@ -6,7 +6,6 @@ use std::ops::Range;
 use records::Environment;
 use vocab::ids::NodeName;
 
-use crate::cell::CellEvidence;
 use crate::cpu_usage::BaselineCpu;
 
 /// The average use of a limit at which it holds a program back. Bursts reach the limit earlier, and helping threads add a little.
@@ -30,17 +29,6 @@ impl GeneratorLimit {
             node: node.clone(),
             cpus: *cpus,
         })
-    }
-}
-
-impl CellEvidence {
-    /// Returns the limit of the load generator, if it was reached in at least half of the valid trials.
-    pub fn generator_at_limit(&self) -> Option<&GeneratorLimit> {
-        let mut found = self
-            .valid_trials()
-            .filter_map(|trial| trial.generator_limit.as_ref());
-        let is_usual = 2 * found.clone().count() >= self.valid_trials().count();
-        found.next().filter(|_| is_usual)
     }
 }
 

@@ -7,8 +7,6 @@ use records::{ProbeMoment, ProbeReading};
 use vocab::ids::{FaultName, NodeName};
 use vocab::numbers::significant;
 
-use crate::cell::CellEvidence;
-
 /// A fault that takes a smaller share of what a member uses has hardly tested it. The use also varies by several per cent
 /// without any fault.
 const MIN_TELLING_SHARE: f64 = 0.1;
@@ -126,6 +124,31 @@ impl ResourceLoss {
     pub fn share(&self) -> f64 {
         1.0 - self.during / self.before
     }
+
+    /// Whether the fault took almost nothing.
+    pub(crate) fn is_negligible(&self) -> bool {
+        self.share() < MIN_TELLING_SHARE
+    }
+
+    /// Sorts the losses of several trials by fault, the mildest first. Of a trial's members, the one that lost least counts,
+    /// because a fault that was too mild makes a system look tolerant.
+    pub(crate) fn by_fault<'a>(
+        trials: impl Iterator<Item = &'a [ResourceLoss]>,
+    ) -> Vec<Vec<&'a ResourceLoss>> {
+        let mut by_fault: BTreeMap<_, Vec<&ResourceLoss>> = BTreeMap::new();
+        let by_share = |a: &&ResourceLoss, b: &&ResourceLoss| a.share().total_cmp(&b.share());
+        for losses in trials {
+            let mut all = Vec::from_iter(losses);
+            all.sort_by(|a, b| a.fault.cmp(&b.fault).then(by_share(a, b)));
+            all.dedup_by_key(|loss| loss.fault.clone());
+            for loss in all {
+                by_fault.entry(&loss.fault).or_default().push(loss);
+            }
+        }
+        let mut all = Vec::from_iter(by_fault.into_values());
+        all.iter_mut().for_each(|losses| losses.sort_by(by_share));
+        all
+    }
 }
 
 impl fmt::Display for ResourceLoss {
@@ -142,35 +165,6 @@ impl fmt::Display for ResourceLoss {
                 "the fault did not reduce the {name} of {node}, which went from {before} to {during} {unit}"
             ),
         }
-    }
-}
-
-impl CellEvidence {
-    /// Returns the losses of the valid trials for each fault that limits a resource, the mildest first. Of a trial's members,
-    /// the one that lost least counts, because a fault that was too mild makes a system look tolerant.
-    pub fn losses(&self) -> Vec<Vec<&ResourceLoss>> {
-        let mut by_fault: BTreeMap<_, Vec<&ResourceLoss>> = BTreeMap::new();
-        let by_share = |a: &&ResourceLoss, b: &&ResourceLoss| a.share().total_cmp(&b.share());
-        for trial in self.valid_trials() {
-            let mut all = Vec::from_iter(&trial.losses);
-            all.sort_by(|a, b| a.fault.cmp(&b.fault).then(by_share(a, b)));
-            all.dedup_by_key(|loss| loss.fault.clone());
-            for loss in all {
-                by_fault.entry(&loss.fault).or_default().push(loss);
-            }
-        }
-        let mut all = Vec::from_iter(by_fault.into_values());
-        all.iter_mut().for_each(|losses| losses.sort_by(by_share));
-        all
-    }
-
-    /// Returns the typical loss to a fault that took almost nothing in at least half of the trials, if there is such a fault.
-    pub fn negligible_loss(&self) -> Option<&ResourceLoss> {
-        let mut typical = self
-            .losses()
-            .into_iter()
-            .map(|all| all[(all.len() - 1) / 2]);
-        typical.find(|loss| loss.share() < MIN_TELLING_SHARE)
     }
 }
 

@@ -73,7 +73,7 @@ pub enum NoteKind {
     Holds,
     /// A likely cause of the harm.
     Cause,
-    /// What a fault really took from its member.
+    /// What a fault really took from its member. The first such note is shown even on a full screen.
     Fault,
     /// Something else that has happened.
     Also,

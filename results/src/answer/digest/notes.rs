@@ -70,7 +70,19 @@ pub(super) fn of(
     shown.retain(|metric| findings.len() == 1 || columns.contains(&(metric, Phase::Fault)));
     for (place, found) in findings.iter().enumerate().take(overview::MAX_ROWS) {
         let (cell, name) = (&analysis.cells[found.cell], &names[found.cell]);
-        add(NoteKind::Warning, name, remarks::warnings(cell, &shown));
+        let too_little = losses::warning(cell);
+        for warning in remarks::warnings(cell, &shown) {
+            let is_first_loss = place == 0 && Some(&warning) == too_little.as_ref();
+            add(
+                if is_first_loss {
+                    NoteKind::Fault
+                } else {
+                    NoteKind::Warning
+                },
+                name,
+                vec![warning],
+            );
+        }
         add(
             NoteKind::Warning,
             name,
@@ -120,7 +132,7 @@ pub(super) fn of(
             );
         }
         // A loss that is too small has its own warning.
-        if cell.negligible_loss().is_none() {
+        if too_little.is_none() {
             add(NoteKind::Fault, name, losses::sentences(cell));
         }
         let events = [

@@ -82,12 +82,18 @@ impl Digest {
         }
         text.push('\n');
         let label = |word: &str| format!("{:LABEL$}", format!("{word}: "));
+        let first_loss = self
+            .notes
+            .iter()
+            .position(|note| note.kind == NoteKind::Fault);
+        let shown = Vec::from_iter((0..count).chain(first_loss.filter(|place| *place >= count)));
         text.extend(
-            self.notes[..count]
+            shown
                 .iter()
+                .map(|place| &self.notes[*place])
                 .map(|note| wrap(&label(note.kind.label()), &note.text)),
         );
-        if let more @ 1.. = self.notes.len() - count {
+        if let more @ 1.. = self.notes.len() - shown.len() {
             text += &wrap(
                 &label("more"),
                 &format!("The report has {}.", counted(more, "more note")),
