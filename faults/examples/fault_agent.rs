@@ -4,7 +4,7 @@ use std::io::{BufRead, Write};
 use std::path::{Path, PathBuf};
 
 use depbench_faults::{Fault, FaultContext, FaultLink, FaultType, Flow, HelperProgram, Topology};
-use node::cgroup::{Child, CpuBandwidth, NodeCgroup, NodeSpec};
+use node::cgroup::{Child, NodeCgroup, NodeSpec};
 use node::facts::Facts;
 use node::identity::ProcessId;
 use node::journal::{Journal, NodeRef};
@@ -18,8 +18,9 @@ struct Order {
     kind: FaultType,
     helper: PathBuf,
     server: Option<i32>,
-    /// The CPU budget of the server's cgroup. Without a budget, the node has no cgroups.
-    budget: Option<f64>,
+    /// Whether the node has cgroups.
+    #[serde(default)]
+    cgroups: bool,
     link: Option<(String, std::net::IpAddr)>,
     topology: Topology,
 }
@@ -46,11 +47,11 @@ fn context(order: &Order) -> Result<FaultContext, Failure> {
     };
     let journal = Journal::open(&order.journal, &purpose)?;
     let facts = Facts::gather()?;
-    let group = order.budget.map(|cpus| -> Result<NodeCgroup, Failure> {
+    let group = order.cgroups.then(|| -> Result<NodeCgroup, Failure> {
         let spec = NodeSpec {
             run: purpose.run.clone(),
             node: purpose.node.clone(),
-            budget: Some(CpuBandwidth::new(cpus, CpuBandwidth::BUDGET_PERIOD)?),
+            budget: None,
             cpus: None,
         };
         let group = NodeCgroup::create(&facts.cgroups, &spec, &journal)?;

@@ -25,6 +25,28 @@ budgets() {
     clean 'after the budgets'
 }
 
+# Debian 12's kernel drops the direct I/O of a loop device on such a disk, unless it is told the size of the sectors.
+large_sectors() {
+    step 'a memory limit on a disk with sectors of 4096 bytes'
+    on n1 'bash -eu' >"$dir/sectors.log" 2>&1 <<'END' || fail "the run failed: $(cat "$dir/sectors.log")"
+cd "$(mktemp -d -p /var/tmp)"
+truncate -s 1300M disk
+device=$(losetup --find --show --direct-io=on --sector-size 4096 disk)
+trap 'umount state; losetup -d "$device"; rm -r "$PWD"' EXIT
+mkfs.ext4 -q -m 0 -J size=8 -N 1000 "$device" && mkdir state && mount "$device" state
+cat >sectors.yaml <<YAML
+name: large-sectors
+cluster: {local: {servers: 1, budget: none, disk: shared}}
+targets: [{depfast-raft: {durability: memory}}]
+workload: {clients: 16, value: 16KiB, keys: {uniform: {count: 6000}}, preload: 6000}
+phases: {warmup: 1s, baseline: 3s, fault: 12s}
+faults: [{name: slow, type: {memory.limit: {bytes: 50MB}}, on: {node: s1}}]
+YAML
+DEPBENCH_STATE_DIR=$PWD/state timeout -s INT -k 10 120 depbench run sectors.yaml --out out </dev/null
+END
+    cat "$dir/sectors.log"
+}
+
 # Leaves the results in $dir/out.
 run_with_budget() { # inventory or local, a field of `machine`, fields of the workload, optionally a fault
     local nodes='servers: 1'

@@ -65,6 +65,7 @@ everything() {
     measure
     every_fault
     on_a_disk_of_the_machines
+    large_sectors
     [ "$verb" = short ] || budgets
     all_killed
     power_loss
@@ -138,7 +139,8 @@ measure() {
     # tolerance. Here the question is whether a fault does what it says at all.
     python3 - "$dir/faults.csv" <<'END' || fail 'a fault is far from what was asked for, or could not be measured'
 import csv, sys
-rows = list(csv.DictReader(open(sys.argv[1])))
+# One slow CPU gives no useful ratios for a group beside the fault.
+rows = [row for row in csv.DictReader(open(sys.argv[1])) if not row["quantity"].startswith("bystander")]
 def kind(row):
     return row["fault"].split("=")[0]
 def near(row):

@@ -17,6 +17,7 @@ declare -A group_matches=(
     [lengthy]='(binary(clusters) & test(/an_audit_|^tutorial::the_guard|^known_bugs::live::/))
         | (test(/^processes::upgrade::/) - test(a_rolling_upgrade_from_0_5))'
     [measured]="(binary(clusters) & test(/^(measured|tutorial)::/) - ($portable_clusters))
+        | (binary(clusters) & test(a_saturated_leader))
         | (binary(integration) & test(processes::idle_replicas))"
     [ssh]='binary(clusters) & test(/^ssh::/)'
     [kernel]='(package(depbench-faults) & kind(test) - test(/^spec_/))

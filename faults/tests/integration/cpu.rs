@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use depbench_faults::{Effect, Fault, FaultError, HelperProgram, Reading};
+use depbench_faults::{Effect, Fault, FaultError, HelperProgram, Reading, Topology};
 use node::cgroup::{Child, Scope};
 use testenv::MachineLock;
 
@@ -222,10 +222,12 @@ fn a_spinner_takes_the_cpu_by_its_weight() {
         return;
     }
     let _alone = alone();
-    let mut rig = Rig::with_budget(0.5);
+    let mut rig = Rig::with_cgroup(None);
     // Pin the server, so that the weights decide. With several CPUs, it would have one to itself.
     rig.serve(pinned(busy()));
-    let mut fault = rig.prepare("{cpu.contention: {weight: 4x}}");
+    let mut context = rig.context();
+    context.topology = Topology::Direct;
+    let mut fault = Fault::prepare(&kind("{cpu.contention: {weight: 4x}}"), &context).unwrap();
     sleep(500);
     let before = fault.probe().unwrap();
     let applied = rig.applied();
@@ -249,6 +251,27 @@ fn a_spinner_takes_the_cpu_by_its_weight() {
     let used = group.stat(Scope::Child(Child::Contention)).cpu_ns;
     sleep(100);
     assert_eq!(group.stat(Scope::Child(Child::Contention)).cpu_ns, used);
+}
+
+/// A busy program would use the budget up, or delay the other nodes of a local cluster.
+#[test]
+fn no_spinner_runs_within_a_budget_or_on_a_shared_machine() {
+    if !has_cgroups("cpu contention as a quota") {
+        return;
+    }
+    for (mut rig, topology) in [
+        (Rig::with_budget(0.5), Topology::Direct),
+        (Rig::with_cgroup(None), Topology::Hub),
+    ] {
+        rig.serve(idle());
+        let mut context = rig.context();
+        context.topology = topology;
+        let mut fault = Fault::prepare(&kind("{cpu.contention: {weight: 4x}}"), &context).unwrap();
+        let detail = fault.inject().unwrap().detail;
+        assert!(detail.contains("CPUs in periods of"), "{detail}");
+        assert_eq!(rig.helpers(), []);
+        fault.clear().unwrap();
+    }
 }
 
 /// Two limits that are undone in the wrong order would leave one of them in force.

@@ -48,7 +48,7 @@ impl Agent {
 fn order(journal: &Path, kind: &Value, server: Option<i32>) -> Value {
     json!({
         "journal": journal, "run": run_name(), "kind": kind, "helper": example("fault_helper"),
-        "server": server, "budget": null, "link": null, "topology": "hub",
+        "server": server, "link": null, "topology": "hub",
     })
 }
 
@@ -116,7 +116,9 @@ fn cgroup_faults_are_gone_after_a_heal() {
         let journal = tempfile::tempdir().unwrap();
         let mut server = Server(busy().spawn().unwrap());
         let mut order = order(journal.path(), &kind, Some(server.id().pid));
-        order["budget"] = json!(0.5);
+        order["cgroups"] = json!(true);
+        // Only a node with a machine of its own gets a busy program.
+        order["topology"] = json!("direct");
         let mut agent = Agent::start(agent(), &order);
         assert!(!agent.said.is_empty(), "{order}");
         agent.kill();

@@ -25,7 +25,7 @@ const NETWORK: [&str; 7] = [
 
 const PROCESS: [&str; 3] = [
     "cpu.quota=share=20%,of=usage",
-    "cpu.contention=15x",
+    "cpu.contention=1000x",
     "process.pause",
 ];
 

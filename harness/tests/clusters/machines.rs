@@ -260,6 +260,8 @@ faults: [{{name: slow, type: {{net.delay: {{delay: 20ms}}}}, on: {{role: leader}
     assert!(p50(Phase::Fault) >= 69.9, "{}", p50(Phase::Fault));
 
     let measured = cell.healthy_nodes().into_iter().map(|usage| usage.resource);
+    // Only some kernels count the waits in the run queue for each cgroup.
+    let measured = measured.filter(|resource| *resource != Resource::RunQueue);
     assert_eq!(Vec::from_iter(measured), [Resource::Disk, Resource::Cpu]);
     let table = fs::read_to_string(lab.out().join("locality.csv")).unwrap();
     assert!(table.contains("depfast-raft,flush,"), "{table}");

@@ -94,6 +94,34 @@ fn reports_a_failed_version_query() {
 }
 
 #[test]
+fn a_setting_that_the_installed_etcd_lacks_is_refused_before_the_first_trial() {
+    let lab = Lab::new("oldetcd");
+    let old = program(&lab, "old", "echo 'etcd Version: 3.3.25'");
+    let ended = lab
+        .start(&instead_of_etcd(&format!("{old}, pre_vote: true")))
+        .end();
+    ended
+        .expect(4)
+        .says(&["`pre_vote` needs etcd 3.4.0 or later, but version 3.3.25 is installed"]);
+    assert!(!lab.out().exists());
+}
+
+#[test]
+fn a_server_that_refuses_an_option_is_quoted_from_the_line_that_says_why() {
+    let lab = Lab::new("option");
+    let script = "[ \"$1\" != --version ] || exit 0
+{ echo 'flag provided but not defined: -x'; echo 'usage: etcd [flags]'; seq 200; echo 'fatal is a log level'; } >&2; exit 2";
+    let ended = lab
+        .start(&instead_of_etcd(&program(&lab, "strict", script)))
+        .end();
+    ended
+        .expect(2)
+        .says(&["flag provided but not defined: -x"])
+        .never_says(&["a log level"]);
+    lab.assert_clean();
+}
+
+#[test]
 fn every_cell_has_the_version_of_its_own_program() {
     let lab = Lab::new("versions");
     let [one, two] = ["one", "two"].map(|name| program(&lab, name, &format!("echo v={name}")));

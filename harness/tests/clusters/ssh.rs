@@ -16,6 +16,7 @@ mod lost;
 mod named;
 mod ports;
 mod reach;
+mod rented;
 mod roles;
 mod size;
 mod stalls;

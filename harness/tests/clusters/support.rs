@@ -3,6 +3,7 @@
 
 pub mod bystander;
 pub mod calls;
+pub mod contention;
 pub mod features;
 pub mod freezable_disk;
 pub mod kept;

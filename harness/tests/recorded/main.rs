@@ -18,4 +18,5 @@ mod known_bugs;
 mod searches;
 mod support;
 mod systems;
+mod test_bed;
 mod windows;

@@ -178,11 +178,18 @@ impl Rig {
 
     /// Creates a node with a budget of `cpus` CPUs.
     pub(crate) fn with_budget(cpus: f64) -> Rig {
+        Rig::with_cgroup(Some(
+            CpuBandwidth::new(cpus, CpuBandwidth::BUDGET_PERIOD).unwrap(),
+        ))
+    }
+
+    /// Creates a node with a cgroup.
+    pub(crate) fn with_cgroup(budget: Option<CpuBandwidth>) -> Rig {
         let mut rig = Rig::bare();
         let spec = NodeSpec {
             run: rig.purpose.run.clone(),
             node: rig.purpose.node.clone(),
-            budget: Some(CpuBandwidth::new(cpus, CpuBandwidth::BUDGET_PERIOD).unwrap()),
+            budget,
             cpus: None,
         };
         let hierarchies = Facts::gather().unwrap().cgroups;

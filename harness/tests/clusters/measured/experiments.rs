@@ -6,6 +6,7 @@ use results::{EventKind, HistoryVerdict, ProbeMoment, ProbeReading, TrialDir, Tr
 use testenv::MachineLock;
 use vocab::ids::Phase;
 
+use crate::support::contention::{SATURATED_LEADER, assert_shares};
 use crate::support::lab::Lab;
 use crate::support::needs_program;
 
@@ -56,6 +57,16 @@ fn other_faults_take_effect_and_are_cleared() {
     assert!(reading(contended, ProbeMoment::During, "throttled_periods") > 0.0);
 }
 
+#[test]
+fn contention_leaves_a_saturated_leader_its_share() {
+    let Some(lab) = Lab::as_root("share").map(Lab::alone) else {
+        return;
+    };
+    let cluster = "cluster: {local: {servers: 3, budget: {at_most: 0.25cpu}, disk: shared}}";
+    lab.run_valid(&format!("{cluster}\n{SATURATED_LEADER}"));
+    assert_shares(&lab.results());
+}
+
 /// The limit is a share, because the server's size depends on the machine's speed.
 #[test]
 fn a_memory_limit_takes_effect() {
@@ -65,7 +76,7 @@ fn a_memory_limit_takes_effect() {
     };
     lab.run_valid(&with_faults(&["{memory.limit: {share: 75%}}"]));
     let trial = &lab.results().trials().unwrap()[0];
-    assert!(reading(trial, ProbeMoment::During, "memory_limit_hits") > 0.0);
+    assert!(reading(trial, ProbeMoment::During, "swapped_memory") > 0.0);
 }
 
 /// A short version of `experiments/copilot-faults.yaml`.

@@ -5,6 +5,7 @@ use std::fs;
 use nix::sched::sched_getcpu;
 
 use super::hosts::{Hosts, change};
+use crate::support::contention::{SATURATED_LEADER, assert_shares};
 
 #[test]
 fn a_server_is_bound_to_a_core_and_to_budgets() {
@@ -63,5 +64,28 @@ faults: [{name: slow, type: {cpu.quota: {share: 1%, period: 1s}}, on: {node: h1}
     let run = hosts.run_valid(&hosts.experiment("cores", &format!("{cores}{rest}")));
     let events = fs::read_to_string(run.trials().unwrap()[0].path().join("events.csv")).unwrap();
     assert!(events.contains("0.01 CPUs in periods of 1s"), "{events}");
+    hosts.assert_clean();
+}
+
+/// A node that has its core to itself gets a real competitor.
+#[test]
+fn contention_leaves_a_saturated_leader_its_share() {
+    let Some(hosts) = Hosts::up(2) else { return };
+    let cores = format!("    cores: [{}]\n", sched_getcpu().unwrap());
+    let run = hosts.run_valid(&hosts.experiment("share", &format!("{cores}{SATURATED_LEADER}")));
+    assert_shares(&run);
+    let trial = &run.trials().unwrap()[0];
+    let probes = trial.probes().unwrap();
+    assert!(
+        probes
+            .iter()
+            .any(|reading| reading.probe == "contention_share" && reading.value > 30.0)
+    );
+    let samples = fs::read_to_string(trial.path().join("nodes.csv")).unwrap();
+    let is_of_server = |row: &&str| row.contains(",h1,node,");
+    assert!(
+        !samples.lines().rfind(is_of_server).unwrap().ends_with(','),
+        "it has the counters of its core"
+    );
     hosts.assert_clean();
 }

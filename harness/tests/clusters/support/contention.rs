@@ -1,0 +1,32 @@
+//! Checks that CPU contention leaves a saturated leader its share.
+
+use results::{ProbeMoment, RunDir};
+
+/// An experiment without its cluster, whose clients always have work for the leader.
+pub const SATURATED_LEADER: &str = "targets: [{depfast-raft: {durability: memory}}]
+workload: {clients: 512, connections: 32}
+phases: {warmup: 0s, baseline: 1s, fault: 4s}
+faults: [{name: slow, type: {cpu.contention: {weight: 1x}}, on: {role: leader}}]
+sweep: {faults.slow.type.cpu.contention.weight: [1x, 4x, 15x]}
+";
+
+/// Asserts that the leader got a half, a fifth and a sixteenth of its node, each within a fifth.
+pub fn assert_shares(run: &RunDir) {
+    let trials = run.trials().unwrap();
+    for weight in [1, 4, 15] {
+        let name = format!("={weight}x");
+        let mut all = trials.iter();
+        let trial = all.find(|trial| trial.record().setup.id.cell.as_str().ends_with(&name));
+        let probes = trial.unwrap().probes().unwrap();
+        let mut during = probes
+            .iter()
+            .filter(|reading| reading.moment == ProbeMoment::During);
+        let got = during
+            .find(|reading| reading.probe == "cpu_share")
+            .unwrap()
+            .value;
+        let due = 100.0 / f64::from(1 + weight);
+        println!("{weight}x: {got:.1} % of {due:.1} %");
+        assert!((0.8..1.2).contains(&(got / due)), "{weight}x: {probes:?}");
+    }
+}
