@@ -1,13 +1,15 @@
-"""The requested and the measured severity of each fault, from `depbench bench faults`."""
+"""The requested and the measured severity of each fault, and its effect on bystanders, from `depbench bench faults`."""
 
 from collections import defaultdict
 
 from .runner import NotMeasured, Row, Runner, read_csv
 from .table import Table, brief
 
+BYSTANDERS = ("saturated group", "waiting group")
+
 
 def measure(runner: Runner) -> Table:
-    hold = f"{runner.scaled(2, least=1)}s"
+    hold = f"{runner.scaled(4, least=1)}s"
     file = runner.directory / f"faults-{hold}.csv"
     if not (runner.resume and file.exists()):
         # An interrupted benchmark also writes its file, which must not pass for a complete one.
@@ -16,17 +18,40 @@ def measure(runner: Runner) -> Table:
         if process.returncode != 0:
             raise NotMeasured(process.stderr[-300:])
         partial.replace(file)
-    groups: dict[tuple[str, str], list[Row]] = defaultdict(list)
-    for row in read_csv(file):
-        name = f"`{row['fault'].partition('=')[0]}`"
-        if row["beside"]:
-            name += f" under {row['beside']}"
-        groups[name, f"`{row['quantity']}` ({row['unit']})"].append(row)
-    table = Table("fault", "probe", "requested", "measured", "tolerance")
-    for labels, rows in groups.items():
-        table.row(*labels, "; ".join(amount(row["asked"]) for row in rows))
-        table.add("; ".join(reading(table, row) for row in rows), rows[0]["tolerance"])
+    return tabulate(read_csv(file))
+
+
+def tabulate(rows: list[Row]) -> Table:
+    groups: dict[str, dict[str, list[Row]]] = defaultdict(lambda: defaultdict(list))
+    for row in rows:
+        groups[row["fault"].partition("=")[0]][row["beside"]].append(row)
+    table = Table("fault", "probe", "requested", "measured", "tolerance", *(f"beside a {name}" for name in BYSTANDERS))
+    for fault, by_load in groups.items():
+        table.row(f"`{fault}`")
+        table.add(*severities(table, by_load[""]), *(bystander(table, by_load[name]) for name in BYSTANDERS))
+        if loaded := by_load["full CPU load"]:
+            table.row(f"`{fault}` under full CPU load")
+            table.add(*severities(table, loaded), "", "")
     return table
+
+
+def severities(table: Table, rows: list[Row]) -> list[str]:
+    if not rows:
+        return [""] * 4
+    return [
+        f"`{rows[0]['quantity']}` ({rows[0]['unit']})",
+        "; ".join(amount(row["asked"]) for row in rows),
+        "; ".join(reading(table, row) for row in rows),
+        rows[0]["tolerance"],
+    ]
+
+
+def bystander(table: Table, rows: list[Row]) -> str:
+    """Formats the ratios of the throughput and the p99."""
+    if not rows[0]["got"]:
+        return reading(table, rows[0])
+    marks = {"inside": "", "outside": "**", "undecided": "*"}
+    return "; ".join(f"{marks[row['judgement']]}{float(row['got']):.2f}{marks[row['judgement']]}" for row in rows)
 
 
 def amount(field: str) -> str:
