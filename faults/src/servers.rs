@@ -133,11 +133,17 @@ impl Servers {
 
     /// Returns the bytes that the running servers have written to files, whether synced or not.
     pub(crate) fn dirtied_bytes(&self) -> u64 {
-        let written = |process: &ProcessId| {
-            let sample = ProcessSample::of(process.pid).ok().flatten()?;
-            sample.disk_write_bytes
-        };
-        self.all().iter().filter_map(written).sum()
+        self.total(|sample| sample.disk_write_bytes)
+    }
+
+    /// Returns the bytes that the running servers have read from a disk, including swap space.
+    pub(crate) fn fetched_bytes(&self) -> u64 {
+        self.total(|sample| sample.disk_read_bytes)
+    }
+
+    fn total(&self, counter: fn(ProcessSample) -> Option<u64>) -> u64 {
+        let read = |process: &ProcessId| counter(ProcessSample::of(process.pid).ok().flatten()?);
+        self.all().iter().filter_map(read).sum()
     }
 
     /// The bytes of memory that the servers use besides the page cache, swapped out or not; `None` if that is unknown.

@@ -38,9 +38,11 @@ impl DiskLimitInjector {
     ) -> InjectorResult {
         let (group, disk) = (context.group(fault)?, context.disk(fault)?);
         group.count_disk(SERVER, disk.whole.number)?;
+        // The probe fills its file in the server's name, so that must be over before the server's use is measured.
+        let writes = SyncedWrites::prepare(&disk.dir, context)?;
         Ok(Box::new(DiskLimitInjector {
             window: DiskWindow::open(&group, disk.whole.number, &disk.dir, &Servers::of(context)),
-            writes: SyncedWrites::prepare(&disk.dir, context)?,
+            writes,
             group,
             disk,
             limit,

@@ -101,6 +101,8 @@ fn a_limit_never_reached_is_without_effect() {
         rig.serve(common::idle());
         let mut fault = rig.prepare("{disk.throughput: {rate: 50MB/s}}");
         let before = fault.probe().unwrap();
+        // Otherwise the limit would seem to take the probe's own writes from the server.
+        assert_eq!(value(&before, "disk_write_rate"), 0.0);
         fault.inject().unwrap();
         let mut during = fault.probe().unwrap();
         // The result must not depend on other machines that share this disk.

@@ -45,6 +45,7 @@ pub(super) struct MemoryLimitInjector {
     journal: Journal,
     since: Instant,
     start: CgroupStat,
+    fetched_at_start: u64,
     applied: AppliedChanges,
     /// The use of the swap disk, which may outlast the limit.
     swap: AppliedChanges,
@@ -65,6 +66,7 @@ impl MemoryLimitInjector {
             waker: None,
             since: Instant::now(),
             start: group.stat(SERVER),
+            fetched_at_start: servers.fetched_bytes(),
             group,
             servers,
             throttles: throttles(backend),
@@ -189,6 +191,7 @@ impl Injector for MemoryLimitInjector {
 
     fn mark(&mut self) {
         (self.since, self.start) = (Instant::now(), self.group.stat(SERVER));
+        self.fetched_at_start = self.servers.fetched_bytes();
     }
 
     fn probe(&mut self, _patience: Duration) -> Result<Vec<Reading>, FaultError> {
@@ -197,6 +200,10 @@ impl Injector for MemoryLimitInjector {
         let grown = |counter: fn(&CgroupStat) -> Option<u64>| {
             Some(counter(&now)?.saturating_sub(counter(&self.start)?) as f64)
         };
+        let fetched = self
+            .servers
+            .fetched_bytes()
+            .saturating_sub(self.fetched_at_start);
         let values = [
             (MEMORY_LIMIT, self.limit.map(|bytes| bytes.0 as f64)),
             (MEMORY_USAGE, now.memory_bytes.map(|bytes| bytes as f64)),
@@ -209,6 +216,7 @@ impl Injector for MemoryLimitInjector {
                 MAJOR_FAULTS,
                 grown(|stat| stat.major_faults).map(|faults| faults / seconds),
             ),
+            (DISK_READ_RATE, Some(fetched as f64 / seconds)),
             (OOM_KILLS, grown(|stat| stat.oom_kills)),
         ];
         let known = values
