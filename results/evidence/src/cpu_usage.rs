@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use records::SampleScope;
+use records::{NodeSample, SampleScope};
 use vocab::ids::{NodeName, Phase};
 
 use crate::trial_data::TrialData;
@@ -12,19 +12,28 @@ pub struct BaselineCpu {
     pub servers: BTreeMap<NodeName, f64>,
     /// The CPU usage of the load generators.
     pub clients: BTreeMap<NodeName, f64>,
+    /// The share of the time for which the load generators waited for a CPU, where the kernel counts that.
+    pub client_waits: BTreeMap<NodeName, f64>,
 }
 
 impl BaselineCpu {
     pub(crate) fn of(trial: &TrialData) -> BaselineCpu {
         BaselineCpu {
-            servers: by_node(trial, SampleScope::Server),
-            clients: by_node(trial, SampleScope::Client),
+            servers: by_node(trial, SampleScope::Server, |sample| sample.cpu_ns),
+            clients: by_node(trial, SampleScope::Client, |sample| sample.cpu_ns),
+            client_waits: by_node(trial, SampleScope::Client, |sample| {
+                sample.pressure_cpu_us.map(|us| us.saturating_mul(1000))
+            }),
         }
     }
 }
 
-/// Returns each node's CPU usage between its first and last sample in the baseline.
-fn by_node(trial: &TrialData, scope: SampleScope) -> BTreeMap<NodeName, f64> {
+/// Returns how fast each node's counter of nanoseconds grew between its first and last sample in the baseline.
+fn by_node(
+    trial: &TrialData,
+    scope: SampleScope,
+    counter: fn(&NodeSample) -> Option<u64>,
+) -> BTreeMap<NodeName, f64> {
     let baseline = trial
         .record
         .setup
@@ -33,7 +42,7 @@ fn by_node(trial: &TrialData, scope: SampleScope) -> BTreeMap<NodeName, f64> {
         .find(|span| span.phase == Phase::Baseline);
     let mut ends = BTreeMap::new();
     for sample in trial.samples.iter().filter(|sample| sample.scope == scope) {
-        if let (Some(span), Some(used)) = (baseline, sample.cpu_ns)
+        if let (Some(span), Some(used)) = (baseline, counter(sample))
             && (span.start..span.end()).contains(&sample.at)
         {
             let reading = (sample.at.nanos(), used);

@@ -11,6 +11,9 @@ use vocab::numbers::significant;
 /// without any fault.
 const MIN_TELLING_SHARE: f64 = 0.1;
 
+/// A server misses the memory that it has lost if one of these probes grows by so much: ten pages a second.
+const READING_BACK: [(&str, f64); 2] = [("major_faults", 10.0), ("disk_read_rate", 40960.0)];
+
 /// A resource that a fault can take from a member.
 #[derive(Debug, PartialEq)]
 pub struct LimitedResource {
@@ -70,6 +73,16 @@ pub struct ResourceLoss {
     pub before: f64,
     /// The use while the fault was active.
     pub during: f64,
+    paging: Option<Paging>,
+}
+
+/// How a server coped with a memory limit, where that tells more than the amount that it lost.
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Paging {
+    /// It keeps reading from the disk what it has lost.
+    ReadsBack,
+    /// It gave up page cache, and did not need it again.
+    DropsCache,
 }
 
 impl ResourceLoss {
@@ -81,36 +94,47 @@ impl ResourceLoss {
                 .find(|resource| resource.marker == marker.probe)?;
             let read = |moment, probe| {
                 let wanted = (&marker.fault, &marker.node, moment, probe);
-                probes
-                    .iter()
-                    .find(|other| {
-                        (
-                            &other.fault,
-                            &other.node,
-                            other.moment,
-                            other.probe.as_str(),
-                        ) == wanted
-                    })
-                    .map(|reading| reading.value / resource.scale)
+                let found = probes.iter().find(|other| {
+                    (
+                        &other.fault,
+                        &other.node,
+                        other.moment,
+                        other.probe.as_str(),
+                    ) == wanted
+                });
+                found.map(|reading| reading.value)
             };
+            let gained =
+                |probe| Some(read(ProbeMoment::During, probe)? - read(ProbeMoment::Before, probe)?);
             let during = read(ProbeMoment::During, resource.usage)?;
             // Prefer the usage that a CPU quota has measured, which covers a longer time than its first probe.
             let before = read(ProbeMoment::During, "usual_cpus")
                 .or_else(|| read(ProbeMoment::Before, resource.usage))
                 .filter(|usage| *usage > 0.0)?;
+            // Only a memory limit has this probe.
+            let swapped = gained("swapped_memory");
             // A server that grows into its limit uses more than before, but would also hold what has been swapped out.
-            let swapped = [ProbeMoment::Before, ProbeMoment::During]
-                .map(|moment| read(moment, "swapped_memory"));
-            let wanted = match swapped {
-                [Some(earlier), Some(now)] if now > earlier => during + now - earlier,
-                _ => 0.0,
+            let before = match swapped {
+                Some(bytes) if bytes > 0.0 => before.max(during + bytes),
+                _ => before,
             };
+            let paging = swapped.and_then(|bytes| {
+                let reads_back = READING_BACK
+                    .iter()
+                    .any(|(probe, least)| gained(probe) >= Some(*least));
+                let least = MIN_TELLING_SHARE * before;
+                let drops_cache = bytes < least && before - during >= least;
+                reads_back
+                    .then_some(Paging::ReadsBack)
+                    .or(drops_cache.then_some(Paging::DropsCache))
+            });
             Some(ResourceLoss {
                 fault: marker.fault.clone(),
                 node: marker.node.clone(),
                 resource,
-                before: before.max(wanted),
-                during,
+                before: before / resource.scale,
+                during: during / resource.scale,
+                paging,
             })
         };
         probes
@@ -127,7 +151,10 @@ impl ResourceLoss {
 
     /// Whether the fault took almost nothing.
     pub(crate) fn is_negligible(&self) -> bool {
-        self.share() < MIN_TELLING_SHARE
+        match self.paging {
+            Some(paging) => paging == Paging::DropsCache,
+            None => self.share() < MIN_TELLING_SHARE,
+        }
     }
 
     /// Sorts the losses of several trials by fault, the mildest first. Of a trial's members, the one that lost least counts,
@@ -136,17 +163,21 @@ impl ResourceLoss {
         trials: impl Iterator<Item = &'a [ResourceLoss]>,
     ) -> Vec<Vec<&'a ResourceLoss>> {
         let mut by_fault: BTreeMap<_, Vec<&ResourceLoss>> = BTreeMap::new();
-        let by_share = |a: &&ResourceLoss, b: &&ResourceLoss| a.share().total_cmp(&b.share());
+        let mildest_first = |a: &&ResourceLoss, b: &&ResourceLoss| {
+            let negligible_first = b.is_negligible().cmp(&a.is_negligible());
+            negligible_first.then(a.share().total_cmp(&b.share()))
+        };
         for losses in trials {
             let mut all = Vec::from_iter(losses);
-            all.sort_by(|a, b| a.fault.cmp(&b.fault).then(by_share(a, b)));
+            all.sort_by(|a, b| a.fault.cmp(&b.fault).then(mildest_first(a, b)));
             all.dedup_by_key(|loss| loss.fault.clone());
             for loss in all {
                 by_fault.entry(&loss.fault).or_default().push(loss);
             }
         }
         let mut all = Vec::from_iter(by_fault.into_values());
-        all.iter_mut().for_each(|losses| losses.sort_by(by_share));
+        all.iter_mut()
+            .for_each(|losses| losses.sort_by(mildest_first));
         all
     }
 }
@@ -164,7 +195,14 @@ impl fmt::Display for ResourceLoss {
                 f,
                 "the fault did not reduce the {name} of {node}, which went from {before} to {during} {unit}"
             ),
-        }
+        }?;
+        f.write_str(match self.paging {
+            Some(Paging::ReadsBack) => ", and the server kept reading pages back from the disk",
+            Some(Paging::DropsCache) => {
+                ", but that was mostly cache which the server did not need again"
+            }
+            None => "",
+        })
     }
 }
 
@@ -174,28 +212,54 @@ mod tests {
 
     use super::*;
 
+    /// Each row has a probe, and its values before and during a memory limit.
+    fn loss(rows: &[(&str, f64, f64)]) -> ResourceLoss {
+        let rows = rows.iter().chain(&[("memory_limit", 0.0, 50e6)]);
+        let readings = rows.flat_map(|&(probe, before, during)| {
+            [(ProbeMoment::Before, before), (ProbeMoment::During, during)].map(|(moment, value)| {
+                ProbeReading {
+                    at: TrialTime::default(),
+                    fault: "slow".parse().unwrap(),
+                    node: "s1".parse().unwrap(),
+                    moment,
+                    probe: probe.to_owned(),
+                    value,
+                    unit: String::new(),
+                }
+            })
+        });
+        ResourceLoss::all(&Vec::from_iter(readings)).remove(0)
+    }
+
     #[test]
     fn a_growing_server_loses_what_is_swapped_out() {
-        let share = |swapped: f64| {
-            let readings = [
-                (ProbeMoment::Before, "memory_usage", 20e6),
-                (ProbeMoment::Before, "swapped_memory", 0.0),
-                (ProbeMoment::During, "memory_limit", 50e6),
-                (ProbeMoment::During, "memory_usage", 50e6),
-                (ProbeMoment::During, "swapped_memory", swapped),
-            ];
-            let probes = readings.map(|(moment, probe, value)| ProbeReading {
-                at: TrialTime::default(),
-                fault: "slow".parse().unwrap(),
-                node: "s1".parse().unwrap(),
-                moment,
-                probe: probe.to_owned(),
-                value,
-                unit: "B".to_owned(),
-            });
-            ResourceLoss::all(&probes)[0].share()
+        let share = |swapped| {
+            loss(&[
+                ("memory_usage", 20e6, 50e6),
+                ("swapped_memory", 0.0, swapped),
+            ])
+            .share()
         };
         assert_eq!(share(150e6), 0.75);
         assert!(share(0.0) < 0.0);
+    }
+
+    #[test]
+    fn lost_memory_counts_if_it_was_swapped_out_or_is_read_back() {
+        for (before, swapped, faults, reads, is_negligible) in [
+            (100e6, 0.0, 0.0, 0.0, true),
+            (100e6, 0.0, 0.0, 1e6, false),
+            (100e6, 50e6, 0.0, 0.0, false),
+            (52e6, 2e6, 0.0, 0.0, true),
+            (52e6, 2e6, 160.0, 0.0, false),
+        ] {
+            let loss = loss(&[
+                ("memory_usage", before, 50e6),
+                ("swapped_memory", 0.0, swapped),
+                ("major_faults", 0.0, faults),
+                ("disk_read_rate", 0.0, reads),
+            ]);
+            assert_eq!(loss.is_negligible(), is_negligible, "{loss}");
+        }
     }
 }

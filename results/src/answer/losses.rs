@@ -22,6 +22,6 @@ pub(super) fn sentences(cell: &CellAnalysis) -> Vec<String> {
 pub(super) fn warning(cell: &CellAnalysis) -> Option<String> {
     let loss = cell.negligible_loss()?;
     Some(format!(
-        "{loss}, which is too little to show that the system tolerates it"
+        "{loss}; that is too little to show that the system tolerates it"
     ))
 }
