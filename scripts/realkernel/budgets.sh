@@ -38,11 +38,11 @@ cat >sectors.yaml <<YAML
 name: large-sectors
 cluster: {local: {servers: 1, budget: none, disk: shared}}
 targets: [{depfast-raft: {durability: memory}}]
-workload: {clients: 16, value: 16KiB, keys: {uniform: {count: 6000}}, preload: 6000}
-phases: {warmup: 1s, baseline: 3s, fault: 12s}
-faults: [{name: slow, type: {memory.limit: {bytes: 50MB}}, on: {node: s1}}]
+workload: {clients: 16, value: 16KiB, keys: {uniform: {count: 2000}}, preload: 2000}
+phases: {warmup: 1s, baseline: 3s, fault: 20s}
+faults: [{name: slow, type: {memory.limit: {bytes: 30MB}}, on: {node: s1}}]
 YAML
-DEPBENCH_STATE_DIR=$PWD/state timeout -s INT -k 10 120 depbench run sectors.yaml --out out </dev/null
+DEPBENCH_STATE_DIR=$PWD/state timeout -s INT -k 10 120 depbench run -q sectors.yaml --out out </dev/null
 END
     cat "$dir/sectors.log"
 }
