@@ -123,7 +123,7 @@ impl NetRate {
         // A rate below the limit may just mean low demand, because bursts are paced too.
         match readings.now(probes.paced) {
             Some(0.0) => Effect::none(format!(
-                "the node {sent} {rate:.0} bytes per second and never needed more than {}; lower `rate` to a fraction of what it {sends}",
+                "the node {sent} {rate:.0} bytes per second, and no packet had to wait for the limit of {}; lower `rate` to a fraction of what it {sends}",
                 self.rate
             )),
             None if rate < asked - width => Effect::unproven(format!(
@@ -154,7 +154,7 @@ mod tests {
             | 2e4 0   1e6 1.1e6 400 | the fault took effect
             | 1e6 400 2e4 1.1e6 0   | the fault took effect
             | 1e6 400 3e6 1.1e6 400 | not have the requested severity: the node received 3000000
-            | 2e4 0   3e4 1.1e6 0   | the node received 30000 bytes per second and never needed more
+            | 2e4 0   3e4 1.1e6 0   | the node received 30000 bytes per second, and no packet had to wait
         ";
         assert_effects("net.rate=1MB/s,direction=both", probes, table);
     }
@@ -168,7 +168,7 @@ mod tests {
             | 1.15e6 1.109e6 400 | the fault took effect
             | 1.17e6 1.109e6 400 | not have the requested severity: the node sent 1170000 bytes per second
             | 2e4    1.1e6       | not be fully verified
-            | 2e4    1.109e6 0   | no effect: the node sent 20000 bytes per second and never needed more
+            | 2e4    1.109e6 0   | no effect: the node sent 20000 bytes per second, and no packet had to wait
             | 3e6    1.109e6 400 | with a limit of 1MB/s
         ";
         assert_effects("net.rate=1MB/s", probes, table);

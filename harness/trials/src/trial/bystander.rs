@@ -29,8 +29,9 @@ pub const WINDOW: Duration = Duration::from_millis(300);
 /// The time after a switch that is not measured.
 const WASHOUT: Duration = Duration::from_millis(50);
 
-/// How long the fault is held before its probes must show that it has taken effect.
-const PROOF_TIME: Duration = Duration::from_secs(1);
+/// How long the fault is held before its probes must show that it has taken effect. In one second, the spare server's
+/// few packets can pass a limit on the rate within its first burst.
+const PROOF_TIME: Duration = Duration::from_secs(2);
 
 /// No measurement takes so long. The loads end by themselves then, and so does a fault.
 const LONGEST: Span = Span::seconds(3600);
