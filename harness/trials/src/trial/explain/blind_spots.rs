@@ -19,6 +19,10 @@ const HALF_A_SECTOR: f64 = 256.0;
 const MIN_SHARE: f64 = 0.5;
 const MAX_WINDOWS: usize = 10;
 const WINDOW: Duration = Duration::from_millis(200);
+/// A window has only a few writes, and on a busy machine they can all miss a flush in the background. So it takes this many
+/// windows without such a wait to rule it out.
+const MIN_FREE_WINDOWS: usize = 4;
+const MIN_BLOCKED_WINDOWS: usize = 2;
 
 const NOT_OBSERVED: &str = "depbench could not observe what the members write, so they may flush outside their data \
                             directories. A server must run as a descendant of its `start` command";
@@ -41,7 +45,7 @@ pub(super) async fn find(
     delays: &Delays,
     client: &mut Client,
 ) -> Result<Option<BlindSpot>, TrialError> {
-    let mut reason = NOT_ANSWERED;
+    let mut windows = Windows::default();
     for _ in 0..MAX_WINDOWS {
         let before = client.beside(delays.counters()).await?;
         let Some(writes) = client.window(Duration::ZERO, WINDOW).await? else {
@@ -49,15 +53,53 @@ pub(super) async fn find(
         };
         let after = client.beside(delays.counters()).await?;
         let per_write = |probe| Some(increase(&probe, &before, &after)? / writes.count() as f64);
-        reason = match [BLOCKING_SYNCS, UNDELAYED_SYNCS, WRITTEN_ELSEWHERE].map(per_write) {
-            [Some(MIN_SHARE..), _, _] => return Ok(Some(BlindSpot::InventsFlushes(BLOCKS_WRITES))),
-            [_, Some(MIN_SHARE..), _] => SYNCS_OTHERWISE,
-            [_, _, Some(HALF_A_SECTOR..)] => WRITES_ELSEWHERE,
-            [Some(_), Some(_), Some(_)] => return Ok(None),
-            _ => NOT_OBSERVED,
-        };
+        windows.add([BLOCKING_SYNCS, UNDELAYED_SYNCS, WRITTEN_ELSEWHERE].map(per_write));
+        if windows.are_enough() {
+            break;
+        }
     }
-    Ok(Some(BlindSpot::MissesFlushes(reason)))
+    Ok(windows.blind_spot())
+}
+
+/// What the windows have shown so far.
+#[derive(Default)]
+struct Windows {
+    blocked: usize,
+    free: usize,
+    /// Whether any window has shown that no flush escapes the delays.
+    has_all_flushes: bool,
+    doubt: Option<&'static str>,
+}
+
+impl Windows {
+    /// Takes the blocking syncs, the undelayed syncs and the bytes written elsewhere, each per write.
+    fn add(&mut self, per_write: [Option<f64>; 3]) {
+        match per_write {
+            [Some(MIN_SHARE..), _, _] => {
+                self.blocked += 1;
+                return;
+            }
+            [_, Some(MIN_SHARE..), _] => self.doubt = Some(SYNCS_OTHERWISE),
+            [_, _, Some(HALF_A_SECTOR..)] => self.doubt = Some(WRITES_ELSEWHERE),
+            [Some(_), Some(_), Some(_)] => self.has_all_flushes = true,
+            _ => self.doubt = Some(NOT_OBSERVED),
+        }
+        self.free += 1;
+    }
+
+    fn are_enough(&self) -> bool {
+        self.blocked >= MIN_BLOCKED_WINDOWS
+            || (self.has_all_flushes && self.free >= MIN_FREE_WINDOWS)
+    }
+
+    fn blind_spot(&self) -> Option<BlindSpot> {
+        if self.blocked >= MIN_BLOCKED_WINDOWS || (self.blocked > 0 && self.free < MIN_FREE_WINDOWS)
+        {
+            return Some(BlindSpot::InventsFlushes(BLOCKS_WRITES));
+        }
+        (!self.has_all_flushes)
+            .then(|| BlindSpot::MissesFlushes(self.doubt.unwrap_or(NOT_ANSWERED)))
+    }
 }
 
 /// The increase of a counter over all members. It is unknown if one lacks the counter, or has lost a part of it with a process.
@@ -73,4 +115,39 @@ fn increase(probe: &faults::Probe, before: &[Vec<Reading>], after: &[Vec<Reading
     std::iter::zip(before, after)
         .map(|(before, after)| Some(value(after)? - value(before)?).filter(|more| *more >= 0.0))
         .sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each letter is a window, in which writes were blocked (`b`), flushed elsewhere (`e`) or neither (`-`).
+    fn reason(letters: &str) -> Option<&'static str> {
+        let mut windows = Windows::default();
+        for letter in letters.chars() {
+            let share = |wanted| Some(f64::from(u8::from(letter == wanted)));
+            windows.add([share('b'), share('e'), Some(0.0)]);
+            if windows.are_enough() {
+                break;
+            }
+        }
+        let (BlindSpot::MissesFlushes(reason) | BlindSpot::InventsFlushes(reason)) =
+            windows.blind_spot()?;
+        Some(reason)
+    }
+
+    #[test]
+    fn a_lucky_window_does_not_hide_that_flushes_block_writes() {
+        for (windows, expected) in [
+            ("-bb", Some(BLOCKS_WRITES)),
+            ("--b-b", Some(BLOCKS_WRITES)),
+            ("b", Some(BLOCKS_WRITES)),
+            ("b----", None),
+            ("eeeee-", None),
+            ("eeeeeeeeee", Some(SYNCS_OTHERWISE)),
+            ("", Some(NOT_ANSWERED)),
+        ] {
+            assert_eq!(reason(windows), expected, "{windows}");
+        }
+    }
 }
