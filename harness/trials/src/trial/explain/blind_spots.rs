@@ -22,7 +22,6 @@ const WINDOW: Duration = Duration::from_millis(200);
 /// A window has only a few writes, and on a busy machine they can all miss a flush in the background. So it takes this many
 /// windows without such a wait to rule it out.
 const MIN_FREE_WINDOWS: usize = 4;
-const MIN_BLOCKED_WINDOWS: usize = 2;
 
 const NOT_OBSERVED: &str = "depbench could not observe what the members write, so they may flush outside their data \
                             directories. A server must run as a descendant of its `start` command";
@@ -64,8 +63,8 @@ pub(super) async fn find(
 /// What the windows have shown so far.
 #[derive(Default)]
 struct Windows {
-    blocked: usize,
-    free: usize,
+    count: usize,
+    was_blocked: bool,
     /// Whether any window has shown that no flush escapes the delays.
     has_all_flushes: bool,
     doubt: Option<&'static str>,
@@ -75,26 +74,21 @@ impl Windows {
     /// Takes the blocking syncs, the undelayed syncs and the bytes written elsewhere, each per write.
     fn add(&mut self, per_write: [Option<f64>; 3]) {
         match per_write {
-            [Some(MIN_SHARE..), _, _] => {
-                self.blocked += 1;
-                return;
-            }
+            [Some(MIN_SHARE..), _, _] => self.was_blocked = true,
             [_, Some(MIN_SHARE..), _] => self.doubt = Some(SYNCS_OTHERWISE),
             [_, _, Some(HALF_A_SECTOR..)] => self.doubt = Some(WRITES_ELSEWHERE),
             [Some(_), Some(_), Some(_)] => self.has_all_flushes = true,
             _ => self.doubt = Some(NOT_OBSERVED),
         }
-        self.free += 1;
+        self.count += 1;
     }
 
     fn are_enough(&self) -> bool {
-        self.blocked >= MIN_BLOCKED_WINDOWS
-            || (self.has_all_flushes && self.free >= MIN_FREE_WINDOWS)
+        self.was_blocked || (self.has_all_flushes && self.count >= MIN_FREE_WINDOWS)
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {
-        if self.blocked >= MIN_BLOCKED_WINDOWS || (self.blocked > 0 && self.free < MIN_FREE_WINDOWS)
-        {
+        if self.was_blocked {
             return Some(BlindSpot::InventsFlushes(BLOCKS_WRITES));
         }
         (!self.has_all_flushes)
@@ -139,10 +133,9 @@ mod tests {
     #[test]
     fn a_lucky_window_does_not_hide_that_flushes_block_writes() {
         for (windows, expected) in [
-            ("-bb", Some(BLOCKS_WRITES)),
-            ("--b-b", Some(BLOCKS_WRITES)),
-            ("b", Some(BLOCKS_WRITES)),
-            ("b----", None),
+            ("---b", Some(BLOCKS_WRITES)),
+            ("b----", Some(BLOCKS_WRITES)),
+            ("----", None),
             ("eeeee-", None),
             ("eeeeeeeeee", Some(SYNCS_OTHERWISE)),
             ("", Some(NOT_ANSWERED)),
