@@ -127,7 +127,8 @@ fn permanent_harm_is_measured_in_plain_trials() {
     }
     let lab = Lab::new("forgood");
     install_store(lab.path());
-    let store = describe_store(1, "memory", REDIS, "--takes=20, --adds=180, --for-good");
+    // The hold alone judges requests that take half a window, so these stay far below that, even on a busy machine.
+    let store = describe_store(1, "memory", REDIS, "--takes=10, --adds=90, --for-good");
     let experiment = "workload: {clients: 32, connections: 32, mode: {open: {rate: 50/s}}}
 phases: {warmup: 1s, baseline: 2s, paired: {on: 500ms, off: 500ms, hold: 8s}}
 faults: [{name: hiccups, type: {process.pause: {for: 50ms, period: 200ms}}, on: {node: s1}}]
