@@ -107,6 +107,10 @@ run_groups() {
             run_profile quick --test-threads "$(($(nproc) + 2))" "${selection[@]}"
             run_doc_tests
             ;;
+        overlapped)
+            # A cluster needs about a third of a CPU. More of them finish no sooner, and make each other's faults late.
+            run_profile overlapped --test-threads "$((3 * $(nproc)))" "${selection[@]}"
+            ;;
         background) start_background "${selection[@]}" ;;
         *) run_profile "$profile" "${selection[@]}" ;;
         esac

@@ -23,10 +23,13 @@ const SHORT_LEASE: Span = Span::seconds(10);
 /// For the others. A busy disk can stall a controller or an agent for longer than the short one, which ends their cluster.
 const LONG_LEASE: Span = Span::seconds(120);
 
-/// Starts a busy server on `s1` and makes it slow.
+/// Starts a server on `s1` that has a child and keeps starting others, and makes it slow.
 async fn make_slow(cluster: &Cluster, lease: Span) {
     let s1 = cluster.node(&node("s1")).unwrap();
-    let busy = spawn("busy", &["sh", "-c", "sleep 1000 & while :; do :; done"]);
+    let busy = spawn(
+        "busy",
+        &["sh", "-c", "sleep 1000 & while :; do sleep 0.1; done"],
+    );
     s1.spawn(busy).await.unwrap();
     let injected = s1.inject(order(s1, "cpu.quota=10%"), lease).await.unwrap();
     println!("{}", injected.detail);

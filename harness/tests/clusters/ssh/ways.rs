@@ -48,7 +48,7 @@ fn machines_behind_a_jump_host() {
         hosts.run("ip", &route).expect(0);
     }
     let experiment = |name: &str, victim: &str| {
-        let file = hosts.experiment(name, &partition(victim, "4s"));
+        let file = hosts.experiment(name, &partition(victim, "2s"));
         if sudo {
             // A process that becomes root through sudo loses the information about its SSH connection.
             change(&file, "{name: h2, ", "{name: h2, login: {user: bench}, ");

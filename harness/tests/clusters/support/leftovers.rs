@@ -77,7 +77,10 @@ fn processes(run: &str, left: &mut Leftovers) {
 }
 
 fn cgroups(dir: &Path, tag: &str, depth: usize, left: &mut Leftovers) {
-    for path in entries(dir).filter(|path| path.is_dir()) {
+    // A listing already tells the type. To ask for that of every control file would cost more than the tests themselves.
+    let all = fs::read_dir(dir).into_iter().flatten().flatten();
+    let groups = all.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
+    for path in groups.map(|entry| entry.path()) {
         if name(&path).starts_with(tag) {
             left.insert(format!("cgroup {}", path.display()));
         } else if depth < 4 {

@@ -22,9 +22,13 @@ pub fn wait_for<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
             Instant::now() < deadline,
             "not within {WAIT_TIMEOUT:?}: {what}"
         );
-        // Poll less often if the check is expensive, so that it leaves the CPU to the process under test.
-        sleep((began.elapsed() * 4).clamp(PAUSE, PAUSE * 10));
+        pause_after(began);
     }
+}
+
+/// Pauses longer after an expensive check, so that polling leaves the CPU to the process under test.
+fn pause_after(check: Instant) {
+    sleep((check.elapsed() * 10).clamp(PAUSE, PAUSE * 10));
 }
 
 /// Waits until a condition holds.
@@ -36,6 +40,7 @@ pub fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
 pub fn wait_until_none<T: Debug + Default + PartialEq>(what: &str, mut look: impl FnMut() -> T) {
     let deadline = Instant::now() + WAIT_TIMEOUT;
     loop {
+        let began = Instant::now();
         let left = look();
         if left == T::default() {
             return;
@@ -44,6 +49,6 @@ pub fn wait_until_none<T: Debug + Default + PartialEq>(what: &str, mut look: imp
             Instant::now() < deadline,
             "still there after {WAIT_TIMEOUT:?}: {what}: {left:#?}"
         );
-        sleep(PAUSE);
+        pause_after(began);
     }
 }
