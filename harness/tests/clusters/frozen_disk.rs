@@ -47,7 +47,11 @@ fn gives_valid_trials(test: &str, faults: &[&str], durability: &str) {
         let Some(lab) = Lab::as_root(test) else {
             return;
         };
-        let disk = FreezableDisk::mount(lab.path());
+        let disk = if fault.starts_with("memory") {
+            FreezableDisk::mount(lab.path())
+        } else {
+            FreezableDisk::mount_in_memory(lab.path())
+        };
         // The kernel sets a memory limit only after it has swapped, and the swap space is on that disk.
         let must_swap = fault.starts_with("memory.limit");
         // The probe in the middle of the fault can see an effect on the disk only while that works.
@@ -120,7 +124,7 @@ fn the_last_window_ends_while_the_disk_stands_still() {
     let Some(lab) = Lab::as_root("lastwindow") else {
         return;
     };
-    let disk = FreezableDisk::mount(lab.path());
+    let disk = FreezableDisk::mount_in_memory(lab.path());
     let body = format!(
         "cluster: {{local: {{servers: 3, disk: shared}}}}
 targets: [{{depfast-raft: {{durability: memory}}}}]

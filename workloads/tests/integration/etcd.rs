@@ -12,7 +12,7 @@ use depbench_workloads::{
 };
 use history::{Linearizability, StepLimit, check};
 use records::{ErrorKind, OpKind};
-use testenv::reserve_address;
+use testenv::{folder_in_memory, reserve_address};
 use vocab::ids::Phase;
 use vocab::time::Monotonic;
 use vocab::units::{Bytes, Share, Span};
@@ -74,7 +74,7 @@ fn etcd_job(servers: &[SocketAddr], workload: Workload) -> LoadJob {
 
 #[test]
 fn closed_and_open_loops_run_and_etcd_is_linearizable() {
-    let data = tempfile::tempdir().unwrap();
+    let data = folder_in_memory();
     let Some(server) = start_etcd(data.path(), &[]) else {
         return;
     };
@@ -115,7 +115,7 @@ fn closed_and_open_loops_run_and_etcd_is_linearizable() {
 
 #[test]
 fn a_stalled_member_makes_requests_time_out() {
-    let data = tempfile::tempdir().unwrap();
+    let data = folder_in_memory();
     let Some(server) = start_etcd(data.path(), &[]) else {
         return;
     };
@@ -131,7 +131,7 @@ fn a_stalled_member_makes_requests_time_out() {
 
 #[test]
 fn a_killed_member_loses_connections() {
-    let data = tempfile::tempdir().unwrap();
+    let data = folder_in_memory();
     let Some(server) = start_etcd(data.path(), &[]) else {
         return;
     };
@@ -154,7 +154,7 @@ fn fails_if_no_member_is_reachable() {
 
 #[test]
 fn the_member_and_the_load_report_an_exceeded_quota() {
-    let data = tempfile::tempdir().unwrap();
+    let data = folder_in_memory();
     let Some(server) = start_etcd(data.path(), &["--quota-backend-bytes=1000000"]) else {
         return;
     };
@@ -175,7 +175,7 @@ fn the_member_and_the_load_report_an_exceeded_quota() {
 
 #[test]
 fn all_kinds_of_operation_reach_a_preloaded_store() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = folder_in_memory();
     let Some(server) = start_etcd(dir.path(), &[]) else {
         return;
     };
@@ -204,7 +204,7 @@ fn all_kinds_of_operation_reach_a_preloaded_store() {
 
 #[test]
 fn one_client_takes_the_members_in_turn_and_skips_one_that_is_down() {
-    let data = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let data = [(); 2].map(|()| folder_in_memory());
     // The servers do not form a cluster, so each stores only the writes that it received.
     let [Some(one), Some(other)] = data.each_ref().map(|data| start_etcd(data.path(), &[])) else {
         return;

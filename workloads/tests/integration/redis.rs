@@ -10,7 +10,7 @@ use depbench_workloads::{
 };
 use history::{Linearizability, StepLimit, check};
 use records::{ErrorKind, OpKind};
-use testenv::reserve_address;
+use testenv::{folder_in_memory, reserve_address};
 use vocab::ids::Phase;
 use vocab::units::{Share, Span};
 
@@ -148,7 +148,7 @@ fn waiting_for_a_stalled_server_shows_in_the_open_loop() {
 
 #[test]
 fn a_redirect_is_an_error_and_followed_by_the_next_request() {
-    let files = tempfile::tempdir().unwrap();
+    let files = folder_in_memory();
     let dir = files.path().to_str().unwrap();
     let start = |name| {
         let fixed = ["--cluster-enabled", "yes", "--dir", dir];
@@ -192,7 +192,7 @@ fn a_redirect_is_an_error_and_followed_by_the_next_request() {
 
 #[test]
 fn a_cluster_that_is_down_is_not_flooded() {
-    let files = tempfile::tempdir().unwrap();
+    let files = folder_in_memory();
     let dir = files.path().to_str().unwrap();
     let Some(server) = start_redis(
         reserve_address(),
@@ -403,7 +403,7 @@ fn a_load_for_the_leader_goes_to_the_primary_and_not_to_its_replica() {
     };
     let port = primary.address.port().to_string();
     // Neither server is to leave a snapshot in the working directory.
-    let folder = tempfile::tempdir().unwrap();
+    let folder = folder_in_memory();
     let dir = folder.path().to_str().unwrap();
     assert_eq!(
         ask(primary.address, "CONFIG SET repl-diskless-sync yes"),

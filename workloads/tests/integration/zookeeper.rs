@@ -11,7 +11,7 @@ use depbench_workloads::{
 };
 use history::{Linearizability, StepLimit, check};
 use records::{ErrorKind, OpKind, Ops};
-use testenv::reserve_address;
+use testenv::{folder_in_memory, reserve_address};
 use vocab::units::{Bytes, Share, Span};
 
 use crate::support::{self, Running, Server, job, run, run_while, sleep};
@@ -87,7 +87,7 @@ fn none_failed(totals: &LoadTotals) -> bool {
 
 #[test]
 fn closed_and_open_loops_run_and_the_ensemble_is_linearizable() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = folder_in_memory();
     let Some(servers) = start_ensemble(dir.path(), 3) else {
         return;
     };
@@ -130,7 +130,7 @@ fn closed_and_open_loops_run_and_the_ensemble_is_linearizable() {
 
 #[test]
 fn connections_follow_the_leader() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = folder_in_memory();
     let Some(mut servers) = start_ensemble(dir.path(), 3) else {
         return;
     };
@@ -170,7 +170,7 @@ fn connections_follow_the_leader() {
 
 #[test]
 fn a_stalled_member_makes_requests_time_out() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = folder_in_memory();
     let Some(servers) = start_ensemble(dir.path(), 1) else {
         return;
     };

@@ -4,7 +4,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use nix::mount::{MntFlags, umount2};
+use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use vocab::time::Wall;
 
 use super::kept::keep_if_failing;
@@ -22,6 +22,14 @@ impl FreezableDisk {
             mount -o loop,noinit_itable "$0/image" "$0""#,
         );
         disk
+    }
+
+    /// Like [`FreezableDisk::mount`], but no stall of the machine's own disk reaches it. It cannot hold swap space.
+    pub fn mount_in_memory(path: &Path) -> FreezableDisk {
+        super::enter_private_mount_namespace();
+        let none = None::<&str>;
+        mount(none, path, Some("tmpfs"), MsFlags::empty(), none).unwrap();
+        FreezableDisk::mount(path)
     }
 
     /// Blocks all writes for this many seconds. Returns afterwards, with the last moment at which they were still blocked.
@@ -46,6 +54,6 @@ impl Drop for FreezableDisk {
     fn drop(&mut self) {
         // The files are gone before their lab could keep them.
         keep_if_failing(&self.0);
-        let _never_mounted = umount2(&self.0, MntFlags::MNT_DETACH);
+        while umount2(&self.0, MntFlags::MNT_DETACH).is_ok() {}
     }
 }

@@ -13,7 +13,7 @@ use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use records::ErrorKind;
 use tempfile::TempDir;
-use testenv::reserve_address;
+use testenv::{folder_in_memory, reserve_address};
 use vocab::ids::Phase;
 use vocab::units::Span;
 
@@ -40,7 +40,7 @@ pub(super) struct Guarded {
 impl Guarded {
     /// Runs a script beside the certificates, and waits until it listens. It gets `PORT` and `PASSWORD`.
     pub(super) fn start(driver: DriverKind, script: &str) -> Guarded {
-        let (folder, address) = (tempfile::tempdir().unwrap(), reserve_address());
+        let (folder, address) = (folder_in_memory(), reserve_address());
         let process = Command::new("sh")
             .args(["-ec", &format!("exec >log 2>&1; {CERTIFICATES}{script}")])
             .current_dir(&folder)
