@@ -103,8 +103,8 @@ fn a_server_that_is_restarted_during_a_pause_is_paused() {
 fn children_forked_between_pauses_are_paused_too() {
     for fault in [
         "{process.pause: {for: 150ms, period: 200ms}}",
-        // Without cgroups, signals enforce the quota.
-        "{cpu.quota: {share: 1%}}",
+        // Without cgroups, signals enforce the quota. The child pays for its time before it was found with ten times that pause.
+        "{cpu.quota: {share: 10%}}",
     ] {
         let mut rig = Rig::bare();
         // The server forks its child when this file appears.

@@ -74,9 +74,9 @@ fn a_system_call_that_a_share_of_memory_fails_on_cgroup_v1_is_not_a_crash() {
             lab.out().join("trials/own/1/events.csv").display()
         ));
         let primary = r#"lists: {primary: {each: "--replicaof {address} {port}", between: " ", of: earlier}}"#;
-        // The kernel sets the limit only when the disk has taken the pages. The panic then ends the phase at once.
+        // The kernel sets the limit only when the disk has taken the pages, so the phase leaves time for a stall.
         let rest = format!(
-            "phases: {{warmup: 0s, baseline: 1s, fault: 30s}}\n\
+            "phases: {{warmup: 0s, baseline: 1s, fault: 5s}}\n\
              faults: [{{type: {{memory.limit: {{share: 90%}}}}, on: {{node: {limited}, allow_majority: true}}}}]\n"
         );
         let ended = lab.start(&described(2, &[primary, &start], &rest)).end();
