@@ -15,9 +15,9 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(10);
 /// The initial and the maximum interval between the starts of two turns of a throttled worker.
 const INITIAL_TURN_INTERVAL: Duration = Duration::from_micros(100);
 const MAX_TURN_INTERVAL: Duration = Duration::from_micros(500);
-/// Each check without throttling shortens the interval by `1 / DECAY`, which halves it in half a minute. With a faster
-/// decay, the worker would be throttled again every second.
-const DECAY: u32 = 4096;
+/// Each check without throttling shortens the interval by `1 / DECAY`, so the pauses end less than half a second after the
+/// throttling. If they lasted longer, a quota that is gone would still slow the worker.
+const DECAY: u32 = 16;
 
 /// The turns of a worker thread. Only that thread calls it; the type is `Sync` because the runtime's hooks require it.
 pub(super) struct Turns(Mutex<TurnState>);
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn turn_interval_grows_while_throttled_and_decays_afterwards() {
+    fn turn_interval_grows_while_throttled_and_ends_soon_afterwards() {
         let mut interval = TurnInterval::default();
         interval.adapt(false);
         assert_eq!(interval.0, Duration::ZERO);
@@ -104,6 +104,7 @@ mod tests {
             interval.adapt(false);
             !interval.0.is_zero()
         });
-        assert!((5_000..50_000).contains(&looks.count()));
+        let lasted = CHECK_INTERVAL * looks.count() as u32;
+        assert!((100..500).contains(&lasted.as_millis()), "{lasted:?}");
     }
 }
