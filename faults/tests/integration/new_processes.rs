@@ -103,7 +103,8 @@ fn a_server_that_is_restarted_during_a_pause_is_paused() {
 fn children_forked_between_pauses_are_paused_too() {
     for fault in [
         "{process.pause: {for: 150ms, period: 200ms}}",
-        // Without cgroups, signals enforce the quota. The child pays for its time before it was found with ten times that pause.
+        // Without cgroups, signals enforce the quota. They also charge what the child used before it was found, so a smaller
+        // share would stop it for a long time.
         "{cpu.quota: {share: 10%}}",
     ] {
         let mut rig = Rig::bare();

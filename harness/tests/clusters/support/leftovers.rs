@@ -77,7 +77,7 @@ fn processes(run: &str, left: &mut Leftovers) {
 }
 
 fn cgroups(dir: &Path, tag: &str, depth: usize, left: &mut Leftovers) {
-    // A listing already tells the type. To ask for that of every control file would cost more than the tests themselves.
+    // The listing has the types, which saves a system call for each of thousands of control files.
     let all = fs::read_dir(dir).into_iter().flatten().flatten();
     let groups = all.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
     for path in groups.map(|entry| entry.path()) {
