@@ -47,6 +47,7 @@ fn gives_valid_trials(test: &str, faults: &[&str], durability: &str) {
         let Some(lab) = Lab::as_root(test) else {
             return;
         };
+        // These faults may swap, which needs a real disk.
         let disk = if fault.starts_with("memory") {
             FreezableDisk::mount(lab.path())
         } else {

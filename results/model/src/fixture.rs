@@ -55,9 +55,7 @@ pub fn run() -> TempRun {
 /// Creates an empty run in this environment.
 pub fn run_in(environment: &Environment) -> TempRun {
     // The writer syncs its files, which would take most of the time of a simulation.
-    let dir = tempfile::tempdir_in("/dev/shm")
-        .or_else(|_| tempfile::tempdir())
-        .unwrap();
+    let dir = testenv::folder_in_memory();
     let path = dir.path().join("run");
     TempRun {
         run: RunDir::create(&path, "name: slow-follower\n", environment).unwrap(),

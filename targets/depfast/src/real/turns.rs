@@ -15,9 +15,9 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(10);
 /// The initial and the maximum interval between the starts of two turns of a throttled worker.
 const INITIAL_TURN_INTERVAL: Duration = Duration::from_micros(100);
 const MAX_TURN_INTERVAL: Duration = Duration::from_micros(500);
-/// Each check without throttling shortens the interval by `1 / DECAY`, so the pauses end less than half a second after the
-/// throttling. If they lasted longer, a quota that is gone would still slow the worker.
-const DECAY: u32 = 16;
+/// Without throttling, the interval halves in this time, so the pauses end less than half a second after the throttling. If they
+/// lasted longer, a quota that is gone would still slow the worker.
+const HALF_LIFE: Duration = Duration::from_millis(100);
 
 /// The turns of a worker thread. Only that thread calls it; the type is `Sync` because the runtime's hooks require it.
 pub(super) struct Turns(Mutex<TurnState>);
@@ -63,10 +63,11 @@ impl Turns {
 impl TurnState {
     fn end(&mut self) -> Duration {
         let now = Instant::now();
-        if now - self.last_check >= CHECK_INTERVAL {
+        let elapsed = now - self.last_check;
+        if elapsed >= CHECK_INTERVAL {
             self.last_check = now;
             let before = std::mem::replace(&mut self.throttled, self.budgets.throttled());
-            self.interval.adapt(self.throttled > before);
+            self.interval.adapt(self.throttled > before, elapsed);
         }
         self.interval.0.saturating_sub(now - self.began)
     }
@@ -77,8 +78,9 @@ impl TurnState {
 struct TurnInterval(Duration);
 
 impl TurnInterval {
-    fn adapt(&mut self, was_held_back: bool) {
-        let less = self.0 * (DECAY - 1) / DECAY;
+    fn adapt(&mut self, was_held_back: bool, elapsed: Duration) {
+        let kept = 0.5_f64.powf(elapsed.div_duration_f64(HALF_LIFE));
+        let less = self.0.mul_f64(kept);
         self.0 = match was_held_back {
             true => (self.0 * 2).clamp(INITIAL_TURN_INTERVAL, MAX_TURN_INTERVAL),
             false if less < INITIAL_TURN_INTERVAL / 2 => Duration::ZERO,
@@ -94,17 +96,24 @@ mod tests {
     #[test]
     fn turn_interval_grows_while_throttled_and_ends_soon_afterwards() {
         let mut interval = TurnInterval::default();
-        interval.adapt(false);
+        interval.adapt(false, CHECK_INTERVAL);
         assert_eq!(interval.0, Duration::ZERO);
         for expected in [100, 200, 400, 500, 500] {
-            interval.adapt(true);
+            interval.adapt(true, CHECK_INTERVAL);
             assert_eq!(interval.0, Duration::from_micros(expected));
         }
         let looks = (0..).take_while(|_| {
-            interval.adapt(false);
+            interval.adapt(false, CHECK_INTERVAL);
             !interval.0.is_zero()
         });
         let lasted = CHECK_INTERVAL * looks.count() as u32;
         assert!((100..500).contains(&lasted.as_millis()), "{lasted:?}");
+    }
+
+    #[test]
+    fn the_pauses_also_end_while_the_worker_is_idle() {
+        let mut interval = TurnInterval(MAX_TURN_INTERVAL);
+        interval.adapt(false, Duration::from_millis(500));
+        assert_eq!(interval.0, Duration::ZERO);
     }
 }
