@@ -14,7 +14,7 @@ pub enum Durability {
     /// Synced to disk on a quorum.
     #[default]
     Fsync,
-    /// In the memory of a quorum, as in the DepFast papers.
+    /// In the memory of a quorum, as in the DepFast papers' Copilot.
     Memory,
 }
 

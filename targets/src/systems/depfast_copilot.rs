@@ -19,12 +19,12 @@ pub struct DepfastCopilot {
     /// The depbench executable that runs the replicas. The default is the one that runs the experiment.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
-    /// Where a write is stored by the time it is acknowledged. The papers use `memory`.
+    /// Where a write is stored by the time it is acknowledged. The papers' Copilot uses `memory`.
     pub durability: Durability,
     /// How long a pilot's committed entry waits for entries of the other pilot before the pilot takes those entries over.
     pub takeover: Span,
-    /// How long a pilot that has proposed waits for the other one's proposal (ping-pong batching). While followers are slow,
-    /// it may wait up to 20 times longer.
+    /// How long a pilot that has proposed waits for the other one's proposal (ping-pong batching). It waits longer only
+    /// while that proposal can be on its way.
     pub batching: Span,
     /// The interval between a replica's heartbeats.
     pub heartbeat: Span,

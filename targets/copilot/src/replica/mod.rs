@@ -3,7 +3,6 @@
 mod accept;
 mod admission;
 mod ask;
-mod batch_target;
 mod compact;
 mod execute;
 mod fetch;

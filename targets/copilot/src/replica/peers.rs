@@ -45,7 +45,6 @@ impl Copilot {
             FAST_ACCEPT => {
                 let request = FastAccept::decode(body)?;
                 let (role, is_from_pilot) = (request.role, request.value.origin.pilot == from);
-                let batch = request.value.batch.clone();
                 let is_accepted = self.answer(respond, |core| {
                     core.fast_accept(
                         role,
@@ -58,7 +57,7 @@ impl Copilot {
                 if is_accepted && is_from_pilot {
                     let mut state = self.state.borrow_mut();
                     state.last_contact[role] = self.env.now();
-                    self.take_ball(&mut state, role.other(), request.dep, &batch);
+                    self.take_ball(&mut state, role.other(), request.dep);
                 }
             }
             ACCEPT => {

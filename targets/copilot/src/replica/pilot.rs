@@ -128,7 +128,7 @@ impl Copilot {
         let has_majority = round.majority("majority of votes").await;
         self.set_votes_due(&votes_due);
         if has_majority {
-            self.note_majority(role, index, &vote.value.batch, began + flush_time);
+            self.note_majority(role, index, began + flush_time);
             // The last votes for the fast path may be on their way.
             self.wait_for_prompt_voters(&fast).await;
         }

@@ -1,27 +1,19 @@
 //! How a pilot proposes its commands: ping-pong batching.
 //!
-//! The two pilots take turns, and the code calls the turn "the ball". A pilot gets the turn when it receives the other one's
-//! proposal, and may then propose at once. Each proposal thus depends on the other pilot's last one, so all replicas agree
-//! and the fast path is taken. A pilot waits up to a millisecond for its turn, even if it was idle, because the other pilot
-//! receives the same commands and two simultaneous proposals would conflict.
+//! The two pilots take turns, and the code calls the turn "the ball". Each proposal thus depends on the other pilot's last one, so
+//! all replicas agree and the fast path is taken. Three rules decide when a pilot proposes the commands that it has:
 //!
-//! After that time it proposes out of turn, so that a slow pilot does not hold it up. That helps only if it has a fast quorum
-//! without the other pilot. While followers are slow it has none, and the early proposal would cross the other pilot's and cost
-//! both a second round. So it goes on waiting, but **only for as long as a proposal of the other pilot can be on its way**.
+//! 1. **With the ball, it proposes at once.** It gets the ball when it receives the other pilot's proposal. If a round trip takes
+//!    longer than the batching time, it first waits a moment. The next commands of the clients that it has answered take the same
+//!    links as the ball, so they arrive just behind it, and would otherwise wait for a whole turn.
+//! 2. **Without the ball, it waits for as long as that proposal can be on its way**, and at least for the batching time. Proposals
+//!    that cross cost a second round, and on links that are slower than the batching time they would cross all the time. The votes
+//!    show when the other pilot got the ball, and the round trip shows when it got the commands that wait here. If no proposal
+//!    follows, that pilot is slow or has nothing to propose, as when a session sends its commands to one pilot only.
+//! 3. **If the other pilot is silent, it proposes once in each batching time.** If that pilot does not even vote, a small batch
+//!    is followed by the next as soon as it has a majority, which is when the ball would have come back.
 //!
-//! The other pilot proposes when it has both the turn and commands, and may use the first millisecond of its turn to fill its
-//! batch (`batch_target.rs`). The votes show when it got the turn, and the round trip shows when it got the commands that wait
-//! here. If no proposal follows, it has nothing to propose, as when a session sends its commands to one pilot only.
-//! Nor is a proposal expected of a pilot that has fallen behind the followers, so a full batch then waits only for the votes on
-//! the previous one.
-//!
-//! Those estimates are too short for a busy pilot, which may be out of CPU time. But such a pilot always has commands, so its
-//! proposal is on its way however long it takes. Busy pilots also wait longer for their batches to fill, whether
-//! the followers or the other pilot lag.
-//!
-//! A pilot that is itself slow may find that the other pilot had its commands executed before a majority had even voted on its
-//! proposal. Such proposals only cost the healthy replicas CPU time, so it then keeps just one of them waiting for votes. The first
-//! proposal with a command that still needed it ends that.
+//! No rule treats a slow follower differently from a prompt one, so a healthy group lacks nothing that a group with a fault gets.
 //!
 //! These rules decide only when a proposal is made, which safety does not depend on. Every wait has a time limit.
 
@@ -31,82 +23,59 @@ use std::time::Duration;
 use depfast::Instant;
 
 use super::Copilot;
-use super::batch_target::BatchTarget;
 use super::pilot::WalPosition;
 use super::state::{CopilotState, Pilot};
-use crate::batch::{Batch, BatchBuilder};
+use crate::batch::BatchBuilder;
 use crate::core::{Index, PilotRole, Proposal, View};
 
 /// After this many proposals in a row the other pilot counts as silent, and only the time since the last proposal is waited for.
 const SILENT: u64 = 3;
-/// For how many batching times a pilot without prompt followers waits for its turn at most, because votes can be lost.
+/// From this many commands in a batch on, smaller batches would cost a pilot more CPU time than waiting costs its clients.
+const BUSY: u64 = 8;
+/// On slow links a pilot keeps the ball for this fraction of a round trip. With an eighth, the turns lose what the commands gain.
+const HOLD_DIVISOR: u32 = 16;
+/// For how many further batching times a pilot waits for its turn at most, because votes can be lost.
 const MAX_TURN_WAIT: u32 = 20;
-/// The followers lag if they have not voted on this many proposals. Prompt ones are at most one or two behind.
-const MIN_FOLLOWER_LAG: u64 = 3;
-/// For how many batching times a busy pilot with lagging peers waits for its batch to fill.
-const MAX_FILL_WAIT: u32 = 3;
 
 impl Pilot {
     /// Until when the queued commands wait at least, unless a message or a command arrives before then.
     fn proposal_due(&self, now: Instant, batching: Duration, has_forwarded: bool) -> Instant {
-        match self.ball {
-            _ if self.holds_back_duplicates() => self.may_propose_at + batching * MAX_TURN_WAIT,
-            _ if self.fills_batches_alone() && self.has_full_batch() => self.may_propose_at,
-            _ if self.fills_batches_alone() => self.may_propose_at + batching * (MAX_FILL_WAIT - 1),
-            Some(since) if self.fills_batches() && !self.has_full_batch() => {
-                if self.batch_target.is_busy() && self.other_batches.is_busy() {
-                    since.max(self.queued_since) + batching * MAX_FILL_WAIT
-                } else {
-                    since + batching
-                }
+        if let Some(since) = self.ball {
+            if self.round_trip <= batching {
+                return since;
             }
-            Some(since) => since,
-            None if self.is_alone() && self.voted_at.is_some() && self.has_full_batch() => now,
-            None if self.unanswered >= SILENT => self.may_propose_at,
-            None => {
-                let earliest = self.may_propose_at.max(self.queued_since + batching);
-                // The ball usually comes before `earliest`, so votes do not cost a new timer until then.
-                if now < earliest || self.followed_fast >= self.last_proposed {
-                    return earliest;
-                }
-                let latest = earliest + batching * MAX_TURN_WAIT;
-                if self.other_batches.is_busy() && self.followed < self.last_proposed {
-                    return latest;
-                }
-                self.ball_expected_by(batching, has_forwarded)
-                    .map_or(latest, |expected| expected.clamp(earliest, latest))
-            }
+            return since + (self.round_trip / HOLD_DIVISOR).min(batching / 2);
         }
+        if self.unanswered >= SILENT {
+            let voted_at = self.voted_at.filter(|_| self.is_alone() && !self.is_busy);
+            return voted_at.map_or(self.may_propose_at, |at| at.min(self.may_propose_at));
+        }
+        let earliest = self.may_propose_at.max(self.queued_since + batching);
+        // The ball usually comes before `earliest`, so votes do not cost a new timer until then.
+        if now < earliest {
+            return earliest;
+        }
+        let latest = earliest + batching * MAX_TURN_WAIT;
+        self.ball_expected_by(batching, has_forwarded)
+            .map_or(latest, |expected| expected.clamp(earliest, latest))
     }
 
     /// By when the other pilot's proposal arrives if it has the same commands. That is unknown until a majority has voted.
     fn ball_expected_by(&self, batching: Duration, has_forwarded: bool) -> Option<Instant> {
-        let end_of_turn = self.voted_at? + batching;
         // Commands reach both pilots at about the same time, unless one of them forwards them to the other.
         let travel = if has_forwarded {
             self.round_trip
         } else {
             self.round_trip / 2
         };
-        let jitter = batching / 2;
-        Some(end_of_turn.max(self.queued_since + travel) + jitter)
+        // A crossing costs each pilot a round trip, so it is worth waiting that much longer.
+        let jitter = batching / 2 + self.round_trip;
+        Some(self.voted_at?.max(self.queued_since + travel) + jitter)
     }
 
-    /// Whether the other pilot neither proposes nor votes. One that is only idle may propose at any time, and needs pauses for that.
+    /// Whether the other pilot does not vote. One that is only idle may propose at any time, and needs pauses for that.
     const fn is_alone(&self) -> bool {
-        self.unanswered >= SILENT && self.seen_by_other.0 + SILENT <= self.followed.0
-    }
-
-    const fn holds_back_duplicates(&self) -> bool {
-        self.is_overtaken && self.voted_at.is_none()
-    }
-
-    const fn fills_batches_alone(&self) -> bool {
-        self.is_alone() && self.batch_target.is_busy()
-    }
-
-    const fn fills_batches(&self) -> bool {
-        self.unanswered < SILENT && self.followed.0 + MIN_FOLLOWER_LAG <= self.last_proposed.0
+        self.seen_by_other.0 + SILENT <= self.followed.0
     }
 }
 
@@ -121,15 +90,12 @@ impl Copilot {
         };
         state.pilots[role] = Some(Pilot {
             queue: BatchBuilder::default(),
-            batch_target: BatchTarget::default(),
-            other_batches: BatchTarget::default(),
             ball: (role == PilotRole::Pilot).then(|| self.env.now()),
             unanswered: 0,
             followed: view.start.previous(),
-            followed_fast: view.start.previous(),
             seen_by_other: view.start.previous(),
-            voted_at: None,
-            is_overtaken: false,
+            voted_at: Some(self.env.now()),
+            is_busy: false,
             round_trip: Duration::ZERO,
             may_propose_at: self.env.now() + head_start,
             queued_since: self.env.now(),
@@ -182,25 +148,10 @@ impl Copilot {
     }
 
     /// Notes that a majority has voted on a proposal. If the other pilot is prompt, it has the ball by now.
-    pub(super) fn note_majority(
-        &self,
-        role: PilotRole,
-        index: Index,
-        batch: &Batch,
-        own_vote: Instant,
-    ) {
-        let CopilotState {
-            pilots, machine, ..
-        } = &mut *self.state.borrow_mut();
-        if let Some(pilot) = &mut pilots[role] {
+    pub(super) fn note_majority(&self, role: PilotRole, index: Index, own_vote: Instant) {
+        if let Some(pilot) = &mut self.state.borrow_mut().pilots[role] {
             let now = self.env.now();
             pilot.round_trip = now.since(own_vote);
-            let was_overtaken = pilot.is_overtaken;
-            pilot.is_overtaken =
-                pilot.round_trip > self.timing.takeover && machine.is_batch_executed(batch);
-            if was_overtaken && !pilot.is_overtaken {
-                self.work[role].set(());
-            }
             if index == pilot.last_proposed {
                 pilot.voted_at = Some(now);
                 if !pilot.queue.is_empty() && (now >= pilot.may_propose_at || pilot.is_alone()) {
@@ -226,12 +177,6 @@ impl Copilot {
         if votes == quorums.faults() {
             pilot.followed = pilot.followed.max(index);
         }
-        if votes + 1 == quorums.fast() {
-            pilot.followed_fast = pilot.followed_fast.max(index);
-            if index == pilot.last_proposed && !pilot.queue.is_empty() {
-                self.work[role].set(());
-            }
-        }
     }
 
     /// Proposes the queued commands at the first index that no replica has mentioned. Also returns the undecided entries that
@@ -249,15 +194,15 @@ impl Copilot {
             return None;
         }
         let pilot = pilots[role].as_mut()?;
-        let was_held_back =
-            pilot.fills_batches() || pilot.fills_batches_alone() || pilot.is_overtaken;
-        pilot
-            .batch_target
-            .record(pilot.queue.commands(), was_held_back);
         let batch = pilot.queue.take(self.sizes.batch_bytes);
         if machine.is_batch_executed(&batch) {
             return None;
         }
+        pilot.is_busy = batch
+            .groups()
+            .map(|group| u64::from(group.count))
+            .sum::<u64>()
+            >= BUSY;
         pilot.ball = None;
         pilot.voted_at = None;
         pilot.unanswered += 1;
@@ -294,18 +239,10 @@ impl Copilot {
     /// Gives the ball to a pilot, because the other one has proposed with this dependency.
     ///
     /// If two proposals have crossed, the copilot does not get it. With a ball each they would go on conflicting.
-    pub(crate) fn take_ball(
-        &self,
-        state: &mut CopilotState,
-        role: PilotRole,
-        dep: Index,
-        batch: &Batch,
-    ) {
+    pub(crate) fn take_ball(&self, state: &mut CopilotState, role: PilotRole, dep: Index) {
         let Some(pilot) = &mut state.pilots[role] else {
             return;
         };
-        let commands = batch.groups().map(|group| u64::from(group.count)).sum();
-        pilot.other_batches.record(commands, false);
         // A distant pilot sends a steady stream of proposals without taking turns. It is measured against the followers,
         // because on a network that is slow for all, each pilot would otherwise count the other as silent for ever.
         let is_stale = dep.0 + SILENT <= pilot.followed.0;

@@ -351,12 +351,9 @@ impl Copilot {
             && has_room(state.core.log(role))
         {
             let was_empty = pilot.queue.is_empty();
-            let was_full = pilot.has_full_batch();
             pilot.queue.extend(groups);
             if was_empty {
                 pilot.queued_since = self.env.now();
-            }
-            if was_empty || (!was_full && pilot.has_full_batch()) {
                 self.work[role].set(());
             }
         }

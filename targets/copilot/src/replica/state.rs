@@ -8,7 +8,6 @@ use depfast::Instant;
 use crate::batch::BatchBuilder;
 use crate::core::{Acceptor, Index, PerPilot, PilotRole, ReplicaId, View};
 use crate::machine::StateMachine;
-use crate::replica::batch_target::BatchTarget;
 use crate::replica::header::LastChange;
 use crate::replica::proxy::Proxy;
 use crate::replica::snapshot::OutgoingSnapshot;
@@ -51,25 +50,20 @@ pub(crate) struct CopilotState {
 pub(crate) struct Pilot {
     /// Commands that wait to be proposed.
     pub(crate) queue: BatchBuilder,
-    pub(crate) batch_target: BatchTarget,
-    /// The usual size of the other pilot's batches.
-    pub(crate) other_batches: BatchTarget,
     /// Since when it has the ball, which it gets when the other pilot proposes and loses when it proposes itself.
     pub(crate) ball: Option<Instant>,
     /// The number of proposals since the last one of the other pilot that was not stale.
     pub(crate) unanswered: u64,
     /// The last proposal on which a majority has voted without the other pilot.
     pub(crate) followed: Index,
-    /// The last proposal on which a fast quorum has voted without the other pilot.
-    pub(crate) followed_fast: Index,
     /// The last proposal on which the other pilot has voted.
     pub(crate) seen_by_other: Index,
-    /// When a majority had voted on its last proposal, if one has.
+    /// When a majority had voted on its last proposal, or `None` while that proposal lacks one.
     pub(crate) voted_at: Option<Instant>,
     /// How long after its own vote it last had a majority. All voters flush, so this estimates the network's round trip.
     pub(crate) round_trip: Duration,
-    /// Whether its last majority came late, and after all commands of that proposal were executed.
-    pub(crate) is_overtaken: bool,
+    /// Whether its last proposal had many commands.
+    pub(crate) is_busy: bool,
     /// When it may propose without the ball, at the earliest.
     pub(crate) may_propose_at: Instant,
     /// When the first of the waiting commands came.
@@ -78,12 +72,6 @@ pub(crate) struct Pilot {
     pub(crate) last_proposed: Index,
     /// Where its last proposal ends in the log file, if it has made one.
     pub(crate) last_logged: Option<Lsn>,
-}
-
-impl Pilot {
-    pub(crate) fn has_full_batch(&self) -> bool {
-        self.batch_target.is_reached(self.queue.commands())
-    }
 }
 
 /// The progress that a peer reported in its last heartbeat.

@@ -434,52 +434,65 @@ fn a_slow_follower_of_five_does_not_delay_a_single_client() {
     expect_unharmed(&effects(&five, DISTANT, Load::OneSession, &[FOLLOWER]));
 }
 
-/// This is the load of figure 6 in the DepFast paper.
-#[test]
-fn a_slow_follower_costs_forty_clients_no_throughput() {
-    let scene = scene_with_delays(1, &three(), &BUSY);
-    let kinds = start_all(&scene, &vec![(40, TO_BOTH, PILOT)]);
-    let writes = || {
-        scene.sim.run_for(millis(100));
-        kinds[0].take();
-        scene.sim.run_for(millis(300));
-        kinds[0].take()[0].len()
-    };
-    let healthy = writes();
-    scene.slow(FOLLOWER, millis(40));
-    let slow = writes();
-    assert!(slow >= healthy, "{slow} of {healthy}");
+/// What forty clients got from a group, which is the load of figure 6 in the DepFast paper.
+#[derive(Debug)]
+struct Work {
+    writes: f64,
+    entries: f64,
+    second_rounds: f64,
 }
 
-/// Returns the entries that both pilots propose for each write of forty clients, before and while a replica is distant.
-fn entries_per_write(seed: u64, victim: ReplicaId) -> [f64; 2] {
-    let scene = scene_with_delays(seed, &three(), &BUSY);
+/// Measures forty clients, before and while a minority of followers is distant.
+fn work(seed: u64, setup: &Setup, micros: &Range<u64>) -> [Work; 2] {
+    let scene = scene_with_delays(seed, setup, micros);
     let kinds = start_all(&scene, &vec![(40, TO_BOTH, PILOT)]);
     let measure = || {
-        scene.sim.run_for(millis(200));
-        let before = counter(&scene, "proposed_entries");
+        scene.sim.run_for(millis(100));
+        let counters =
+            || ["proposed_entries", "second_round_entries"].map(|name| counter(&scene, name));
+        let before = counters();
         kinds[0].take();
         scene.sim.run_for(millis(500));
-        let writes = kinds[0].take()[0].len() as f64;
-        (counter(&scene, "proposed_entries") - before) / writes
+        let (writes, after) = (kinds[0].take()[0].len() as f64, counters());
+        Work {
+            writes,
+            entries: after[0] - before[0],
+            second_rounds: after[1] - before[1],
+        }
     };
     let healthy = measure();
-    scene.slow(victim, millis(40));
+    for follower in 0..setup.size / 2 {
+        scene.slow(ReplicaId(FOLLOWER.0 + follower), millis(40));
+    }
     let slow = measure();
     scene.check();
     [healthy, slow]
 }
 
-/// Each entry costs the healthy replicas CPU time, which they need for the late messages.
+/// On slow links, a follower's vote can arrive just before the other pilot's proposal, and must not end the wait for it.
 #[test]
-fn busy_pilots_propose_less_often_while_a_replica_is_slow() {
-    for seed in 0..SEEDS {
-        for (victim, share) in [(FOLLOWER, 0.62), (PILOT, 0.42), (COPILOT, 0.42)] {
-            let [healthy, slow] = entries_per_write(seed, victim);
-            println!("{victim} is slow: {slow:.3} entries for a write, instead of {healthy:.3}");
-            assert!(slow <= share * healthy, "{victim}: {slow} of {healthy}");
+fn forty_clients_are_served_alike_with_and_without_slow_followers() {
+    let mut misses = Vec::new();
+    for setup in [three(), three().three_of_five()] {
+        for micros in [BUSY, 1000..1300, 2000..2300] {
+            for seed in 0..SEEDS {
+                let [healthy, slow] = work(seed, &setup, &micros);
+                let seen = format!(
+                    "{} replicas, {micros:?} µs: {healthy:?}, then {slow:?}",
+                    setup.size
+                );
+                println!("{seen}");
+                let takes_turns = |work: &Work| work.second_rounds < 0.02 * work.entries;
+                // A quorum without a choice of members waits for the slower of them, which costs more the more the delays vary.
+                let least = if micros == BUSY { 0.88 } else { 0.95 };
+                let is_alike = (least..=1.05).contains(&(slow.writes / healthy.writes));
+                if !(is_alike && takes_turns(&healthy) && takes_turns(&slow)) {
+                    misses.push(seen);
+                }
+            }
         }
     }
+    assert!(misses.is_empty(), "{misses:#?}");
 }
 
 /// A view change would take more than a second.
