@@ -84,7 +84,7 @@ cp "$DEPBENCH" "$work/depbench"
 export DEPBENCH_STATE_DIR=${DEPBENCH_STATE_DIR:-/var/lib/depbench}
 
 # The stores with planted flaws use all the CPU time that they get, and the others here judge ratios. The rest mostly sleep.
-runs_alone() { [[ $1 =~ ^(flaw-|guard|known-etcd-slow|busy-generator|mild-quota) ]]; }
+runs_alone() { [[ $1 =~ ^(flaw-|figure-|guard|known-etcd-slow|busy-generator|mild-quota) ]]; }
 for name in "${names[@]}"; do
     runs_alone "$name" || continue
     record "$name" &

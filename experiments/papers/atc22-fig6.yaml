@@ -2,17 +2,24 @@
 # The reference Copilot is your own build: --set targets.reference-copilot.path=FOLDER
 
 name: atc22-fig6
-description: Three replicas of DepFast-Copilot under load, with a slow follower and with a slow pilot.
+description: Three replicas of DepFast-Copilot under load, with a slow follower and with a slow pilot. The faults are measured with links of 4 ms and timers ten times as long.
+# whole cores: description: Three replicas of DepFast-Copilot under load, with a slow follower and with a slow pilot.
 
-cluster: {local: {servers: 3, budget: {at_most: 1cpu}, budget_period: 5ms}}
-# paper: cluster: {local: {servers: 3, budget: {at_most: 1cpu}, budget_period: 5ms, disk: {own: 4GiB}}}
-targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./copilot/bin, durability: memory, build: original}}]
+cluster:
+  local:
+    servers: 3
+    budget: {at_most: 1cpu}
+    disk: {own: 512MiB}
+    # paper: disk: {own: 4GiB}
+    budget_period: 100ms # stretched only
+    machine: {link_latency: 4ms} # stretched only
+targets: [{depfast-copilot: {durability: memory, batching: 10ms, takeover: 100ms}}, {reference-copilot: {path: ./copilot/bin, durability: memory, build: original}}]
+# whole cores: targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./copilot/bin, durability: memory, build: original}}]
 skip_impossible: true
 workload: {clients: 40, connections: 40}
-phases: {warmup: 1s, baseline: 3s, fault: 5s}
+phases: {warmup: 1s, baseline: 2s, fault: 5s}
 # paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
-# paper: faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
 trials: 2
 # paper: trials: 3
@@ -21,55 +28,59 @@ measure: {until: claims, longest: 4m, total: 570s}
 cases:
   - labels: {slow: none}
     set:
-      # The claim about the peak is one about the authors' own build.
+      # The comparison of the peaks is one with the authors' own build.
       targets.reference-copilot.build: original
       targets.reference-copilot.fast_takeover: never # quick only
       faults: []
-      phases: {warmup: 1s, baseline: 2s}
+      cluster.local.machine.link_latency: null # stretched only
+      cluster.local.budget_period: 5ms # stretched only
+      targets.depfast-copilot.batching: 1ms # stretched only
+      targets.depfast-copilot.takeover: 10ms # stretched only
+      phases: {warmup: 1s, baseline: 1s}
       # paper: phases: {warmup: 10s, baseline: 120s}
       # Each client has its own connection, and the reference supports no more than these.
       workload.connections: 80
-      sweep.workload.clients: [1, 2, 4, 8, 16, 40, 80]
+      sweep.workload.clients: [1, 4, 16, 40, 80]
       # paper: sweep.workload.clients: [1, 2, 4, 8, 16, 24, 32, 40, 48, 64, 80]
   - labels: {slow: follower, fault: slow CPU}
     targets: [depfast-copilot]
     set:
       faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
-      # paper: faults.slow.type: {cpu.quota: {share: 5%, of: core, period: 1s}}
   - labels: {slow: follower, fault: CPU contention}
     targets: [depfast-copilot]
     set:
-      faults.slow.type: {cpu.contention: {weight: 15x}}
+      faults.slow.type: {cpu.quota: {share: 6.25%, of: usage}}
+      # whole cores: faults.slow.type: {cpu.contention: {weight: 15x}}
   - labels: {slow: follower, fault: slow network}
     targets: [depfast-copilot]
     set:
-      faults.slow.type: {net.delay: {delay: 40ms}}
+      faults.slow.type: {net.delay: {delay: 400ms}}
+      # whole cores: faults.slow.type: {net.delay: {delay: 40ms}}
   - labels: {slow: follower, fault: memory limit}
     targets: [depfast-copilot]
     set:
       faults.slow.type: {memory.limit: {share: 50%}}
-      # paper: faults.slow.type: {memory.limit: {bytes: 50MB}}
   - labels: {slow: leader, fault: slow CPU}
     targets: [depfast-copilot]
     set:
       faults.slow.type: {cpu.quota: {share: 50%, of: usage, period: 1s}}
-      # paper: faults.slow.type: {cpu.quota: {share: 50%, of: core, period: 1s}}
       faults.slow.on: {role: leader}
   - labels: {slow: leader, fault: CPU contention}
     targets: [depfast-copilot]
     set:
-      faults.slow.type: {cpu.contention: {weight: 1x}}
+      faults.slow.type: {cpu.quota: {share: 50%, of: usage}}
+      # whole cores: faults.slow.type: {cpu.contention: {weight: 1x}}
       faults.slow.on: {role: leader}
   - labels: {slow: leader, fault: slow network}
     targets: [depfast-copilot]
     set:
-      faults.slow.type: {net.delay: {delay: 40ms}}
+      faults.slow.type: {net.delay: {delay: 400ms}}
+      # whole cores: faults.slow.type: {net.delay: {delay: 40ms}}
       faults.slow.on: {role: leader}
   - labels: {slow: leader, fault: memory limit}
     targets: [depfast-copilot]
     set:
       faults.slow.type: {memory.limit: {share: 50%}}
-      # paper: faults.slow.type: {memory.limit: {bytes: 250MB}}
       faults.slow.on: {role: leader}
 
 figures:
@@ -77,7 +88,8 @@ figures:
     title: "ATC'22, figure 6: DepFast-Copilot with three replicas, one of them slow"
     panels:
       - {title: Latency and throughput, draw: curves, where: {slow: none, target: [depfast-copilot, reference-copilot], replicas: 3}, series: [target], y: p50, log: [x, y]}
-      - {title: Throughput with a slow replica, draw: bars, relative: true, where: {slow: [follower, leader], target: depfast-copilot, replicas: 3}, by: [slow], series: [fault]}
+      - {title: Throughput with a slow replica (links of 4 ms), draw: bars, relative: true, where: {slow: [follower, leader], target: depfast-copilot, replicas: 3}, by: [slow], series: [fault]}
+      # whole cores: - {title: Throughput with a slow replica, draw: bars, relative: true, where: {slow: [follower, leader], target: depfast-copilot, replicas: 3}, by: [slow], series: [fault]}
       - {title: Latency with a slow follower, draw: cdf, where: {slow: follower, target: depfast-copilot, replicas: 3}, series: [fault]}
       - {title: Latency with a slow leader, draw: cdf, where: {slow: leader, target: depfast-copilot, replicas: 3}, series: [fault]}
     published:
@@ -87,44 +99,46 @@ figures:
         - There each server had a virtual machine on Azure and one core, and the clients had 16 CPUs. Runs took 120 s, three times.
         - There a fault is compared with other runs. Here each trial also has a baseline of its own, and ratios allow for the speed of the CPUs.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
-        - A pilot here with slow followers waits for its turn while the other pilot's proposal can be on its way, and does not wait for one whose proposals are stale.
-        - While another replica lags, a busy pilot here waits up to 3 ms for a larger batch, and a slow pilot holds back proposals that come too late.
+        - A pilot here waits for its turn for as long as the other pilot's proposal can be on its way, and not only for the batching time.
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
         - At the quick scale the reference is measured before it switches its fast takeover on. # quick only
-        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # quick only
-        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # quick only
+        - The cells without faults are not stretched, and their budgets have periods of 5 ms. # stretched only
+        - A competing program takes nothing from a server that needs only a small part of its budget. CPU contention is therefore a quota, which leaves the server the share of its usage that the program would leave a saturated one. # stretched only
+        - CPU quotas and memory limits are shares of what the server uses, because the paper's own values take nothing from these servers.
+        - The servers lack a whole core, so the cells with faults are stretched tenfold. They have links of 4 ms each way, a batching time of 10 ms, a takeover after 100 ms, and a slow network of 400 ms. The pilots are not saturated as they were there, so a flaw that only costs them CPU time shows in the CPU time for each request. # stretched only
         - The paper says that a slow pilot adds up to 10 ms to p99, which is 4.7 times in its data.
     claims:
-      - says: The peak throughput of the reference Copilot is only 9.3 % above that of DepFast-Copilot.
+      - says: DepFast-Copilot's peak throughput was 0.91 times that of the reference Copilot there.
         section: §6.3
         where: {slow: none, target: depfast-copilot}
         against: {target: reference-copilot}
         peak_over: workload.clients
         of: throughput
-        at_least: 0.915x
-      - says: With a slow follower, throughput falls by at most 10 %.
+        shows: ratio
+      - says: With a slow follower, throughput stays within 10 %.
         section: §6.3
         where: {slow: follower, target: depfast-copilot}
         of: throughput
-        at_least: 0.90x
-        accept: 0.85x # quick only
-      - says: With a slow follower, the median latency rises by at most 9 %.
+        at_least: 0.9x
+        at_most: 1.1x
+      - says: With a slow follower, the median latency stays within 9 %.
         section: §6.3
         where: {slow: follower, target: depfast-copilot}
         of: p50
+        at_least: 0.91x
         at_most: 1.09x
-        accept: 1.25x # quick only
-      - says: With a slow follower, p99 rises by at most 30 %.
+      - says: With a slow follower, p99 stays within 30 %.
         section: §6.3
         where: {slow: follower, target: depfast-copilot}
         of: p99
-        at_most: 1.30x
-        accept: 1.5x # quick only
-      - says: With a slow pilot, throughput falls by at most 25 %.
+        at_least: 0.7x
+        at_most: 1.3x
+      - says: With a slow pilot, throughput stays within 25 %.
         section: §6.3
         where: {slow: leader, target: depfast-copilot}
         of: throughput
         at_least: 0.75x
+        at_most: 1.25x
       - says: With a slow pilot, p99 is at most 4.7 times as long.
         section: §6.3
         where: {slow: leader, target: depfast-copilot}

@@ -1,18 +1,25 @@
 # yaml-language-server: $schema=../depbench.schema.json
 
 name: hotos21-fig1
-description: MongoDB, TiDB and RethinkDB with one slow follower.
+description: MongoDB, TiDB and RethinkDB with one slow follower. The faults are measured with links of 20 ms.
+# whole cores: description: MongoDB, TiDB and RethinkDB with one slow follower.
 
-cluster: {local: {servers: 3, budget: {at_most: 1cpu}, disk: {own: 2GiB}}}
-# paper: cluster: {local: {servers: 3, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
+cluster:
+  local:
+    servers: 3
+    budget: {at_most: 1cpu}
+    disk: {own: 2GiB}
+    # paper: disk: {own: 4GiB}
+    budget_period: 500ms # stretched only
+    machine: {link_latency: 20ms} # stretched only
 targets: [{mongodb: {}}, {tidb: {}}, {rethinkdb: {endpoints: leader}}]
 skip_impossible: true
-workload: {clients: 32, connections: 32, keys: {uniform: {count: 10000}}, preload: 10000}
-# paper: workload: {clients: 256, connections: 256, keys: {uniform: {count: 500000}}, preload: 500000, find: {leader_cpu: 75%}}
+workload: {clients: 8, connections: 8, keys: {uniform: {count: 1000}}, preload: 1000}
+# whole cores: workload: {clients: 32, connections: 32, keys: {uniform: {count: 10000}}, preload: 10000}
+# paper, whole cores: workload: {clients: 256, connections: 256, keys: {uniform: {count: 500000}}, preload: 500000, find: {leader_cpu: 75%}}
 phases: {warmup: 5s, baseline: 5s, fault: 60s}
 # paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
-# paper: faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 replicas: 3
 trials: 2
 # paper: trials: 3
@@ -22,10 +29,10 @@ cases:
   - labels: {fault: slow CPU}
     set:
       faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
-      # paper: faults.slow.type: {cpu.quota: {share: 5%, of: core, period: 1s}}
   - labels: {fault: CPU contention}
     set:
-      faults.slow.type: {cpu.contention: {weight: 16x}}
+      faults.slow.type: {cpu.quota: {share: 5.9%, of: usage}}
+      # whole cores: faults.slow.type: {cpu.contention: {weight: 16x}}
   - labels: {fault: slow disk}
     set:
       faults.slow.type: {disk.throughput: {rate: 128KB/s}}
@@ -38,13 +45,13 @@ cases:
   - labels: {fault: memory limit}
     set:
       faults.slow.type: {memory.limit: {share: 50%}}
-      # paper: faults.slow.type: {memory.limit: {bytes: 50MB}}
 
 figures:
   - name: hotos21-fig1
     title: "HotOS'21, figure 1: three databases with a fail-slow follower"
     panels:
-      - title: Throughput
+      - title: Throughput (links of 20 ms)
+      # whole cores: - title: Throughput
         draw: bars
         y: throughput
         relative: true
@@ -70,13 +77,16 @@ figures:
       differences:
         - On one machine all nodes share a physical disk, so a disk with contention is limited to 10 MB/s and 120 operations/s, to spare the others.
         - Only the ranges in its text are known, not the heights of its bars.
-        - There YCSB kept the leader at about 75 % CPU. Here the paper scale searches for that rate, and the quick one runs a closed loop.
+        - There YCSB kept the leader at about 75 % CPU. Here the paper scale searches for that rate if the servers have whole cores. Otherwise the load is a closed loop.
         - The paper gives no limits for disk and memory; these are those of ATC'22.
         - The paper does not say how long its faults lasted. Two of its three causes need a backlog, so only a fault of at least 60 s can refute a claim here.
         - The databases there were those of 2021 or earlier.
-        - At the quick scale 32 clients update 10,000 preloaded records. There at least 256 clients updated 500,000. # quick only
-        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # quick only
-        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # quick only
+        - There at least 256 clients updated 500,000 preloaded records. Here 8 clients update 1,000.
+        # whole cores: - There at least 256 clients updated 500,000 preloaded records. Here 32 clients update 10,000.
+        # paper, whole cores: - There 256 to 1,200 clients updated 500,000 preloaded records. Here 256 do.
+        - A competing program takes nothing from a server that needs only a small part of its budget. CPU contention is therefore a quota, which leaves the server the share of its usage that the program would leave a saturated one. # stretched only
+        - CPU quotas and memory limits are shares of what the server uses, because the paper's own values take nothing from these servers.
+        - The servers lack a whole core, so the cells with faults have links of 20 ms each way. Their requests then mostly wait, and no budget sets the pace. The leader is not saturated as it was there, so a flaw that only costs it CPU time shows in the CPU time for each request. # stretched only
     claims:
       - says: In each system, some fault on a follower costs at least 17 % of the throughput.
         section: §2.2

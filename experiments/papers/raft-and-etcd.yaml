@@ -1,18 +1,24 @@
 # yaml-language-server: $schema=../depbench.schema.json
 
 name: raft-and-etcd
-description: DepFast-Raft beside etcd, with the same load and the same slow follower.
+description: DepFast-Raft beside etcd, with the same load and the same slow follower. The faults are measured with links of 20 ms.
+# whole cores: description: DepFast-Raft beside etcd, with the same load and the same slow follower.
 
-cluster: {local: {servers: 3, budget: {at_most: 1cpu}, budget_period: 5ms}}
-# paper: cluster: {local: {servers: 3, budget: {at_most: 1cpu}, budget_period: 5ms, disk: {own: 4GiB}}}
+cluster:
+  local:
+    servers: 3
+    budget: {at_most: 1cpu}
+    disk: {own: 512MiB}
+    # paper: disk: {own: 4GiB}
+    budget_period: 500ms # stretched only
+    machine: {link_latency: 20ms} # stretched only
 targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
-workload: {clients: 64}
-# paper: workload: {clients: 200}
-phases: {warmup: 1s, baseline: 3s, fault: 5s}
+workload: {clients: 32}
+# whole cores: workload: {clients: 200}
+phases: {warmup: 1s, baseline: 2s, fault: 5s}
 # paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
-# paper: faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
 trials: 2
 # paper: trials: 3
@@ -22,10 +28,10 @@ cases:
   - labels: {slow: follower, fault: slow CPU}
     set:
       faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
-      # paper: faults.slow.type: {cpu.quota: {share: 5%, of: core, period: 1s}}
   - labels: {slow: follower, fault: CPU contention}
     set:
-      faults.slow.type: {cpu.contention: {weight: 15x}}
+      faults.slow.type: {cpu.quota: {share: 6.25%, of: usage}}
+      # whole cores: faults.slow.type: {cpu.contention: {weight: 15x}}
   - labels: {slow: follower, fault: slow disk}
     set:
       faults.slow.type: {disk.throughput: {rate: 128KB/s}}
@@ -34,17 +40,18 @@ cases:
       faults.slow.type: {disk.contention: {}}
   - labels: {slow: follower, fault: slow network}
     set:
-      faults.slow.type: {net.delay: {delay: 40ms}}
+      faults.slow.type: {net.delay: {delay: 400ms}}
+      # whole cores: faults.slow.type: {net.delay: {delay: 40ms}}
   - labels: {slow: follower, fault: memory limit}
     set:
       faults.slow.type: {memory.limit: {share: 50%}}
-      # paper: faults.slow.type: {memory.limit: {bytes: 50MB}}
 
 figures:
   - name: raft-and-etcd
     title: "ATC'22, figures 5 and 8: DepFast-Raft and etcd under the same faults"
     panels:
-      - {title: Throughput, draw: bars, y: throughput, relative: true, where: {slow: follower, target: [depfast-raft, etcd], replicas: 3}, by: [target], series: [fault]}
+      - {title: Throughput (links of 20 ms), draw: bars, y: throughput, relative: true, where: {slow: follower, target: [depfast-raft, etcd], replicas: 3}, by: [target], series: [fault]}
+      # whole cores: - {title: Throughput, draw: bars, y: throughput, relative: true, where: {slow: follower, target: [depfast-raft, etcd], replicas: 3}, by: [target], series: [fault]}
       - {title: Median latency, draw: bars, y: p50, relative: true, where: {slow: follower, target: [depfast-raft, etcd], replicas: 3}, by: [target], series: [fault]}
       - {title: P99 latency, draw: bars, y: p99, relative: true, where: {slow: follower, target: [depfast-raft, etcd], replicas: 3}, by: [target], series: [fault]}
     published:
@@ -53,27 +60,43 @@ figures:
       differences:
         - There each server had a virtual machine on Azure and one core, and each system had a figure of its own.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
-        - There DepFast-Raft had 340 clients; here both systems have 64.
-        # paper: - There DepFast-Raft had 340 clients; here both systems have 200.
-        - The paper calls etcd's results comparable to those of DepFast-Raft, so etcd is held to the same bounds.
-        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # quick only
-        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # quick only
+        - There DepFast-Raft had 340 clients; here both systems have 32.
+        # whole cores: - There DepFast-Raft had 340 clients; here both systems have 200.
+        - The paper sets etcd no bound, but says that it tolerates the faults well, and comparably to DepFast-Raft. So etcd may lose no more than DepFast-Raft. Gains are not judged, because the authors' etcd gained up to 8 %.
+        - A competing program takes nothing from a server that needs only a small part of its budget. CPU contention is therefore a quota, which leaves the server the share of its usage that the program would leave a saturated one. # stretched only
+        - CPU quotas and memory limits are shares of what the server uses, because the paper's own values take nothing from these servers.
+        - The servers lack a whole core, so the cells with faults have links of 20 ms each way, and a slow network of 400 ms. Their requests then mostly wait, and no budget sets the pace. The leader is not saturated as it was there, so a flaw that only costs it CPU time shows in the CPU time for each request. # stretched only
     claims:
-      - says: With a slow follower in either system, throughput falls by at most 6 %.
+      - says: With a slow follower, DepFast-Raft's throughput stays within 6 %.
         section: §6.2
-        where: {slow: follower}
+        where: {slow: follower, target: depfast-raft}
         of: throughput
         at_least: 0.94x
-        accept: 0.85x # quick only
-      - says: With a slow follower in either system, the median latency rises by at most 15 %.
+        at_most: 1.06x
+      - says: With a slow follower, DepFast-Raft's median latency stays within 15 %.
         section: §6.2
-        where: {slow: follower}
+        where: {slow: follower, target: depfast-raft}
+        of: p50
+        at_least: 0.85x
+        at_most: 1.15x
+      - says: With a slow follower, DepFast-Raft's p99 stays within 15 %.
+        section: §6.2
+        where: {slow: follower, target: depfast-raft}
+        of: p99
+        at_least: 0.85x
+        at_most: 1.15x
+      - says: With a slow follower, etcd's throughput falls by at most 6 %.
+        section: §6.2 and §B
+        where: {slow: follower, target: etcd}
+        of: throughput
+        at_least: 0.94x
+      - says: With a slow follower, etcd's median latency rises by at most 15 %.
+        section: §6.2 and §B
+        where: {slow: follower, target: etcd}
         of: p50
         at_most: 1.15x
-        accept: 1.25x # quick only
-      - says: With a slow follower in either system, p99 rises by at most 15 %.
-        section: §6.2
-        where: {slow: follower}
+      - says: With a slow follower, etcd's p99 rises by at most 15 %.
+        section: §6.2 and §B
+        where: {slow: follower, target: etcd}
         of: p99
         at_most: 1.15x
-        accept: 1.5x # quick only

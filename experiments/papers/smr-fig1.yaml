@@ -51,7 +51,6 @@ figures:
         against: {replicas: 3}
         of: mean
         at_least: 2.683x
-        accept: 2x # quick only
       - says: Latency grows with the number of replicas, except in S-Paxos.
         section: figure 1
         where: {target: [depfast-raft, etcd, zookeeper, libpaxos], replicas: 9}

@@ -1,6 +1,7 @@
 //! The experiments of the papers' figures, which are embedded in the program.
 
 use clap::ValueEnum;
+use clusters::spec::{ClusterSpec, LocalSpec};
 use serde_json::{Value, json};
 use vocab::terminal::not_one_of;
 
@@ -20,32 +21,53 @@ pub struct PaperFigure {
 pub enum PaperScale {
     /// Until the claims are decided, which takes up to half an hour for a figure.
     Quick,
-    /// Phases of 120 s, more points of load, and trials until the published bounds are decided without a margin.
+    /// Phases of 120 s, more points of load, and up to two days for a figure.
     Paper,
 }
 
-impl PaperScale {
-    /// Returns the lines of a figure's file for this scale. As it stands, the file has the quick scale. At the paper's scale, a comment
-    /// that begins with `# paper:` replaces the line above it, and a line that ends with `# quick only` is left out.
-    fn lines(self, file: &str) -> Vec<String> {
-        let mut lines = Vec::new();
-        for line in file.lines() {
-            match (
-                line.split_once("# paper: "),
-                line.strip_suffix(" # quick only"),
-                self,
-            ) {
-                (Some((indent, instead)), _, PaperScale::Paper) => {
-                    lines.pop();
-                    lines.push(format!("{indent}{instead}"));
-                }
-                (None, Some(kept), PaperScale::Quick) => lines.push(kept.to_owned()),
-                (None, None, _) => lines.push(line.to_owned()),
-                _ => {}
+/// What the cells with faults run on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TestBed {
+    /// The papers' set-up, for servers with a whole core each.
+    Published,
+    /// Slower links and longer timers, with which a part of a core is enough.
+    Stretched,
+}
+
+/// Returns the lines of a figure's file for a scale and a test bed. As it stands, the file has the quick scale on the stretched test
+/// bed. A comment such as `# paper: LINE` replaces the line above it if its conditions are met, and a line that ends with a comment
+/// such as `# quick only` is left out unless they are.
+fn lines(file: &str, scale: PaperScale, bed: TestBed) -> Vec<String> {
+    let is_met = |conditions: &str| {
+        conditions.split(", ").try_fold(true, |all, condition| {
+            let is_met = match condition {
+                "quick" => scale == PaperScale::Quick,
+                "paper" => scale == PaperScale::Paper,
+                "stretched" => bed == TestBed::Stretched,
+                "whole cores" => bed == TestBed::Published,
+                _ => return None,
+            };
+            Some(all && is_met)
+        })
+    };
+    let mut lines = Vec::new();
+    for line in file.lines() {
+        let (before, comment) = line.split_once("# ").unwrap_or((line, ""));
+        let replacement = comment.split_once(": ");
+        if let Some((applies, instead)) =
+            replacement.and_then(|(when, instead)| Some((is_met(when)?, instead)))
+        {
+            if applies {
+                lines.pop();
+                lines.push(format!("{before}{instead}"));
             }
+        } else if let Some(applies) = comment.strip_suffix(" only").and_then(is_met) {
+            lines.extend(applies.then(|| before.trim_end().to_owned()));
+        } else {
+            lines.push(line.to_owned());
         }
-        lines
     }
+    lines
 }
 
 macro_rules! shipped {
@@ -103,18 +125,52 @@ impl PaperFigure {
         })
     }
 
-    /// Returns the figure's experiment file for `scale`, optionally with another cluster. Only that line is replaced, so
-    /// that the comments stay.
-    pub fn text(&self, scale: PaperScale, cluster: Option<&Value>) -> String {
-        let cluster = cluster.map(|cluster| self.on_one_core(cluster.clone()));
-        let lines = scale
-            .lines(self.file)
-            .into_iter()
-            .map(|line| match &cluster {
-                Some(cluster) if line.starts_with("cluster: ") => format!("cluster: {cluster}\n"),
-                _ => format!("{line}\n"),
-            });
-        lines.collect()
+    /// Returns the figure's experiment file, optionally with another cluster. Only those lines are replaced, so that the comments
+    /// stay.
+    pub fn text(&self, scale: PaperScale, bed: TestBed, cluster: Option<&Value>) -> String {
+        let mut lines = lines(self.file, scale, bed);
+        if let Some(cluster) = cluster
+            && let Some(first) = lines.iter().position(|line| line.starts_with("cluster:"))
+        {
+            let mut cluster = self.on_one_core(cluster.clone());
+            if bed == TestBed::Stretched {
+                self.stretch(&mut cluster);
+            }
+            let nested = lines[first + 1..]
+                .iter()
+                .take_while(|line| line.starts_with(' '))
+                .count();
+            lines.splice(first..=first + nested, [format!("cluster: {cluster}")]);
+        }
+        lines.join("\n") + "\n"
+    }
+
+    /// Returns the figure's own cluster, if its test bed can be stretched.
+    pub fn stretched_cluster(&self) -> Option<LocalSpec> {
+        match experiment::from_text(self.name, self.file.to_owned())
+            .ok()?
+            .spec
+            .cluster
+        {
+            ClusterSpec::Local(own) if own.machine.link_latency.is_some() => Some(own),
+            _ => None,
+        }
+    }
+
+    /// Gives a local cluster the links and the budget period of the figure's own, unless the user has chosen them.
+    fn stretch(&self, cluster: &mut Value) {
+        let fields = cluster.get_mut("local").and_then(Value::as_object_mut);
+        let Some((own, fields)) = self.stretched_cluster().zip(fields) else {
+            return;
+        };
+        fields
+            .entry("budget_period")
+            .or_insert(json!(own.budget_period));
+        if let Some(machine) = fields.entry("machine").or_insert(json!({})).as_object_mut() {
+            machine
+                .entry("link_latency")
+                .or_insert(json!(own.machine.link_latency));
+        }
     }
 
     /// Gives each server one core, as the figure's own cluster does, unless the user has chosen a size. The faults on the CPU are

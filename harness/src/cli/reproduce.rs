@@ -1,6 +1,8 @@
 mod list;
 mod several;
+mod test_bed;
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -13,7 +15,7 @@ use vocab::time::Wall;
 
 use super::run::{Changes, RunOptions};
 use super::{CliError, Exit, output};
-use crate::papers::{PaperFigure, PaperScale};
+use crate::papers::{PaperFigure, PaperScale, TestBed};
 
 /// Reproduces figures of the DepFast papers and reports whether their claims hold.
 ///
@@ -80,15 +82,26 @@ impl ReproduceArgs {
             .as_deref()
             .map(experiment::cluster_of)
             .transpose()?;
-        let text = |figure: PaperFigure| figure.text(self.scale, cluster.as_ref());
+        let changes = self.changes.options(LoadPurpose::Use);
+        let text_on = |figure: PaperFigure, bed| figure.text(self.scale, bed, cluster.as_ref());
+        let load_on = |figure: PaperFigure, bed| {
+            let changes = changes_for(figure, &figures, &changes);
+            experiment::from_bytes_as(figure.name, text_on(figure, bed).into_bytes(), &changes)
+        };
+        let (mut chooser, mut beds) = (test_bed::BedChooser::default(), BTreeMap::new());
+        for figure in &figures {
+            // A file that cannot be loaded is reported below.
+            let bed = match load_on(*figure, TestBed::Published) {
+                Ok(published) => chooser.choose(*figure, &published)?,
+                Err(_) => TestBed::Published,
+            };
+            beds.insert(figure.name, bed);
+        }
+        let text = |figure: PaperFigure| text_on(figure, beds[figure.name]);
+        let load = |figure: PaperFigure| load_on(figure, beds[figure.name]);
         if let Some(path) = self.write {
             return write(&path, &text(figures[0]));
         }
-        let changes = self.changes.options(LoadPurpose::Use);
-        let load = |figure: PaperFigure| {
-            let changes = changes_for(figure, &figures, &changes);
-            experiment::from_bytes_as(figure.name, text(figure).into_bytes(), &changes)
-        };
         if !is_series {
             let experiment = Box::new(load(figures[0])?);
             return self.options.run(RunSource::New {

@@ -73,11 +73,7 @@ fn several_figures_are_resumed_and_end_with_one_page() {
             "In all: 2 of 2 comparisons confirmed",
         ]);
     let page = fs::read_to_string(lab.out().join("claims.html")).unwrap();
-    assert_eq!(
-        page.matches("<strong>holds as published</strong>").count(),
-        2,
-        "{page}"
-    );
+    assert_eq!(page.matches("<strong>holds</strong>").count(), 2, "{page}");
     assert_eq!(page.matches("<figure").count(), 2);
     lab.assert_clean();
 }

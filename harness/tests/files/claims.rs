@@ -2,11 +2,11 @@
 
 use std::fs;
 
-use depbench::papers::{PaperFigure, PaperScale};
+use depbench::papers::{PaperFigure, PaperScale, TestBed};
 use experiment::from_text;
-use results::figure::ClaimVerdict::{Better, Fails, Holds, Impossible, Undecided, WithinMargin};
+use results::figure::ClaimVerdict::{Fails, Holds, Impossible, Measured, Undecided, WithinMargin};
 use results::figure::{ClaimResult, ClaimVerdict};
-use results::{InvalidCause, Metric, RunDir, Validity};
+use results::{InvalidCause, RunDir, Validity};
 use serde_json::{Value, json};
 use trials::run::RunReport;
 use vocab::ids::Phase;
@@ -142,7 +142,9 @@ fn a_bound_has_a_side_and_the_worst_case_decides() {
     };
     for (claim, odd, expected) in [
         ("at_least: 0.4x", TOLERANT, Holds),
-        ("at_least: 0.4x, where: {target: etcd}", TOLERANT, Better),
+        ("at_least: 0.4x, at_most: 2x", TOLERANT, Holds),
+        ("at_least: 0.4x, at_most: 2x", leaves(4.0), Fails),
+        ("at_least: 0.4x, at_most: 2x", leaves(2.0), Undecided),
         ("at_least: 0.4x, where: {target: etcd}", leaves(0.6), Holds),
         ("at_least: 0.4x", leaves(0.2), Fails),
         ("at_least: 0.4x", leaves(0.4), Undecided),
@@ -239,7 +241,7 @@ fn cells_are_compared_with_others_with_peaks_and_with_a_line() {
     assert_eq!(verdict(twice, &fast), Fails);
     assert_eq!(
         verdict(&format!("{twice}, peak_over: replicas"), &fast),
-        Better
+        Holds
     );
     for (power, expected) in [(1, Holds), (6, Fails)] {
         let found = judged(
@@ -405,6 +407,8 @@ fn a_claim_that_cannot_be_judged_is_refused() {
             "did you mean `replicas`?",
         ),
         ("at_least: 1x, shows: crash", "compares no numbers"),
+        ("at_least: 1x, shows: ratio", "has no bound"),
+        ("at_least: 1x, relative: true", "needs `against`"),
     ] {
         let error = from_text("x.yaml", with_claim(claim)).unwrap_err();
         assert_has(&error.to_string(), &[problem]);
@@ -428,7 +432,11 @@ fn every_claim_of_the_papers_fails_on_some_flawed_run() {
         |cell| Behaviour {
             median_ms: 9.0 / cell.servers() as f64,
             trials: if cell.phases.fault.is_some() { 8 } else { 3 },
-            ..leaves(4.0)
+            ..leaves(if name(cell) == "depfast-copilot" {
+                2.0
+            } else {
+                4.0
+            })
         },
         |_| Behaviour {
             invalid: Some(Validity::invalid(
@@ -442,9 +450,10 @@ fn every_claim_of_the_papers_fails_on_some_flawed_run() {
     for figure in PaperFigure::ALL {
         // The faults of these runs last only 2 s.
         let text = figure
-            .text(PaperScale::Quick, None)
+            .text(PaperScale::Quick, TestBed::Stretched, None)
             .replace("min_fault:", "min_fault: 2s #");
         let mut unrefuted = crate::experiment(&text).spec.figures.remove(0).claims;
+        unrefuted.retain(|claim| !claim.is_measurement());
         assert!(!unrefuted.is_empty(), "{} claims nothing", figure.name);
         for flaw in flaws {
             if !unrefuted.is_empty() {
@@ -460,33 +469,74 @@ fn every_claim_of_the_papers_fails_on_some_flawed_run() {
     }
 }
 
-/// The HotOS paper calls a system intolerant from 0.83 of the throughput, 1.21 times the mean and 1.6 times p99.
 #[test]
-fn no_margin_passes_an_intolerant_system_and_the_papers_scale_has_none() {
-    for figure in PaperFigure::ALL {
-        let claims = |scale| {
-            crate::experiment(&figure.text(scale, None))
-                .spec
-                .figures
-                .remove(0)
-                .claims
-        };
-        assert!(
-            claims(PaperScale::Paper)
-                .iter()
-                .all(|claim| claim.accept.is_none())
+fn a_relative_claim_compares_what_the_faults_do_and_not_the_speeds() {
+    let worse = "where: {target: etcd}, against: {target: depfast-raft}, relative: true, for_some: replicas, at_most: 0.7x";
+    let crashing = Behaviour {
+        crashes: 1,
+        ..TOLERANT
+    };
+    for (odd, expected) in [
+        (
+            Behaviour {
+                rate: 800.0,
+                ..leaves(0.3)
+            },
+            Holds,
+        ),
+        (
+            Behaviour {
+                rate: 100.0,
+                ..TOLERANT
+            },
+            Fails,
+        ),
+        (leaves(0.7), Undecided),
+        (crashing.clone(), Holds),
+    ] {
+        assert_eq!(
+            verdict(worse, &odd),
+            expected,
+            "{} of {}",
+            odd.left,
+            odd.rate
         );
-        for claim in claims(PaperScale::Quick)
-            .iter()
-            .filter(|claim| claim.against.is_empty())
-        {
-            let is_tolerant = |accept: vocab::units::Factor| match claim.of {
-                Metric::Throughput => accept.ratio() > 0.83,
-                Metric::Mean => accept.ratio() < 1.21,
-                _ => accept.ratio() < 1.6,
-            };
-            assert!(claim.accept.is_none_or(is_tolerant), "{claim:?}");
-        }
+    }
+    assert_eq!(judged(worse, |_| crashing.clone()).verdict(), Undecided);
+    assert_eq!(judged(worse, |_| leaves(0.3)).verdict(), Fails);
+}
+
+#[test]
+fn a_measurement_is_shown_with_its_set_up_and_counts_for_nothing() {
+    let text = with_claim("at_least: 0.1x}, {says: It was 9 there., shows: ratio")
+        .replace("[3, 5, 7]", "[3]");
+    let (_dir, _, report) = run(&text, |_| leaves(0.5));
+    assert_eq!(report.analysis.figures[0].claims[1].verdict(), Measured);
+    assert_has(
+        &report.digest("run".as_ref()).text(None, false),
+        &[
+            "yes (2 of 2 comparisons confirmed)",
+            "not judged",
+            "0.50x",
+            "The programs were depbench",
+        ],
+    );
+}
+
+#[test]
+fn a_clear_gain_casts_doubt_on_the_set_up() {
+    let text = with_claim("at_least: 0.1x").replace("[3, 5, 7]", "[3]");
+    let (plain, _) = text.split_once("measure:").unwrap();
+    for (left, is_doubted) in [(2.0, true), (1.0, false)] {
+        let said = run(plain, |_| leaves(left))
+            .2
+            .digest("run".as_ref())
+            .text(None, false);
+        assert_eq!(
+            said.contains("casts doubt on the set-up"),
+            is_doubted,
+            "{said}"
+        );
     }
 }
 
@@ -517,7 +567,7 @@ fn the_margin_is_counted_apart_and_claims_stand_beside_the_picture() {
     );
     assert_has(
         &read("claims.csv"),
-        &[",holds,", ",published\n", ",wider margin\n"],
+        &[",holds,", ",published,", ",wider margin,"],
     );
     let picture = read("figures/figure-f.svg");
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use clusters::spec::{BudgetSpec, ClusterSpec, LocalSpec};
-use depbench::papers::{PaperFigure, PaperScale};
+use depbench::papers::{PaperFigure, PaperScale, TestBed};
 use experiment::{LoadOptions, LoadPurpose, Override, from_bytes_as, load};
 use trials::plan::Plan;
 use vocab::units::Span;
@@ -19,7 +19,7 @@ fn each_figure_has_a_quick_and_a_full_scale_and_can_be_resumed() {
     );
     for figure in PaperFigure::ALL {
         let [quick, paper] = [PaperScale::Quick, PaperScale::Paper]
-            .map(|scale| experiment(&figure.text(scale, None)));
+            .map(|scale| experiment(&figure.text(scale, TestBed::Stretched, None)));
         assert_eq!(quick.spec.name.as_str(), figure.name);
         // In this figure, each of three systems has six faults of a minute.
         let limit = if figure.name == "hotos21-fig1" {
@@ -61,26 +61,75 @@ fn each_figure_has_a_quick_and_a_full_scale_and_can_be_resumed() {
 }
 
 #[test]
-fn both_scales_have_the_same_targets_cases_and_claims() {
+fn all_scales_and_test_beds_judge_the_same_claims_without_a_margin() {
     for figure in PaperFigure::ALL {
-        let [quick, paper] = [PaperScale::Quick, PaperScale::Paper].map(|scale| {
-            let mut spec = experiment(&figure.text(scale, None)).spec;
-            let mut drawn = spec.figures.remove(0);
-            drawn.published.as_mut().unwrap().differences.clear();
-            drawn
-                .claims
-                .iter_mut()
-                .for_each(|claim| claim.accept = None);
+        let essence = |scale, bed| {
+            let mut spec = experiment(&figure.text(scale, bed, None)).spec;
             spec.cases.iter_mut().for_each(|case| case.set.clear());
+            let targets = Vec::from_iter(
+                spec.targets
+                    .iter()
+                    .map(|spec| spec.target().name().to_owned()),
+            );
             (
                 spec.name,
-                spec.targets,
+                targets,
                 spec.cases,
                 spec.measure.map(|rule| rule.until),
-                drawn,
+                spec.figures.remove(0).claims,
             )
-        });
-        assert_eq!(quick, paper);
+        };
+        let usual = essence(PaperScale::Quick, TestBed::Stretched);
+        assert!(usual.4.iter().all(|claim| claim.accept.is_none()));
+        assert_eq!(usual, essence(PaperScale::Paper, TestBed::Stretched));
+        assert_eq!(usual, essence(PaperScale::Quick, TestBed::Published));
+        assert_eq!(usual, essence(PaperScale::Paper, TestBed::Published));
+    }
+}
+
+#[test]
+fn only_cells_with_faults_are_stretched_and_only_on_the_stretched_test_bed() {
+    let own = serde_json::json!({"local": {"servers": 5, "machine": {"memory": "2GB"}}});
+    let figures = PaperFigure::ALL
+        .iter()
+        .filter(|figure| figure.stretched_cluster().is_some());
+    assert_eq!(figures.clone().count(), 9);
+    for figure in figures {
+        for (bed, cluster) in [
+            (TestBed::Stretched, None),
+            (TestBed::Stretched, Some(&own)),
+            (TestBed::Published, None),
+        ] {
+            let text = figure.text(PaperScale::Quick, bed, cluster);
+            assert_eq!(
+                text.contains("links of"),
+                bed == TestBed::Stretched,
+                "{text}"
+            );
+            assert_eq!(
+                text.contains("cpu.contention"),
+                bed == TestBed::Published,
+                "{text}"
+            );
+            for cell in experiment(&text).cells {
+                let ClusterSpec::Local(spec) = &cell.cluster else {
+                    panic!("{text}")
+                };
+                let is_stretched = bed == TestBed::Stretched && !cell.faults.is_empty();
+                assert_eq!(
+                    spec.machine.link_latency.is_some(),
+                    is_stretched,
+                    "{}",
+                    cell.id
+                );
+                assert_eq!(
+                    spec.machine.memory.is_some(),
+                    cluster.is_some(),
+                    "{}",
+                    cell.id
+                );
+            }
+        }
     }
 }
 
@@ -97,7 +146,8 @@ fn a_changed_reference_never_stands_in_for_the_original_in_a_claim_about_its_pea
         ("atc22-fig9", true),
         ("both-copilots", true),
     ] {
-        let text = PaperFigure::named(name).unwrap()[0].text(PaperScale::Quick, None);
+        let text =
+            PaperFigure::named(name).unwrap()[0].text(PaperScale::Quick, TestBed::Stretched, None);
         let cells = right(from_bytes_as(name, text.into_bytes(), &options)).cells;
         let targets = cells.iter().map(|cell| cell.target.target());
         let found = targets
@@ -135,12 +185,12 @@ fn writes_an_experiment_for_an_inventory_or_a_cluster() {
             .collect();
         assert_eq!(sizes, [(3, 1), (5, 1)].into());
         let written = fs::read_to_string(dir.path().join(format!("{file}.yaml"))).unwrap();
-        assert_has(&written, &[r#""cores":[0]"#]);
+        assert_has(&written, &[r#""cores":[0]"#, "cpu.contention"]);
         assert_has(&printed(dir.path(), &command, 4), &["File exists"]);
     }
     assert_has(
         &printed(dir.path(), "plan cluster.yaml --set replicas=3", 0),
-        &["36 trials of 18 cells"],
+        &["28 trials of 14 cells"],
     );
     write("small", "cluster: {local: {servers: 3}}");
     assert_has(

@@ -72,7 +72,7 @@ fn a_claim_about_two_cells_is_undecided_if_either_was_starved() {
         "[{{name: pace, panels: [{{draw: bars, series: [target]}}], published: {{source: an invented paper}}, claims: [{claim}]}}]"
     );
     let records = || Records::of("two-cells").with("figures", &figures);
-    assert_eq!(verdicts(&Run::of(records())), [ClaimVerdict::Better]);
+    assert_eq!(verdicts(&Run::of(records())), [ClaimVerdict::Holds]);
     for cell in ["fast", "slow"] {
         let records = records();
         for trial in RunDir::open(records.path()).unwrap().trials().unwrap() {

@@ -46,14 +46,19 @@ impl ReproducedFigure {
         let [mut published, mut margin, mut undecided, mut different] = [0; 4];
         for figure in figures {
             match figure.data().map(FigureData::verdict).max() {
-                Some(ClaimVerdict::Better | ClaimVerdict::Holds) => published += 1,
+                Some(ClaimVerdict::Holds) => published += 1,
                 Some(ClaimVerdict::WithinMargin) => margin += 1,
-                Some(ClaimVerdict::Impossible | ClaimVerdict::Undecided) | None => undecided += 1,
+                Some(
+                    ClaimVerdict::Measured | ClaimVerdict::Impossible | ClaimVerdict::Undecided,
+                )
+                | None => undecided += 1,
                 Some(ClaimVerdict::Fails) => different += 1,
             }
         }
+        let margin = (margin > 0).then(|| format!(" within the wider margin in {margin},"));
+        let margin = margin.unwrap_or_default();
         format!(
-            "The shape is as published in {published} of {} figures, within the wider margin in {margin}, different in {different}, and undecided in {undecided}.",
+            "The shape is as published in {published} of {} figures,{margin} different in {different}, and undecided in {undecided}.",
             figures.len()
         )
     }
@@ -132,6 +137,8 @@ fn sheet(figures: &[ReproducedFigure]) -> Sheet {
         "published",
         "found",
         "bound_met",
+        "baseline_cpu_ms",
+        "cpu_ms",
     ]);
     for figure in figures {
         for ClaimResult {
@@ -142,7 +149,6 @@ fn sheet(figures: &[ReproducedFigure]) -> Sheet {
                 let (low, high) = comparison.ratio.and_then(|ratio| ratio.interval).unzip();
                 // Scripts rely on the values of `verdict`, so the margin has a column of its own.
                 let (verdict, bound_met) = match comparison.verdict {
-                    ClaimVerdict::Better => (comparison.verdict.as_str(), "published"),
                     ClaimVerdict::Holds => ("holds", "published"),
                     ClaimVerdict::WithinMargin => ("holds", "wider margin"),
                     other => (other.as_str(), ""),
@@ -160,6 +166,8 @@ fn sheet(figures: &[ReproducedFigure]) -> Sheet {
                     figure::field(comparison.published),
                     comparison.found.clone(),
                     bound_met.to_owned(),
+                    figure::field(comparison.cpu_ms.map(|[without, _]| without)),
+                    figure::field(comparison.cpu_ms.map(|[_, with]| with)),
                 ]);
             }
         }
@@ -169,8 +177,8 @@ fn sheet(figures: &[ReproducedFigure]) -> Sheet {
 
 pub(super) fn claim_class(result: &ClaimResult) -> &'static str {
     match result.verdict() {
-        ClaimVerdict::Better | ClaimVerdict::Holds => "good",
-        ClaimVerdict::WithinMargin => "",
+        ClaimVerdict::Holds => "good",
+        ClaimVerdict::Measured | ClaimVerdict::WithinMargin => "",
         ClaimVerdict::Impossible | ClaimVerdict::Undecided => "muted",
         ClaimVerdict::Fails => "bad",
     }

@@ -143,11 +143,11 @@ fn facts(trial: &TrialAnalysis) -> Vec<(&'static str, String)> {
     if let Some(span) = effects.time_to_leader_change {
         facts.push(("first leader change after the fault", seconds(span)));
     }
-    if let Some(share) = trial.interference.throttled {
-        let share = share * 100.0;
+    let share = (trial.healthy.paused[0] * 100.0).round();
+    if share > 0.0 {
         facts.push((
             "CPU budget",
-            format!("a server used all of it for {share:.0} % of the baseline, as is normal under full load"),
+            format!("a healthy server used all of it for {share} % of the baseline"),
         ));
     }
     facts

@@ -7,6 +7,7 @@
 //! | a paired fault phase and its baseline | the windows with and without the faults (`paired`) |
 //! | any other phase and its baseline | the median ratio of the trials, allowing for the gauge and the controls (`contrast`) |
 //! | two cells of one run | the median ratio of the trials with the same number |
+//! | the effects of the faults on two cells | the quotient of their ratios to their own baselines |
 //! | a candidate and its reference | the mean ratio of those trials, which were run as pairs to find small differences |
 //! | two runs | Welch's interval |
 
@@ -42,6 +43,8 @@ pub struct Comparison<'a> {
     reference: Selection<'a>,
     /// Whether the subject's own values take the place of its ratios.
     is_absolute: bool,
+    /// Whether each side is first divided by its own baseline.
+    is_relative: bool,
 }
 
 impl<'a> Comparison<'a> {
@@ -54,6 +57,7 @@ impl<'a> Comparison<'a> {
             subject,
             reference,
             is_absolute: false,
+            is_relative: false,
         }
     }
 
@@ -66,6 +70,15 @@ impl<'a> Comparison<'a> {
         }
     }
 
+    /// Returns a comparison of what the faults did to two cells.
+    #[must_use]
+    pub fn relative(self) -> Comparison<'a> {
+        Comparison {
+            is_relative: true,
+            ..self
+        }
+    }
+
     /// Whether [`Comparison::ratio`] returns absolute values.
     pub fn is_absolute(self) -> bool {
         self.is_absolute
@@ -73,6 +86,14 @@ impl<'a> Comparison<'a> {
 
     /// Returns the ratio of the subject to the reference. For [`Metric::Errors`], it is the subject's share of failed requests.
     pub fn ratio(self, metric: &Metric, ops: Ops) -> Option<Ratio> {
+        if let (Selection::Phase(own, phase), Selection::Phase(other, _)) =
+            (self.subject, self.reference)
+            && self.is_relative
+            && *metric != Metric::Errors
+        {
+            let [own, other] = [own, other].map(|cell| cell.comparison(phase).ratio(metric, ops));
+            return own?.over(other?);
+        }
         let mut ratio = self.as_loaded(metric, ops)?;
         let best = self.with_enough_clients(metric, ops);
         ratio.doubts.few_clients = best

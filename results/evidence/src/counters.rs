@@ -6,15 +6,22 @@ use vocab::time::TrialTime;
 
 pub(crate) type TimeRange = (TrialTime, TrialTime);
 
-/// The samples of a node as a whole.
+/// The samples of a node, or of one kind of process on it.
 pub(crate) struct CounterSeries<'a>(pub(crate) Vec<&'a NodeSample>);
 
 pub(crate) type Counter = fn(&NodeSample) -> Option<u64>;
 
 impl<'a> CounterSeries<'a> {
     pub(crate) fn of(node: &NodeName, samples: &'a [NodeSample]) -> CounterSeries<'a> {
-        let of_node =
-            |sample: &&NodeSample| sample.node == *node && sample.scope == SampleScope::Node;
+        CounterSeries::of_scope(node, SampleScope::Node, samples)
+    }
+
+    pub(crate) fn of_scope(
+        node: &NodeName,
+        scope: SampleScope,
+        samples: &'a [NodeSample],
+    ) -> CounterSeries<'a> {
+        let of_node = |sample: &&NodeSample| sample.node == *node && sample.scope == scope;
         let mut samples: Vec<&NodeSample> = samples.iter().filter(of_node).collect();
         samples.sort_by_key(|sample| sample.at);
         CounterSeries(samples)

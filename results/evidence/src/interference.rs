@@ -11,7 +11,6 @@ use vocab::time::TrialTime;
 use self::machine::disturbances;
 use crate::counters::{CounterSeries, TimeRange};
 use crate::ratio::MIN_REPORTED_SHARE;
-use crate::timeline::TimeSlot;
 use crate::trial_data::TrialData;
 
 string_enum! {
@@ -31,9 +30,6 @@ string_enum! {
 pub struct Interference {
     /// The shares that are large enough to report.
     pub shares: BTreeMap<(Phase, InterferenceSource), f64>,
-    /// The largest share of the baseline in which any server had used up its CPU budget, unless it is too small to
-    /// report. The budget is part of the experiment, so this does not count as interference.
-    pub throttled: Option<f64>,
     /// The times that any source disturbed.
     pub(crate) moments: Vec<TimeRange>,
 }
@@ -47,14 +43,9 @@ impl Interference {
             ..Interference::default()
         };
         for phase in Phase::ALL {
-            let of_phase = || trial.slots().iter().filter(|slot| slot.phase == phase);
-            let ends = of_phase().map(|slot| slot.start).min();
-            let Some((start, end)) = ends.zip(of_phase().map(TimeSlot::end).max()) else {
+            let Some((start, end)) = trial.span_of(phase) else {
                 continue;
             };
-            if phase == Phase::Baseline {
-                interference.throttled = throttled(trial, environment, (start, end));
-            }
             for (source, moments) in &moments {
                 let share = share(moments, start, end);
                 if share >= MIN_REPORTED_SHARE {
@@ -80,19 +71,6 @@ impl Interference {
         let shares = InterferenceSource::ALL.map(|source| self.share(phase, source));
         shares.into_iter().flatten().fold(0.0, f64::max)
     }
-}
-
-fn throttled(trial: &TrialData, environment: &Environment, phase: TimeRange) -> Option<f64> {
-    let servers = environment.nodes.iter();
-    let servers = servers.filter(|node| node.purpose == "server");
-    let shares = servers.filter_map(|node| {
-        let series = CounterSeries::of(&node.node, &trial.samples);
-        let periods = series.grown(phase, |sample| sample.periods)?;
-        Some(series.grown(phase, |sample| sample.throttled_periods)? / periods.max(1.0))
-    });
-    shares
-        .reduce(f64::max)
-        .filter(|share| *share >= MIN_REPORTED_SHARE)
 }
 
 /// Returns the times at which the nodes were disturbed, in order. Simultaneous disturbances on several machines count once.

@@ -203,7 +203,7 @@ impl Locality {
 }
 
 /// The nodes that had a fault.
-fn hit(events: &[TrialEvent]) -> BTreeSet<&NodeName> {
+pub(crate) fn hit(events: &[TrialEvent]) -> BTreeSet<&NodeName> {
     let of_faults = events.iter().filter(|event| is_switch(event));
     of_faults.filter_map(|event| event.node.as_ref()).collect()
 }

@@ -3,6 +3,7 @@ mod few;
 mod looks;
 mod noise;
 mod pairs;
+mod quotient;
 pub mod student;
 mod tail;
 mod trials;

@@ -11,6 +11,7 @@ use crate::failures::FailureCount;
 use crate::fault_activity::FaultActivity;
 use crate::footprint::Footprint;
 use crate::generator_limit::GeneratorLimit;
+use crate::healthy_load::HealthyLoad;
 use crate::interference::Interference;
 use crate::locality::Locality;
 use crate::paired::WindowLog;
@@ -48,6 +49,8 @@ pub struct TrialAnalysis {
     pub effects: Effects,
     /// The CPU usage of the members and the load generators in the baseline.
     pub cpu: BaselineCpu,
+    /// The pauses and the CPU time of the servers that had no fault.
+    pub healthy: HealthyLoad,
     /// The load generator that set the pace of the baseline, if one did.
     pub generator_limit: Option<GeneratorLimit>,
     /// The share of the machine that the trial needed.
@@ -107,6 +110,7 @@ impl TrialAnalysis {
             turns: trial.turns.clone(),
             generator_limit: GeneratorLimit::of(&cpu, environment),
             cpu,
+            healthy: HealthyLoad::of(trial, &phases, environment),
             footprint: Footprint::of(trial),
             losses: ResourceLoss::all(&trial.probes),
             diagnosis: Diagnosis::of(trial, &[&compared[..], &phases].concat(), &interference),

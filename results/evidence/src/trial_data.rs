@@ -186,6 +186,13 @@ impl TrialData {
         })
     }
 
+    /// Returns the start of a phase's first slot and the end of its last.
+    pub(crate) fn span_of(&self, phase: Phase) -> Option<crate::counters::TimeRange> {
+        let slots = || self.slots().iter().filter(|slot| slot.phase == phase);
+        let start = slots().map(|slot| slot.start).min();
+        start.zip(slots().map(TimeSlot::end).max())
+    }
+
     /// The intervals of load, all kinds of operation together, in the order of time.
     pub fn slots(&self) -> &[TimeSlot] {
         &self.timeline.total.slots

@@ -3,7 +3,7 @@
 use evidence::{Metric, NOTICEABLE_SPEED, Ratio, Recovery, Symptom};
 use records::Ops;
 use sheet::thousands;
-use verdict::{CellAnalysis, Check};
+use verdict::{CellAnalysis, Check, Reason};
 use vocab::ids::Phase;
 
 use super::caveats::cell::outages;
@@ -26,6 +26,20 @@ pub(super) fn generator_at_limit(cell: &CellAnalysis) -> Option<String> {
     let limit = cell.generator_at_limit()?;
     Some(format!(
         "{limit}, so the system may be faster than measured and may have had room to hide a loss; add client nodes, or use fewer connections"
+    ))
+}
+
+/// A fault only takes something away, so a clear gain suggests that the time without it was no fair reference.
+fn gain(cell: &CellAnalysis) -> Option<String> {
+    let ratio = throughput(cell).filter(|_| cell.crashes().is_none())?;
+    let least = 1.0 + Metric::Throughput.default_tolerance();
+    ratio.interval.filter(|(low, _)| *low > least)?;
+    let why = cell.pace_setting_pauses().map_or_else(
+        || "the slow member may have left its CPU time to the others, or the system may still have been warming up".to_owned(),
+        |share| Reason::Paused(share).to_string(),
+    );
+    Some(format!(
+        "the system was faster with the fault than without it, which casts doubt on the set-up: {why}"
     ))
 }
 
@@ -115,7 +129,9 @@ pub(super) fn warnings(cell: &CellAnalysis, shown: &[Metric]) -> Vec<String> {
                 generator_at_limit(cell),
                 biased(cell),
                 // If the flaw could change the verdict on an expectation, it is already given as the reason.
-                poor_baseline(cell, shown).filter(|_| cell.expectations.is_empty()),
+                gain(cell).or_else(|| {
+                    poor_baseline(cell, shown).filter(|_| cell.expectations.is_empty())
+                }),
                 doubt,
             ]
             .into_iter()
@@ -147,7 +163,7 @@ pub(super) fn remarks(cell: &CellAnalysis) -> Vec<String> {
         [
             hidden_median(cell),
             biased(cell),
-            poor_baseline(cell, &Metric::COMPARED),
+            gain(cell).or_else(|| poor_baseline(cell, &Metric::COMPARED)),
             unserved(cell),
         ]
         .into_iter()

@@ -111,10 +111,8 @@ fn disk_interference_is_not_blamed_on_the_fault() {
     let (_, text) = judged(3, 0);
     // A server that uses up its CPU budget is doing its work.
     assert!(!text.contains("used up"), "{text}");
-    let throttled = analysed(1, 0, [280, 280]).cells[0].trials[0]
-        .interference
-        .throttled;
-    assert_eq!(throttled.map(|share| (share * 100.0).round()), Some(30.0));
+    let [paused, _] = analysed(1, 0, [280, 280]).cells[0].trials[0].healthy.paused;
+    assert_eq!((paused * 100.0).round(), 30.0);
     // One disturbed trial among many does not affect the verdict.
     let (most, text) = judged(12, 1);
     assert_eq!(most, BoundVerdict::Outside, "{text}");

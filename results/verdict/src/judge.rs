@@ -38,6 +38,8 @@ pub enum Reason {
     Windows(Outlasting),
     /// An outage lasted until the end of its phase, so its length is unknown.
     UnendedOutage,
+    /// A CPU budget paused a healthy server in this share of its periods.
+    Paused(f64),
 }
 
 /// Judges bounds on a metric for the operations `op`, or else for the total and each kind.
@@ -163,6 +165,12 @@ impl fmt::Display for Reason {
             Reason::Crashed(crashes) => crashes.fmt(f),
             Reason::ReferenceCrashed(crashes) => write!(f, "the reference {crashes}"),
             Reason::UnendedOutage => f.write_str("an outage was not over when the phase ended"),
+            Reason::Paused(share) => write!(
+                f,
+                "its CPU budget paused a healthy server in {:.0} % of the periods, so the test bed set the pace; use \
+                 fewer clients, or slower links (`machine.link_latency`)",
+                100.0 * share
+            ),
             Reason::SingleValue => f.write_str("a single value has no interval"),
             Reason::Check(check) => check.fmt(f),
             Reason::TooFewRequests([found, needed]) => write!(

@@ -11,12 +11,13 @@ use trials::preflight::Preflight;
 use vocab::ids::CellId;
 
 use crate::cli::{CliError, Exit, output};
-use crate::papers::{PaperFigure, PaperScale};
+use crate::papers::{PaperFigure, PaperScale, TestBed};
 
 pub(super) fn print(scale: PaperScale) -> Result<Exit, CliError> {
     let mut experiments = Vec::new();
     for figure in PaperFigure::ALL {
-        let mut experiment = experiment::from_text(figure.name, figure.text(scale, None))?;
+        let mut experiment =
+            experiment::from_text(figure.name, figure.text(scale, TestBed::Published, None))?;
         // The cells of all figures are checked together, so their IDs must be unique.
         for cell in &mut experiment.cells {
             cell.id = CellId::new(&format!("{},{}", figure.name, cell.id));

@@ -1,6 +1,6 @@
 //! Runs that measure until the claims of a figure are decided.
 
-use depbench::papers::{PaperFigure, PaperScale};
+use depbench::papers::{PaperFigure, PaperScale, TestBed};
 use experiment::{Experiment, from_text};
 use rand::prelude::*;
 use rand_distr::StandardNormal;
@@ -20,7 +20,11 @@ measure: {until: claims, longest: 1m}
 figures: [{name: f, panels: [{draw: bars}], published: {source: x}, claims: [{says: x, at_least: 0.85x}]}]";
 
 fn paper(name: &str, scale: PaperScale) -> Experiment {
-    from_text(name, PaperFigure::named(name).unwrap()[0].text(scale, None)).unwrap()
+    from_text(
+        name,
+        PaperFigure::named(name).unwrap()[0].text(scale, TestBed::Stretched, None),
+    )
+    .unwrap()
 }
 
 fn figure(experiment: &Experiment, executor: &mut SimulatedExecutor<'_>) -> FigureData {
@@ -231,31 +235,54 @@ fn only_latency_that_grows_along_a_line_is_almost_linear() {
 }
 
 #[test]
-fn etcd_is_judged_without_pipelining_and_the_pipelined_ratio_is_only_shown() {
-    for scale in [PaperScale::Quick, PaperScale::Paper] {
-        let experiment = paper("atc22-fig5", scale);
+fn a_ratio_beside_a_claim_is_shown_and_not_judged() {
+    let claim =
+        "{says: x, where: {workload.clients: 16}, beside: {workload.clients: 32}, at_least: 0.85x}";
+    let claims = CLAIM
+        .replace("{says: x, at_least: 0.85x}", claim)
+        .replace("bars", "bars, by: [workload.clients]");
+    let experiment = experiment(&format!(
+        "{FAULT}{claims}\nsweep: {{workload.clients: [16, 32]}}"
+    ));
+    let adjust = |_, trial: &mut TrialAnalysis, _: &mut StdRng| {
+        if trial.record.setup.id.cell == experiment.cells[1].id {
+            trial.phases[1].rps *= 0.5;
+        }
+    };
+    let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::None, 0.0));
+    executor.adjust = &adjust;
+    let result = &figure(&experiment, &mut executor).claims[0];
+    assert_eq!(result.verdict(), Holds);
+    assert!(
+        result.grounds().contains("32 clients: 0.50x"),
+        "{}",
+        result.grounds()
+    );
+}
+
+#[test]
+fn pauses_of_a_healthy_server_confirm_nothing_and_excuse_no_loss() {
+    let band = CLAIM.replace("at_least: 0.85x", "at_least: 0.85x, at_most: 1.15x");
+    let experiment = experiment(&format!("{FAULT}{band}"));
+    for (paused, cpus, left, expected) in [
+        ([0.04, 0.04], 0.2, 1.0, Holds),
+        ([0.06, 0.0], 0.2, 1.0, Undecided),
+        ([0.0, 0.06], 0.2, 1.0, Undecided),
+        ([0.9, 0.9], 0.2, 1.5, Undecided),
+        ([0.0, 0.0], 0.2, 1.5, Fails),
+        ([0.9, 0.9], 0.2, 0.5, Fails),
+        ([0.9, 0.9], 1.0, 1.0, Holds),
+    ] {
         let adjust = |_, trial: &mut TrialAnalysis, _: &mut StdRng| {
-            let setup = &trial.record.setup;
-            let cell = experiment
-                .cells
-                .iter()
-                .find(|cell| cell.id == setup.id.cell)
-                .unwrap();
-            if setup.target != "etcd" && cell.workload.clients > cell.workload.connections {
-                trial.phases.iter_mut().for_each(|phase| phase.rps *= 40.0);
-            }
+            trial.healthy.paused = paused;
+            trial.record.server_cpus = Some(results::record::ServerCpus::Each(cpus, cpus));
+            trial.phases[1].rps *= left;
         };
         let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::None, 0.0));
         executor.adjust = &adjust;
-        for result in &figure(&experiment, &mut executor).claims[..2] {
-            assert_eq!(result.verdict(), Fails);
-            assert!(result.beside[0].ratio.unwrap().interval.unwrap().0 > 20.0);
-            assert!(
-                result
-                    .grounds()
-                    .contains("For comparison, pipelined on 16 connections: ")
-            );
-        }
+        let found = figure(&experiment, &mut executor);
+        assert_eq!(found.verdict(), expected, "{paused:?}, {cpus} CPUs, {left}");
+        assert_eq!(executor.log.len(), 3, "further trials cannot help");
     }
 }
 

@@ -109,7 +109,7 @@ pub(super) fn draw(
         };
         legend.explain(symbol, &meaning);
     }
-    if marks.any(|mark| mark.claimed.is_some()) {
+    if marks.any(|mark| mark.claimed != [None; 2]) {
         legend.explain(LegendSymbol::Line(claim_stroke(), None), "published bound");
     }
     plot.panel.edges(scene);
@@ -198,7 +198,7 @@ impl<'a> Plot<'a> {
         };
         let heights = marks()
             .flat_map(|mark| [mark.y.min, mark.y.median, top(mark)])
-            .chain(marks().filter_map(|mark| mark.claimed))
+            .chain(marks().flat_map(|mark| mark.claimed).flatten())
             .chain(claimed);
         Plot {
             spec,
@@ -275,8 +275,8 @@ impl<'a> Plot<'a> {
         }
         let points = marks.iter().map(|mark| self.at(mark));
         scene.line(points.collect(), published_stroke(look.bar.color));
-        scene.mark(self.at(last), look.shape, look.bar.color, words(last));
-        let symbol = LegendSymbol::Line(published_stroke(ThemeColor::Text), None);
+        scene.mark(self.at(last), Shape::Diamond, look.bar.color, words(last));
+        let symbol = LegendSymbol::Line(published_stroke(ThemeColor::Text), Some(Shape::Diamond));
         Some((symbol, "published curve"))
     }
 
@@ -305,7 +305,7 @@ impl<'a> Plot<'a> {
                     // The published value stands beside the whisker.
                     let x = self.published.map_or(middle, |_| left.midpoint(middle));
                     self.draw_spread(scene, x, mark, ThemeColor::Text);
-                    if let Some(bound) = mark.claimed {
+                    for bound in mark.claimed.into_iter().flatten() {
                         let ends = [left, right].map(|x| Point(x, self.y.at(bound)));
                         scene.line(ends.into(), claim_stroke());
                     }

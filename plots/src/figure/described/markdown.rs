@@ -19,6 +19,7 @@ pub(crate) fn write_claim_table(
         "claim",
         "published",
         "worst case [95 %]",
+        "CPU per request",
         "verdict",
         "cases",
     ]);
@@ -27,6 +28,7 @@ pub(crate) fn write_claim_table(
             result.statement() + ".",
             result.claim.published(),
             result.measured(),
+            result.cpu(),
             result.verdict_in_words(),
             result.grounds(),
         ]);

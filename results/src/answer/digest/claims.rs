@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use sheet::Sheet;
 use verdict::Analysis;
-use verdict::figure::{ClaimResult, ClaimVerdict, FigureData};
+use verdict::figure::{ClaimResult, ClaimSpec, ClaimVerdict, FigureData};
 
 fn numbered(analysis: &Analysis) -> impl Iterator<Item = (usize, &ClaimResult)> {
     (1..).zip(analysis.figures.iter().flat_map(|figure| &figure.claims))
@@ -12,12 +12,19 @@ fn numbered(analysis: &Analysis) -> impl Iterator<Item = (usize, &ClaimResult)> 
 
 /// Returns a row for each claim, if the run has any.
 pub(super) fn table(analysis: &Analysis) -> Option<Sheet> {
-    let mut sheet = Sheet::new(["", "published", "worst case [95 %]", "verdict"]);
+    let mut sheet = Sheet::new([
+        "",
+        "published",
+        "worst case [95 %]",
+        "CPU per request",
+        "verdict",
+    ]);
     for (number, result) in numbered(analysis) {
         sheet.push([
             format!("{number}. {}", result.claim.says),
             result.claim.published(),
             result.measured(),
+            result.cpu(),
             result.verdict_in_words(),
         ]);
     }
@@ -35,14 +42,20 @@ pub(super) fn verdicts(analysis: &Analysis) -> impl Iterator<Item = String> {
 pub(super) fn notes(analysis: &Analysis) -> Vec<String> {
     let others = verdicts(analysis).skip(1);
     let grounds = numbered(analysis).filter_map(|(number, result)| {
-        let open = result
-            .worst()
-            .filter(|worst| worst.verdict >= ClaimVerdict::Undecided || worst.reason.is_some());
+        let open = result.worst().filter(|worst| {
+            worst.verdict >= ClaimVerdict::Undecided
+                || worst.reason.is_some()
+                || (worst.verdict == ClaimVerdict::Measured && worst.ratio.is_none())
+        });
         let shown = open.or_else(|| result.comparisons.iter().find(|found| found.has_caveat))?;
         Some(format!("claim {number} ({}): {}", shown.case, shown.found))
     });
+    // A number without a verdict says little without its set-up.
+    let mut figures = analysis.figures.iter();
+    let measured = figures.find(|figure| figure.spec.claims.iter().any(ClaimSpec::is_measurement));
     others
         .map(|words| format!("figure {words}"))
         .chain(grounds)
+        .chain(measured.map(|figure| figure.setup.clone()))
         .collect()
 }

@@ -99,7 +99,7 @@ fn for_open_figure(analysis: &Analysis) -> Option<String> {
     let mut felt = analysis
         .cells
         .iter()
-        .filter(|cell| cell.negligible_loss().is_none());
+        .filter(|cell| cell.negligible_loss().is_none() && cell.pace_setting_pauses().is_none());
     let rule = felt.find_map(rule_for_claims)?;
     let minutes = (rule.longest.duration() * LONGER).as_secs().div_ceil(60);
     Some(format!("--within {minutes}m"))

@@ -76,8 +76,8 @@ pub struct Mark {
     pub x: f64,
     /// The value and its spread. For a ratio, the spread is the 95 % interval.
     pub y: MedianRange,
-    /// The published bound, if it is a ratio that a claim is about.
-    pub claimed: Option<f64>,
+    /// The published bounds, if it is a ratio that a claim is about.
+    pub claimed: [Option<f64>; 2],
 }
 
 impl Chart {
@@ -171,7 +171,7 @@ fn reference(
         Ok(Mark {
             x: index as f64,
             y: y.ok_or_else(|| Gap::of(subject))?,
-            claimed: None,
+            claimed: [None; 2],
         })
     };
     names.places.iter().enumerate().map(mark).collect()
@@ -214,11 +214,12 @@ fn distribution_without_faults(
         .transpose()
 }
 
-fn claimed(panel: &PanelSpec, claims: &[ClaimSpec], subject: &Subject<'_>) -> Option<f64> {
+fn claimed(panel: &PanelSpec, claims: &[ClaimSpec], subject: &Subject<'_>) -> [Option<f64>; 2] {
     let claim = claims.iter().find(|claim| {
         panel.relative && claim.of == panel.y && claim.expectation(&subject.labels).is_some()
-    })?;
-    Some(claim.at_least.or(claim.at_most)?.ratio())
+    });
+    let bounds = claim.map_or([None; 2], |claim| [claim.at_least, claim.at_most]);
+    bounds.map(|bound| Some(bound?.ratio()))
 }
 
 fn height(panel: &PanelSpec, subject: &Subject<'_>) -> Option<MedianRange> {
@@ -239,7 +240,7 @@ fn point(panel: &PanelSpec, subject: &Subject<'_>) -> Option<Mark> {
     Some(Mark {
         x: subject.value(&panel.x)?.median,
         y: subject.value(&panel.y)?,
-        claimed: None,
+        claimed: [None; 2],
     })
 }
 
@@ -264,7 +265,7 @@ fn distribution<'a>(
         Some(Ok(Mark {
             x,
             y: MedianRange::of([share])?,
-            claimed: None,
+            claimed: [None; 2],
         }))
     };
     let marks: Vec<_> = if served.is_empty() {

@@ -1,7 +1,7 @@
 //! The claims of a publication, in a form that a run can test.
 //!
-//! A claim selects cells by their labels and bounds a ratio in each of them. Bounds are one-sided, so a system that
-//! does better than promised satisfies the claim. `judge` makes the comparisons, and `verdict` holds their results.
+//! A claim selects cells by their labels and bounds a ratio in each of them. A claim with two bounds is a band,
+//! which a gain can miss as well as a loss. `judge` makes the comparisons, and `verdict` holds their results.
 //! `implied` derives claims from the panels of a figure that states none.
 
 mod caveat;
@@ -58,10 +58,13 @@ pub struct ClaimSpec {
     /// Divides each cell's value by that of the cell which has these labels and is otherwise the same. This requires two trials.
     #[serde(default, skip_serializing_if = "Parameters::is_empty")]
     pub against: Parameters,
+    /// With `against`: compares what the faults do to the two cells, by dividing each by its own time without faults first.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub relative: bool,
     /// With `against`: of the cells that differ only in this label, the one with the highest value stands for all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub peak_over: Option<String>,
-    /// Of the cells that differ only in this label, one that meets the bound is enough. This cannot be combined with `against` or `linear_in`.
+    /// Of the cells that differ only in this label, one that meets the bound is enough. This cannot be combined with `peak_over` or `linear_in`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub for_some: Option<String>,
     /// Compares each cell with the straight line between those with the least and the greatest number or quantity in this label. Give both
@@ -80,7 +83,7 @@ pub struct ClaimSpec {
 }
 
 string_enum! {
-    /// What a claim without a number is about.
+    /// What a claim without a bound is about.
     pub enum Observation {
         /// A member crashes under the faults. One crash confirms this, and eight trials without a crash refute it.
         Crash = "crash",
@@ -88,6 +91,8 @@ string_enum! {
         Quorums = "quorums",
         /// The probes verify that the faults took effect.
         Proof = "proof",
+        /// The ratio is measured and shown, but not judged. Use this for a number that the publication reports without claiming it.
+        Ratio = "ratio",
     }
 }
 
@@ -131,10 +136,17 @@ impl ClaimSpec {
         self.shows.is_none() && self.against.is_empty() && self.linear_in.is_none()
     }
 
+    /// Whether this only shows a ratio, and gets no verdict.
+    pub fn is_measurement(&self) -> bool {
+        self.shows == Some(Observation::Ratio)
+    }
+
     /// Whether the claim states only that the faults harm the system.
     fn is_about_harm(&self) -> bool {
         self.shows == Some(Observation::Crash)
-            || (self.is_about_faults() && self.sides().0.is_none())
+            || ((self.is_about_faults() || self.relative)
+                && !self.is_measurement()
+                && self.sides().0.is_none())
     }
 
     /// Returns the published bounds: first the one that a slower system misses, then the one that a faster system misses.
@@ -152,6 +164,7 @@ impl ClaimSpec {
             (Some(Observation::Crash), ..) => "a crash".to_owned(),
             (Some(Observation::Quorums), ..) => "the published quorums".to_owned(),
             (Some(Observation::Proof), ..) => "proof by the probes".to_owned(),
+            (Some(Observation::Ratio), ..) => "no bound".to_owned(),
             (None, Some(least), Some(most)) => format!("from {least} to {most}"),
             (None, Some(least), None) => format!("at least {least}"),
             (None, None, Some(most)) => format!("at most {most}"),
@@ -202,8 +215,19 @@ impl Validate for ClaimSpec {
             "says",
             "nothing could refute this claim, expected `at_least`, `at_most` or `shows`",
         );
+        let is_observed = self.shows.is_some() && !self.is_measurement();
         refuse(
-            self.shows.is_some() && (has_bound || has_other || self.linear_in.is_some()),
+            self.is_measurement() && (has_bound || self.for_some.is_some()),
+            "shows",
+            "a ratio that is only shown has no bound and no `for_some`",
+        );
+        refuse(
+            self.relative && (!has_other || self.peak_over.is_some()),
+            "relative",
+            "`relative` needs `against`, and cannot be combined with `peak_over`",
+        );
+        refuse(
+            is_observed && (has_bound || has_other || self.linear_in.is_some()),
             "shows",
             "a claim with `shows` compares no numbers, so it has no bound, `against` or `linear_in`",
         );
@@ -232,7 +256,7 @@ impl Validate for ClaimSpec {
             "`min_fault` is only for a claim that the faults slow the system or crash it",
         );
         refuse(
-            self.shows.is_some() && !self.beside.is_empty(),
+            is_observed && !self.beside.is_empty(),
             "beside",
             "a claim with `shows` has no ratio to show beside it",
         );
@@ -242,9 +266,9 @@ impl Validate for ClaimSpec {
             "a peak is compared with another peak, so it needs `against`",
         );
         refuse(
-            self.for_some.is_some() && (has_other || self.linear_in.is_some()),
+            self.for_some.is_some() && (self.peak_over.is_some() || self.linear_in.is_some()),
             "for_some",
-            "`for_some` cannot be combined with `against` or `linear_in`",
+            "`for_some` cannot be combined with `peak_over` or `linear_in`",
         );
         refuse(
             self.against

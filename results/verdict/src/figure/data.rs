@@ -27,7 +27,7 @@ pub struct FigureData {
     pub panels: Vec<PanelData>,
     /// The result of each claim, whether it is stated or implied by a panel.
     pub claims: Vec<ClaimResult>,
-    /// The machines of the run, in a sentence.
+    /// The machines and the programs of the run, in words.
     pub setup: String,
     /// How the measured programs differ from their authors' own.
     pub changes: Vec<String>,
@@ -240,13 +240,21 @@ fn setup(environment: &Environment) -> String {
     });
     let machine = machine.map(|machine| format!(", {} CPUs ({})", machine.cpus, machine.processor));
     let budget = server
-        .and_then(|node| node.budget.as_ref())
-        .map(|budget| format!("; each server has {budget}"));
+        .filter(|node| node.budget.is_some())
+        .and_then(|node| environment.cpus_of(&node.node))
+        .map(|cpus| format!("; each server has a budget of {cpus} CPUs"));
+    // The other entries are settings, such as `etcd.pre_vote`.
+    let versions = environment
+        .versions
+        .iter()
+        .filter(|(name, _)| !name.contains('.'));
+    let versions = String::from_iter(versions.map(|(name, version)| format!(", {name} {version}")));
     format!(
-        "This run: {}{}{}.",
+        "This run: {}{}{}. The programs were depbench {}{versions}.",
         environment.provider,
         machine.unwrap_or_default(),
-        budget.unwrap_or_default()
+        budget.unwrap_or_default(),
+        environment.program.version
     )
 }
 

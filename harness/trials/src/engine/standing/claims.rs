@@ -29,8 +29,8 @@ pub(super) fn compared_cells(analysis: &Analysis, experiment: &Experiment) -> Ve
         let count = all.len();
         all.into_iter().map(move |comparison| {
             let is_decided = comparison.verdict_among(count) != ClaimVerdict::Undecided
-                // Further trials would not make the fault any more severe.
-                || comparison.reason == Some(Reason::Check(Check::FeltFault));
+                // Further trials would not make the fault any more severe, nor the pauses any rarer.
+                || matches!(comparison.reason, Some(Reason::Check(Check::FeltFault) | Reason::Paused(_)));
             (is_decided, comparison.cells)
         })
     });

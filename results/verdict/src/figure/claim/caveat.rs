@@ -10,6 +10,19 @@ use crate::judge::judge;
 /// From this share of failed requests on, the p99 is infinite, but other metrics may still look normal.
 const NOTABLE_FAILURES: f64 = 0.01;
 
+/// The factor by which the CPU time for each request must grow to be named. Servers with time to spare hide it from the clients.
+const NOTABLE_CPU_GROWTH: f64 = 1.5;
+
+/// Describes CPU time that the faults cost a healthy server, and that a busier server would have lacked.
+pub(super) fn hidden_work([without, with]: [f64; 2]) -> Option<String> {
+    let growth = with / without;
+    (growth >= NOTABLE_CPU_GROWTH).then(|| {
+        format!(
+            "the busiest healthy server needed {growth:.1} times as much CPU time for each request"
+        )
+    })
+}
+
 /// Describes harm that the metric of all operations together does not show.
 pub(super) fn hidden_harm(claim: &ClaimSpec, evidence: Comparison<'_>) -> Option<String> {
     if let Some(failed) = evidence.ratio(&Metric::Errors, Ops::All)

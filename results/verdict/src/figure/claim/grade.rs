@@ -8,11 +8,7 @@ use crate::bound::{Bound, BoundVerdict};
 use crate::judge::Judgement;
 
 /// Returns the verdict of a claim, and a remark that follows its ratio.
-pub(super) fn grade(
-    claim: &ClaimSpec,
-    judgement: &Judgement,
-    published: Option<f64>,
-) -> (ClaimVerdict, String) {
+pub(super) fn grade(claim: &ClaimSpec, judgement: &Judgement) -> (ClaimVerdict, String) {
     let ((promise, harm), ratio) = (claim.sides(), judgement.ratio);
     let better_than = if claim.of.more_is_better() {
         Bound::AtLeast
@@ -32,19 +28,17 @@ pub(super) fn grade(
         }
         verdict => verdict,
     };
-    let is_better = harm.is_none() && beats(promise) && beats(published);
     let remark = match verdict {
         BoundVerdict::Inside if promise.map(beyond) == Some(BoundVerdict::Outside) => {
             ", which is worse than published"
         }
         BoundVerdict::Inside if beats(harm) => ", which misses the published bound",
-        BoundVerdict::Outside if promise.is_none() => {
+        BoundVerdict::Outside if promise.is_none() || beats(harm) => {
             ", so the system does better than the claim says"
         }
         _ => &judgement.remark(),
     };
     let verdict = match verdict {
-        _ if is_better => ClaimVerdict::Better,
         BoundVerdict::Inside if !is_between(ratio, claim.published_range()) => {
             ClaimVerdict::WithinMargin
         }
@@ -74,10 +68,9 @@ mod tests {
             count: 5,
             ..Ratio::single(0.9)
         };
-        for (bound, published, verdict) in [
-            ("1.15x", 1.0, ClaimVerdict::WithinMargin),
-            ("1.4x", 1.1, ClaimVerdict::Holds),
-            ("1.4x", 1.35, ClaimVerdict::Better),
+        for (bound, verdict) in [
+            ("1.15x", ClaimVerdict::WithinMargin),
+            ("1.4x", ClaimVerdict::Holds),
         ] {
             let claim = json!({"says": "x", "of": "p99", "at_most": bound, "accept": "1.5x"});
             let claim: ClaimSpec = serde_json::from_value(claim).unwrap();
@@ -86,8 +79,8 @@ mod tests {
                 ratio: Some(ratio),
                 ..Judgement::OPEN
             };
-            let (found, _) = grade(&claim, &judgement, Some(published));
-            assert_eq!(found, verdict, "{bound}, published as {published}");
+            let (found, _) = grade(&claim, &judgement);
+            assert_eq!(found, verdict, "{bound}");
         }
     }
 }

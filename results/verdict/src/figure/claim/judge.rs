@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use evidence::{Comparison, Selection};
 use records::{Ops, ResultsError};
+use vocab::ids::Phase;
 
 use super::grade::{grade, is_between};
 use super::{ClaimComparison, ClaimResult, ClaimSpec, ClaimVerdict, Observation, caveat};
 use crate::bound::{Bound, BoundVerdict};
 use crate::figure::subject::Subject;
 use crate::figure::{labels, proofs, waits};
-use crate::judge::judge;
+use crate::judge::{Judgement, Reason, judge};
 use crate::outcome::{ComparisonOutcome, FailureComparison};
 
 /// This many trials without a crash refute the claim that a system crashes. A system that crashes in a third of its
@@ -64,17 +65,22 @@ impl<'a> ClaimJudge<'a> {
             for group in self.groups(Some(label)) {
                 comparisons.extend(self.to_line(&group, label));
             }
-        } else if claim.against.is_empty() {
-            for group in self.groups(claim.for_some.as_ref()) {
-                let each = group.iter().map(|cell| {
-                    self.of_cell(cell)
-                        .map(|comparison| self.unless_too_short(cell, comparison))
-                });
-                comparisons.extend(self.best(each.collect::<Result<_, _>>()?));
-            }
-        } else {
+        } else if claim.peak_over.is_some() {
             let groups = self.groups(claim.peak_over.as_ref());
             comparisons.extend(groups.iter().filter_map(|group| self.to_other(group)));
+        } else {
+            for group in self.groups(claim.for_some.as_ref()) {
+                let mut each = Vec::new();
+                for cell in group {
+                    let comparison = if claim.against.is_empty() {
+                        Some(self.of_cell(cell)?)
+                    } else {
+                        self.to_other(&[cell])
+                    };
+                    each.extend(comparison.map(|found| self.unless_too_short(cell, found)));
+                }
+                comparisons.extend(self.best(each));
+            }
         }
         Ok(comparisons)
     }
@@ -159,7 +165,7 @@ impl<'a> ClaimJudge<'a> {
         let open = self.open(&[subject]);
         let valid = subject.valid_trials().count();
         let (verdict, found) = match self.claim.shows {
-            None => return Ok(self.to_baseline(subject)),
+            None | Some(Observation::Ratio) => return Ok(self.to_baseline(subject)),
             Some(_) if open.verdict == ClaimVerdict::Impossible => return Ok(open),
             Some(Observation::Crash) if subject.crashes().is_some() => {
                 (BoundVerdict::Inside, subject.gap())
@@ -227,13 +233,16 @@ impl<'a> ClaimJudge<'a> {
             return Some(self.incomparable(subject, why.to_owned()));
         };
         let published = claim.sides().0.map(vocab::units::Factor::ratio);
-        (!std::ptr::eq(subject, other)).then(|| {
-            self.bounded(
-                &[subject, other],
-                subject.comparison(Some(other)),
-                published,
-            )
-        })
+        let evidence = subject.comparison(Some(other));
+        let evidence = evidence.map(|values| {
+            if claim.relative {
+                values.relative()
+            } else {
+                values
+            }
+        });
+        (!std::ptr::eq(subject, other))
+            .then(|| self.bounded(&[subject, other], evidence, published))
     }
 
     /// Returns the cell with the highest value in its first valid trial, so that the choice is stable as trials are
@@ -310,11 +319,41 @@ impl<'a> ClaimJudge<'a> {
         let judgement = judge(evidence, &claim.of, Some(Ops::All), &claim.bounds());
         if let Some(crashed) = cells.iter().find(|cell| cell.crashes().is_some()) {
             // A crash breaks any promise. It does not tell how much the clients lost, which a claim of harm is about.
-            comparison.verdict =
-                promise.map_or(ClaimVerdict::Undecided, |_| judgement.verdict.into());
+            // But it is worse than what the same faults did to a system that survived them.
+            let survived = |other: &&Subject<'_>| {
+                other.valid_trials().count() >= cells[0].cell().map_or(0, |own| own.trials.len())
+            };
+            match promise {
+                Some(_) => comparison.verdict = judgement.verdict.into(),
+                None if claim.relative
+                    && claim.is_about_harm()
+                    && cells[1..].iter().all(survived) =>
+                {
+                    comparison.verdict = ClaimVerdict::Holds;
+                }
+                None => {}
+            }
             comparison.found = crashed.gap();
             return comparison;
         }
+        let with_faults = cells.iter().filter(|cell| cell.phase() == Phase::Fault);
+        let pauses = with_faults.filter_map(|cell| cell.cell()?.pace_setting_pauses());
+        let paused = pauses.reduce(f64::max).map(Reason::Paused);
+        let limit = cells
+            .iter()
+            .find_map(|cell| cell.cell()?.generator_at_limit());
+        let limited = limit.map(|limit| format!("; {limit}")).unwrap_or_default();
+        let paced = paused
+            .as_ref()
+            .map(|why| format!("; {why}"))
+            .unwrap_or_default();
+        let judgement = match claim.is_measurement() {
+            true => Judgement {
+                ratio: evidence.ratio(&claim.of, Ops::All),
+                ..judgement
+            },
+            false => judgement,
+        };
         let ratio @ Some(measured) = judgement.ratio else {
             return comparison;
         };
@@ -339,19 +378,24 @@ impl<'a> ClaimJudge<'a> {
         }
         let hidden = failed
             .or_else(|| caveat::hidden_harm(claim, evidence))
+            .or_else(|| caveat::hidden_work(comparison.cpu_ms?))
             .filter(|_| promise.is_some());
         let (low, high) = claim.published_range();
-        let (verdict, remark) = grade(claim, &judgement, published.filter(|_| hidden.is_none()));
-        let limit = cells
-            .iter()
-            .find_map(|cell| cell.cell()?.generator_at_limit());
-        let limited = limit.map(|limit| format!("; {limit}")).unwrap_or_default();
+        let (verdict, remark) = grade(claim, &judgement);
+        // Pauses can hide a loss and invent a gain. A loss that breaks a promise in spite of them still counts.
+        let is_loss = promise.is_some() && claim.of.harm(measured.estimate) > 1.0;
+        let (verdict, remark) = match verdict {
+            _ if claim.is_measurement() => (ClaimVerdict::Measured, String::new()),
+            ClaimVerdict::Fails if is_loss => (verdict, remark),
+            _ if paused.is_some() => (ClaimVerdict::Undecided, String::new()),
+            _ => (verdict, remark),
+        };
         ClaimComparison {
             ratio,
-            found: format!("{}{remark}{limited}", measured.show(2)),
+            found: format!("{}{remark}{paced}{limited}", measured.show(2)),
             has_caveat: limit.is_some(),
             verdict,
-            reason: judgement.reason,
+            reason: paused.or(judgement.reason),
             bounds: Some([Bound::AtLeast(low), Bound::AtMost(high)]),
             ..comparison
         }
@@ -383,13 +427,18 @@ impl<'a> ClaimJudge<'a> {
             ),
             needs: self.claim.condition(),
             ratio: None,
+            cpu_ms: cells[0].cell().and_then(|cell| cell.healthy_cpu_ms()),
             reason: None,
             // Further lines quote a log, which the report shows.
             found: gap.lines().next().unwrap_or_default().to_owned(),
             published: None,
             bounds: None,
             has_caveat: false,
-            verdict: impossible.map_or(ClaimVerdict::Undecided, |_| ClaimVerdict::Impossible),
+            verdict: match impossible {
+                Some(_) => ClaimVerdict::Impossible,
+                None if self.claim.is_measurement() => ClaimVerdict::Measured,
+                None => ClaimVerdict::Undecided,
+            },
         }
     }
 }

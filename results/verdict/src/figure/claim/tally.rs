@@ -15,12 +15,16 @@ pub struct ClaimTally(Vec<[ClaimVerdict; 2]>);
 impl ClaimTally {
     /// Counts the comparisons of one figure. A claim without any counts as one that is undecided.
     pub fn of(claims: &[ClaimResult]) -> ClaimTally {
-        let all = || claims.iter().flat_map(|claim| &claim.comparisons);
+        let judged = || {
+            claims
+                .iter()
+                .filter(|result| !result.claim.is_measurement())
+        };
+        let all = || judged().flat_map(|claim| &claim.comparisons);
         let possible = all()
             .filter(|found| found.verdict != ClaimVerdict::Impossible)
             .count();
-        let empty = claims
-            .iter()
+        let empty = judged()
             .filter(|claim| claim.comparisons.is_empty())
             .map(|_| [ClaimVerdict::Undecided; 2]);
         ClaimTally(
@@ -103,6 +107,7 @@ mod tests {
                 count: 20,
                 ..Ratio::single(estimate)
             }),
+            cpu_ms: None,
             reason: None,
             found: String::new(),
             published: None,

@@ -4,6 +4,7 @@ use evidence::Ratio;
 use records::string_enum;
 use sheet::Sheet;
 use vocab::ids::CellId;
+use vocab::numbers::significant;
 
 use super::ClaimSpec;
 use crate::bound::{Bound, BoundVerdict};
@@ -12,10 +13,10 @@ use crate::judge::Reason;
 string_enum! {
     /// The answer to a claim or to one of its comparisons, the worst last.
     pub enum ClaimVerdict {
-        /// It holds, and the whole interval is on the good side of the published value.
-        Better = "better than published",
+        /// The ratio is only shown, because the publication sets it no bound.
+        Measured = "not judged",
         /// The whole interval keeps the published bound.
-        Holds = "holds as published",
+        Holds = "holds",
         /// The whole interval keeps a more lenient bound, but not the published one.
         WithinMargin = "holds within the wider margin",
         /// The cluster lacks a program or a fault that it needs.
@@ -38,10 +39,10 @@ impl ClaimVerdict {
     /// Converts the verdict to whether the figure agrees with the published shape.
     pub fn agreement(self) -> BoundVerdict {
         match self {
-            ClaimVerdict::Better | ClaimVerdict::Holds | ClaimVerdict::WithinMargin => {
-                BoundVerdict::Inside
+            ClaimVerdict::Holds | ClaimVerdict::WithinMargin => BoundVerdict::Inside,
+            ClaimVerdict::Measured | ClaimVerdict::Impossible | ClaimVerdict::Undecided => {
+                BoundVerdict::Undecided
             }
-            ClaimVerdict::Impossible | ClaimVerdict::Undecided => BoundVerdict::Undecided,
             ClaimVerdict::Fails => BoundVerdict::Outside,
         }
     }
@@ -68,6 +69,8 @@ pub struct ClaimComparison {
     pub needs: String,
     /// The ratio that was judged, if there is one.
     pub ratio: Option<Ratio>,
+    /// The CPU time of the busiest healthy server for each request, without the faults and with them, in milliseconds.
+    pub cpu_ms: Option<[f64; 2]>,
     /// What a reader cannot tell from its interval.
     pub reason: Option<Reason>,
     /// A description of the measured result, or the reason why there is none.
@@ -94,6 +97,13 @@ impl ClaimComparison {
             }
             (verdict, _) => verdict,
         }
+    }
+
+    /// Describes how the faults changed the CPU time for each request, or returns nothing if that is unknown.
+    pub fn cpu(&self) -> String {
+        let both = self.cpu_ms.map(|both| both.map(|ms| significant(1e3 * ms)));
+        both.map(|[without, with]| format!("{without} → {with} µs"))
+            .unwrap_or_default()
     }
 
     /// Adds a caveat to the description of the result, if the comparison holds.
@@ -176,7 +186,10 @@ impl ClaimResult {
         };
         let alike = alike.count();
         let outcome = match worst.verdict {
-            ClaimVerdict::Better | ClaimVerdict::Holds => "holds",
+            ClaimVerdict::Measured => {
+                return format!("Of {count} cases, the most notable is {case}: {found}.");
+            }
+            ClaimVerdict::Holds => "holds",
             ClaimVerdict::WithinMargin => "needs the margin",
             ClaimVerdict::Impossible => "cannot run",
             ClaimVerdict::Undecided => "is undecided",
@@ -200,6 +213,11 @@ impl ClaimResult {
         ratio.map(|ratio| ratio.show(2)).unwrap_or_default()
     }
 
+    /// Returns the CPU time for each request in the least favourable case.
+    pub fn cpu(&self) -> String {
+        self.worst().map(ClaimComparison::cpu).unwrap_or_default()
+    }
+
     /// Returns the verdict, with the wider margin if the claim needs that.
     pub fn verdict_in_words(&self) -> String {
         match (self.verdict(), self.claim.accept) {
@@ -218,7 +236,15 @@ impl ClaimResult {
 
     /// Every comparison of these claims, which are numbered from 1.
     pub fn sheet(claims: &[ClaimResult]) -> Sheet {
-        let mut sheet = Sheet::new(["claim", "needs", "case", "published", "verdict", "this run"]);
+        let mut sheet = Sheet::new([
+            "claim",
+            "needs",
+            "case",
+            "published",
+            "verdict",
+            "this run",
+            "CPU per request",
+        ]);
         for (number, result) in (1_u32..).zip(claims) {
             for comparison in &result.comparisons {
                 let published = comparison.published.map(|ratio| format!("{ratio:.2}x"));
@@ -229,6 +255,7 @@ impl ClaimResult {
                     published.unwrap_or_default(),
                     comparison.verdict.to_string(),
                     comparison.found.clone(),
+                    comparison.cpu(),
                 ]);
             }
         }

@@ -1,0 +1,98 @@
+//! How hard the healthy servers had to work, without the faults and with them.
+//!
+//! A server that its budget often pauses is paced by the kernel, and its ratios then describe the test bed. A server that is never
+//! paused has time to spare, and can hide a flaw that costs only CPU time. So both the pauses and the CPU time are kept.
+
+use records::{Environment, Ops, SampleScope, ServerCpus};
+use vocab::ids::Phase;
+use vocab::numbers::MedianRange;
+
+use crate::cell::CellEvidence;
+use crate::counters::CounterSeries;
+use crate::locality::hit;
+use crate::summary::PhaseSummary;
+use crate::trial_data::TrialData;
+
+/// Pauses in a larger share of a budget's periods set the pace of a server.
+const MAX_PAUSED_SHARE: f64 = 0.05;
+
+/// The load of a trial's servers that had no fault, first in the baseline and then in the fault phase.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct HealthyLoad {
+    /// The largest share of the periods in which a server had used up its CPU budget.
+    pub paused: [f64; 2],
+    /// The CPU time of the busiest server for each successful request, in milliseconds. It is unknown for paired windows.
+    pub cpu_ms: Option<[f64; 2]>,
+}
+
+impl HealthyLoad {
+    pub(crate) fn of(
+        trial: &TrialData,
+        phases: &[PhaseSummary],
+        environment: &Environment,
+    ) -> HealthyLoad {
+        let slow = hit(&trial.events);
+        let healthy = |scope| {
+            let nodes = environment.nodes.iter();
+            let nodes = nodes.filter(|node| node.purpose == "server" && !slow.contains(&node.node));
+            Vec::from_iter(
+                nodes.map(|node| CounterSeries::of_scope(&node.node, scope, &trial.samples)),
+            )
+        };
+        let (nodes, servers) = (healthy(SampleScope::Node), healthy(SampleScope::Server));
+        let paused = |phase| {
+            let span = trial.span_of(phase)?;
+            let shares = nodes.iter().filter_map(|node| {
+                let periods = node.grown(span, |sample| sample.periods)?;
+                Some(node.grown(span, |sample| sample.throttled_periods)? / periods.max(1.0))
+            });
+            shares.reduce(f64::max)
+        };
+        let cpu_ms = |phase| {
+            let span = trial.span_of(phase)?;
+            let used = servers
+                .iter()
+                .filter_map(|server| server.grown(span, |sample| sample.cpu_ns));
+            let cpus = used.reduce(f64::max)? / (span.1.nanos() - span.0.nanos()) as f64;
+            let served = phases
+                .iter()
+                .find(|summary| (summary.phase, summary.ops) == (phase, Ops::All))?;
+            Some(1e3 * cpus / served.rps).filter(|ms| ms.is_normal())
+        };
+        let both = cpu_ms(Phase::Baseline).zip(cpu_ms(Phase::Fault));
+        HealthyLoad {
+            paused: [Phase::Baseline, Phase::Fault].map(|phase| paused(phase).unwrap_or(0.0)),
+            cpu_ms: both.filter(|_| trial.readings.is_empty()).map(Into::into),
+        }
+    }
+}
+
+impl CellEvidence {
+    /// Returns the share of the periods in which a budget paused a healthy server, if that set the pace of either phase. A budget
+    /// of a whole core does not count, because the server would be no faster on a core of its own.
+    pub fn pace_setting_pauses(&self) -> Option<f64> {
+        let trials = self.valid_trials().filter(|trial| {
+            !matches!(trial.record.server_cpus, Some(ServerCpus::Each(least, _)) if least >= 1.0)
+        });
+        let count = trials.clone().count().max(1) as f64;
+        let [without, with] = [0, 1].map(|phase| {
+            trials
+                .clone()
+                .map(|trial| trial.healthy.paused[phase])
+                .sum::<f64>()
+                / count
+        });
+        Some(without.max(with)).filter(|share| *share > MAX_PAUSED_SHARE)
+    }
+
+    /// Returns the median [`HealthyLoad::cpu_ms`] of the valid trials.
+    pub fn healthy_cpu_ms(&self) -> Option<[f64; 2]> {
+        let [without, with] = [0, 1].map(|phase| {
+            let all = self
+                .valid_trials()
+                .filter_map(|trial| Some(trial.healthy.cpu_ms?[phase]));
+            MedianRange::of(all).map(|all| all.median)
+        });
+        Some([without?, with?])
+    }
+}
