@@ -21,7 +21,7 @@ faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on:
 sweep: {replicas: [3, 5]}
 trials: 2
 # paper: trials: 3
-measure: {until: claims, longest: 4m, total: 11m}
+measure: {until: claims, longest: 2m, total: 690s}
 # paper: measure: {until: claims, longest: 6h, total: 48h}
 cases:
   - labels: {slow: none}

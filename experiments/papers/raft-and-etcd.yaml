@@ -14,7 +14,7 @@ cluster:
     machine: {link_latency: 20ms} # stretched only
 targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
-workload: {clients: 32}
+workload: {clients: 12, value: 2KiB}
 # whole cores: workload: {clients: 200}
 phases: {warmup: 1s, baseline: 2s, fault: 5s}
 # paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
@@ -22,7 +22,7 @@ faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on:
 sweep: {replicas: [3]}
 trials: 2
 # paper: trials: 3
-measure: {until: claims, longest: 4m, total: 25m}
+measure: {until: claims, longest: 2m, total: 15m}
 # paper: measure: {until: claims, longest: 6h, total: 48h}
 cases:
   - labels: {slow: follower, fault: slow CPU}
@@ -60,7 +60,7 @@ figures:
       differences:
         - There each server had a virtual machine on Azure and one core, and each system had a figure of its own.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
-        - There DepFast-Raft had 340 clients; here both systems have 32.
+        - There DepFast-Raft had 340 clients; here both systems have 12. Their values have 2 KiB, so that a follower writes more than the slow disk allows.
         # whole cores: - There DepFast-Raft had 340 clients; here both systems have 200.
         - The paper sets etcd no bound, but says that it tolerates the faults well, and comparably to DepFast-Raft. So etcd may lose no more than DepFast-Raft. Gains are not judged, because the authors' etcd gained up to 8 %.
         - A competing program takes nothing from a server that needs only a small part of its budget. CPU contention is therefore a quota, which leaves the server the share of its usage that the program would leave a saturated one. # stretched only

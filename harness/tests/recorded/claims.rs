@@ -99,3 +99,39 @@ fn a_claim_agrees_with_the_comparison_of_a_failing_candidate() {
     );
     run.assert_snapshots();
 }
+
+#[test]
+fn a_leader_that_waits_for_all_followers_fails_every_claim_on_the_stretched_test_bed() {
+    let run = Run::judge("figure-waits-for-all");
+    assert_eq!(run.cell().pace_setting_pauses(), None);
+    assert_eq!(verdicts(&run), [ClaimVerdict::Fails; 3]);
+}
+
+/// The other pilot skips most entries of the slow one, so the throughput suffers far less than the tail.
+#[test]
+fn a_copilot_without_takeovers_fails_on_the_stretched_test_bed() {
+    let run = Run::judge("figure-no-takeover");
+    assert_eq!(run.cell().pace_setting_pauses(), None);
+    assert_eq!(verdicts(&run)[1], ClaimVerdict::Fails);
+}
+
+/// The leader has time to spare, so its clients notice nothing.
+#[test]
+fn a_leader_that_works_for_a_dead_follower_stands_out_in_cpu_time() {
+    let run = Run::judge("figure-dead-backlog");
+    let said = run.records.depbench(&["report", "."], 0);
+    assert!(
+        said.contains("119 → 168 µs") && said.contains("1.4 times as much CPU time"),
+        "{said}"
+    );
+}
+
+/// The leader of this run was saturated, and the quota alone left it all its throughput.
+#[test]
+fn a_cell_whose_budget_set_the_pace_confirms_nothing() {
+    let figures = "[{name: f, panels: [{draw: bars, by: [fault]}], published: {source: x}, claims: [{says: x, where: {fault: quota}, at_least: 0.5x}]}]";
+    let run = Run::of(Records::of("leaking-contention").with("figures", figures));
+    assert_eq!(verdicts(&run), [ClaimVerdict::Undecided]);
+    let said = run.analysis().figures[0].claims[0].sentences();
+    assert!(said.contains("the test bed set the pace"), "{said}");
+}

@@ -4,8 +4,9 @@ cluster: {local: {servers: 3, budget_period: 100ms, machine: {link_latency: 4ms}
 targets: [{depfast-copilot: {durability: memory, batching: 10ms, takeover: 60s}}]
 workload: {clients: 40, connections: 40}
 phases: {warmup: 1s, baseline: 2s, fault: 5s}
-faults: [{name: slow, type: {cpu.quota: {share: 50%, of: usage, period: 1s}}, on: {role: leader}}]
+faults: [{name: slow, type: {net.delay: {delay: 400ms}}, on: {role: leader}}]
 trials: 3
+measure: {until: claims, longest: 90s}
 figures:
   - name: pilot
     panels: [{draw: bars, relative: true}]

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use sheet::Sheet;
 use verdict::Analysis;
-use verdict::figure::{ClaimResult, ClaimSpec, ClaimVerdict, FigureData};
+use verdict::figure::{ClaimResult, ClaimVerdict, FigureData};
 
 fn numbered(analysis: &Analysis) -> impl Iterator<Item = (usize, &ClaimResult)> {
     (1..).zip(analysis.figures.iter().flat_map(|figure| &figure.claims))
@@ -52,7 +52,8 @@ pub(super) fn notes(analysis: &Analysis) -> Vec<String> {
     });
     // A number without a verdict says little without its set-up.
     let mut figures = analysis.figures.iter();
-    let measured = figures.find(|figure| figure.spec.claims.iter().any(ClaimSpec::is_measurement));
+    let is_shown = |result: &ClaimResult| result.verdict() == ClaimVerdict::Measured;
+    let measured = figures.find(|figure| figure.claims.iter().any(is_shown));
     others
         .map(|words| format!("figure {words}"))
         .chain(grounds)

@@ -11,7 +11,7 @@ use crate::judge::judge;
 const NOTABLE_FAILURES: f64 = 0.01;
 
 /// The factor by which the CPU time for each request must grow to be named. Servers with time to spare hide it from the clients.
-const NOTABLE_CPU_GROWTH: f64 = 1.5;
+const NOTABLE_CPU_GROWTH: f64 = 1.25;
 
 /// Describes CPU time that the faults cost a healthy server, and that a busier server would have lacked.
 pub(super) fn hidden_work([without, with]: [f64; 2]) -> Option<String> {

@@ -342,11 +342,14 @@ impl<'a> ClaimJudge<'a> {
         let limit = cells
             .iter()
             .find_map(|cell| cell.cell()?.generator_at_limit());
-        let limited = limit.map(|limit| format!("; {limit}")).unwrap_or_default();
-        let paced = paused
-            .as_ref()
-            .map(|why| format!("; {why}"))
-            .unwrap_or_default();
+        let work = comparison.cpu_ms.and_then(caveat::hidden_work);
+        let caveats = [
+            limit.map(ToString::to_string),
+            work,
+            paused.as_ref().map(ToString::to_string),
+        ];
+        let caveats =
+            String::from_iter(caveats.iter().flatten().map(|caveat| format!("; {caveat}")));
         let judgement = match claim.is_measurement() {
             true => Judgement {
                 ratio: evidence.ratio(&claim.of, Ops::All),
@@ -378,7 +381,6 @@ impl<'a> ClaimJudge<'a> {
         }
         let hidden = failed
             .or_else(|| caveat::hidden_harm(claim, evidence))
-            .or_else(|| caveat::hidden_work(comparison.cpu_ms?))
             .filter(|_| promise.is_some());
         let (low, high) = claim.published_range();
         let (verdict, remark) = grade(claim, &judgement);
@@ -392,8 +394,8 @@ impl<'a> ClaimJudge<'a> {
         };
         ClaimComparison {
             ratio,
-            found: format!("{}{remark}{paced}{limited}", measured.show(2)),
-            has_caveat: limit.is_some(),
+            found: format!("{}{remark}{caveats}", measured.show(2)),
+            has_caveat: !caveats.is_empty(),
             verdict,
             reason: paused.or(judgement.reason),
             bounds: Some([Bound::AtLeast(low), Bound::AtMost(high)]),
