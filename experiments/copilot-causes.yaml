@@ -2,8 +2,7 @@
 #
 # This experiment shows what slow replicas cost DepFast-Copilot with each fast quorum, which is the number of replicas that must
 # agree to commit a write in one round. Copilot has two leaders, called pilots. A single client behind slow links leaves them
-# idle, so that only the round trips of the protocol count. The last cases have the load of the figures atc22-fig6 and
-# atc22-fig10. The run takes about five minutes.
+# idle, so that only the round trips of the protocol count. The run takes about three minutes.
 
 name: copilot-causes
 description: Slow replicas of DepFast-Copilot, with both fast quorums.
@@ -22,7 +21,3 @@ cases:
       faults:
         - {name: slow, type: {net.delay: {delay: 40ms}}, on: {role: leader}}
         - {name: slow-too, type: {net.delay: {delay: 40ms}}, on: {role: follower}}
-  - labels: {slow: one of three under load}
-    set: {cluster: {local: {servers: 3}}, workload: &busy {clients: 40, connections: 40}, targets.depfast-copilot.fast_quorum: all-but-one}
-  - labels: {slow: two of five under load}
-    set: {cluster: {local: {servers: 5}}, workload: *busy, faults.slow.on: {role: follower, count: 2}}

@@ -88,7 +88,7 @@ figures:
         - The cells without faults are not stretched, and their budgets have periods of 5 ms. # stretched only
         - A competing program takes nothing from a server that needs only a small part of its budget. CPU contention is therefore a quota, which leaves the server the share of its usage that the program would leave a saturated one. # stretched only
         - CPU quotas and memory limits are shares of what the server uses, because the paper's own values take nothing from these servers.
-        - The servers lack a whole core, so the cells with faults have links of 8 ms each way. Their requests then mostly wait, and no budget sets the pace. The leader is not saturated as it was there, so a flaw that only costs it CPU time shows in the CPU time for each request. # stretched only
+        - The servers lack a whole core, so the cells with faults have links of 8 ms each way, so that their requests mostly wait. The leader is not saturated as it was there, so a flaw that only costs it CPU time shows in the CPU time for each request. # stretched only
         - On one machine all nodes share a physical disk, so a disk with contention is limited to 10 MB/s and 120 operations/s, to spare the others.
         - In all panels the clients share 16 connections. That helps DepFast-Raft much more than etcd, so the two are also compared with a connection for each client.
         - A replica here that its CPU budget pauses lets requests gather between its turns. The paper's has no such rule.

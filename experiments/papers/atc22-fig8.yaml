@@ -74,7 +74,7 @@ figures:
         - The cells without faults are not stretched, and their budgets have periods of 5 ms. # stretched only
         - A competing program takes nothing from a server that needs only a small part of its budget. CPU contention is therefore a quota, which leaves the server the share of its usage that the program would leave a saturated one. # stretched only
         - CPU quotas and memory limits are shares of what the server uses, because the paper's own values take nothing from these servers.
-        - The servers lack a whole core, so the cells with faults have links of 20 ms each way, and a slow network of 400 ms. Their requests then mostly wait, and no budget sets the pace. The leader is not saturated as it was there, so a flaw that only costs it CPU time shows in the CPU time for each request. # stretched only
+        - The servers lack a whole core, so the cells with faults have links of 20 ms each way, and a slow network of 400 ms, so that their requests mostly wait. The leader is not saturated as it was there, so a flaw that only costs it CPU time shows in the CPU time for each request. # stretched only
         - On one machine all nodes share a physical disk, so a disk with contention is limited to 10 MB/s and 120 operations/s, to spare the others.
         - The paper sets etcd no bound, but says that it tolerates the faults well, and comparably to DepFast-Raft. So etcd may lose no more than DepFast-Raft. Gains are not judged, because the authors' etcd gained up to 8 %.
         - The faults meet 8 clients instead of 200, because more would saturate a leader that has a part of a core. # stretched only

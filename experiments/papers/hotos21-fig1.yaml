@@ -86,7 +86,7 @@ figures:
         # paper, whole cores: - There 256 to 1,200 clients updated 500,000 preloaded records. Here 256 do.
         - A competing program takes nothing from a server that needs only a small part of its budget. CPU contention is therefore a quota, which leaves the server the share of its usage that the program would leave a saturated one. # stretched only
         - CPU quotas and memory limits are shares of what the server uses, because the paper's own values take nothing from these servers.
-        - The servers lack a whole core, so the cells with faults have links of 20 ms each way. Their requests then mostly wait, and no budget sets the pace. The leader is not saturated as it was there, so a flaw that only costs it CPU time shows in the CPU time for each request. # stretched only
+        - The servers lack a whole core, so the cells with faults have links of 20 ms each way, so that their requests mostly wait. The leader is not saturated as it was there, so a flaw that only costs it CPU time shows in the CPU time for each request. # stretched only
     claims:
       - says: In each system, some fault on a follower costs at least 17 % of the throughput.
         section: §2.2

@@ -82,7 +82,7 @@ figures:
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
         - A competing program takes nothing from a server that needs only a small part of its budget. CPU contention is therefore a quota, which leaves the server the share of its usage that the program would leave a saturated one. # stretched only
         - CPU quotas and memory limits are shares of what the server uses, because the paper's own values take nothing from these servers.
-        - The servers lack a whole core, so the cells with faults have links of 8 ms each way. Their requests then mostly wait, and no budget sets the pace. The leader is not saturated as it was there, so a flaw that only costs it CPU time shows in the CPU time for each request. # stretched only
+        - The servers lack a whole core, so the cells with faults have links of 8 ms each way, so that their requests mostly wait. The leader is not saturated as it was there, so a flaw that only costs it CPU time shows in the CPU time for each request. # stretched only
         - At the quick scale there are fewer keys, and they are not loaded beforehand. # quick only
     claims:
       - says: With a minority of slow followers, throughput stays within 5 %.

@@ -65,7 +65,7 @@ figures:
         - The paper sets etcd no bound, but says that it tolerates the faults well, and comparably to DepFast-Raft. So etcd may lose no more than DepFast-Raft. Gains are not judged, because the authors' etcd gained up to 8 %.
         - A competing program takes nothing from a server that needs only a small part of its budget. CPU contention is therefore a quota, which leaves the server the share of its usage that the program would leave a saturated one. # stretched only
         - CPU quotas and memory limits are shares of what the server uses, because the paper's own values take nothing from these servers.
-        - The servers lack a whole core, so the cells with faults have links of 20 ms each way, and a slow network of 400 ms. Their requests then mostly wait, and no budget sets the pace. The leader is not saturated as it was there, so a flaw that only costs it CPU time shows in the CPU time for each request. # stretched only
+        - The servers lack a whole core, so the cells with faults have links of 20 ms each way, and a slow network of 400 ms, so that their requests mostly wait. The leader is not saturated as it was there, so a flaw that only costs it CPU time shows in the CPU time for each request. # stretched only
     claims:
       - says: With a slow follower, DepFast-Raft's throughput stays within 6 %.
         section: §6.2

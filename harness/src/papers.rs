@@ -157,6 +157,21 @@ impl PaperFigure {
         }
     }
 
+    /// Corrects what the `text` of this figure says about its links, if the user's settings for `cluster` give them another latency.
+    pub fn with_links_of(&self, cluster: &ClusterSpec, text: &str) -> Option<String> {
+        let ClusterSpec::Local(chosen) = cluster else {
+            return None;
+        };
+        let words = |spec: &LocalSpec| {
+            let latency = spec.machine.link_latency?;
+            Some(format!(
+                "links of {} ms",
+                latency.duration().as_micros() as f64 / 1e3
+            ))
+        };
+        Some(text.replace(&words(&self.stretched_cluster()?)?, &words(chosen)?))
+    }
+
     /// Gives a local cluster the links and the budget period of the figure's own, unless the user has chosen them.
     fn stretch(&self, cluster: &mut Value) {
         let fields = cluster.get_mut("local").and_then(Value::as_object_mut);

@@ -83,22 +83,25 @@ impl ReproduceArgs {
             .map(experiment::cluster_of)
             .transpose()?;
         let changes = self.changes.options(LoadPurpose::Use);
-        let text_on = |figure: PaperFigure, bed| figure.text(self.scale, bed, cluster.as_ref());
-        let load_on = |figure: PaperFigure, bed| {
+        let load_text = |figure: PaperFigure, text: String| {
             let changes = changes_for(figure, &figures, &changes);
-            experiment::from_bytes_as(figure.name, text_on(figure, bed).into_bytes(), &changes)
+            experiment::from_bytes_as(figure.name, text.into_bytes(), &changes)
         };
-        let (mut chooser, mut beds) = (test_bed::BedChooser::default(), BTreeMap::new());
+        let (mut chooser, mut texts) = (test_bed::BedChooser::default(), BTreeMap::new());
         for figure in &figures {
+            let text_on = |bed| figure.text(self.scale, bed, cluster.as_ref());
+            let mut text = text_on(TestBed::Published);
             // A file that cannot be loaded is reported below.
-            let bed = match load_on(*figure, TestBed::Published) {
-                Ok(published) => chooser.choose(*figure, &published)?,
-                Err(_) => TestBed::Published,
-            };
-            beds.insert(figure.name, bed);
+            if let Ok(published) = load_text(*figure, text.clone()) {
+                text = text_on(chooser.choose(*figure, &published)?);
+                text = figure
+                    .with_links_of(&published.spec.cluster, &text)
+                    .unwrap_or(text);
+            }
+            texts.insert(figure.name, text);
         }
-        let text = |figure: PaperFigure| text_on(figure, beds[figure.name]);
-        let load = |figure: PaperFigure| load_on(figure, beds[figure.name]);
+        let text = |figure: PaperFigure| texts[figure.name].clone();
+        let load = |figure: PaperFigure| load_text(figure, text(figure));
         if let Some(path) = self.write {
             return write(&path, &text(figures[0]));
         }

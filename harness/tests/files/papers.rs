@@ -134,6 +134,20 @@ fn only_cells_with_faults_are_stretched_and_only_on_the_stretched_test_bed() {
 }
 
 #[test]
+fn a_figure_states_the_links_that_the_user_has_chosen() {
+    let figure = PaperFigure::named("atc22-fig5").unwrap()[0];
+    let own = serde_json::json!({"local": {"servers": 5, "machine": {"link_latency": "3ms"}}});
+    let text = figure.text(PaperScale::Quick, TestBed::Stretched, Some(&own));
+    let text = figure
+        .with_links_of(&experiment(&text).spec.cluster, &text)
+        .unwrap();
+    assert!(
+        text.contains("links of 3 ms") && !text.contains("8 ms"),
+        "{text}"
+    );
+}
+
+#[test]
 fn a_changed_reference_never_stands_in_for_the_original_in_a_claim_about_its_peak() {
     let change = "targets.reference-copilot.build={sleeping: /opt/sleeping}".to_owned();
     let options = LoadOptions {

@@ -126,11 +126,9 @@ fn a_leader_that_works_for_a_dead_follower_stands_out_in_cpu_time() {
     );
 }
 
-/// The leader of this run was saturated, and the quota alone left it all its throughput.
 #[test]
 fn a_cell_whose_budget_set_the_pace_confirms_nothing() {
-    let figures = "[{name: f, panels: [{draw: bars, by: [fault]}], published: {source: x}, claims: [{says: x, where: {fault: quota}, at_least: 0.5x}]}]";
-    let run = Run::of(Records::of("leaking-contention").with("figures", figures));
+    let run = Run::judge("figure-paused-leader");
     assert_eq!(verdicts(&run), [ClaimVerdict::Undecided]);
     let said = run.analysis().figures[0].claims[0].sentences();
     assert!(said.contains("the test bed set the pace"), "{said}");

@@ -19,7 +19,7 @@ const MAX_PAUSED_SHARE: f64 = 0.05;
 /// The load of a trial's servers that had no fault, first in the baseline and then in the fault phase.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct HealthyLoad {
-    /// The largest share of the periods in which a server had used up its CPU budget.
+    /// The largest share of the periods in which a server had used up its CPU budget. In the baseline, every server counts.
     pub paused: [f64; 2],
     /// The CPU time of the busiest server for each successful request, in milliseconds. It is unknown for paired windows.
     pub cpu_ms: Option<[f64; 2]>,
@@ -32,16 +32,22 @@ impl HealthyLoad {
         environment: &Environment,
     ) -> HealthyLoad {
         let slow = hit(&trial.events);
-        let healthy = |scope| {
-            let nodes = environment.nodes.iter();
-            let nodes = nodes.filter(|node| node.purpose == "server" && !slow.contains(&node.node));
+        let servers = |scope, with_slow: bool| {
+            let nodes = environment
+                .nodes
+                .iter()
+                .filter(|node| node.purpose == "server");
+            let nodes = nodes.filter(|node| with_slow || !slow.contains(&node.node));
             Vec::from_iter(
                 nodes.map(|node| CounterSeries::of_scope(&node.node, scope, &trial.samples)),
             )
         };
-        let (nodes, servers) = (healthy(SampleScope::Node), healthy(SampleScope::Server));
         let paused = |phase| {
-            let span = trial.span_of(phase)?;
+            // Before its fault, the slow server is a healthy one too, and it may be the leader that sets the pace.
+            let (span, nodes) = (
+                trial.span_of(phase)?,
+                servers(SampleScope::Node, phase == Phase::Baseline),
+            );
             let shares = nodes.iter().filter_map(|node| {
                 let periods = node.grown(span, |sample| sample.periods)?;
                 Some(node.grown(span, |sample| sample.throttled_periods)? / periods.max(1.0))
@@ -49,7 +55,7 @@ impl HealthyLoad {
             shares.reduce(f64::max)
         };
         let cpu_ms = |phase| {
-            let span = trial.span_of(phase)?;
+            let (span, servers) = (trial.span_of(phase)?, servers(SampleScope::Server, false));
             let used = servers
                 .iter()
                 .filter_map(|server| server.grown(span, |sample| sample.cpu_ns));

@@ -51,7 +51,7 @@ async fn can_start(spec: &ClusterSpec) -> Result<bool, CliError> {
         Err(_) => {
             output::print_error(
                 "warning: the servers lack a whole core each, and their links cannot be slowed here to make up for it, so the \
-                 results may describe this machine more than the systems; `depbench doctor` says what is missing\n",
+                 results may describe this machine more than the systems\n",
             );
             Ok(false)
         }

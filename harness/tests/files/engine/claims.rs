@@ -287,6 +287,28 @@ fn pauses_of_a_healthy_server_confirm_nothing_and_excuse_no_loss() {
 }
 
 #[test]
+fn the_gain_of_a_paused_cell_refutes_no_claim_about_another() {
+    let claim = "where: {workload.clients: 16}, against: {workload.clients: 32}, relative: true, at_least: 0.85x";
+    let claims = CLAIM
+        .replace("at_least: 0.85x", claim)
+        .replace("bars", "bars, by: [workload.clients]");
+    let experiment = experiment(&format!(
+        "{FAULT}{claims}\nsweep: {{workload.clients: [16, 32]}}"
+    ));
+    for (paused, expected) in [(0.0, Fails), (0.9, Undecided)] {
+        let adjust = |_, trial: &mut TrialAnalysis, _: &mut StdRng| {
+            if trial.record.setup.id.cell == experiment.cells[1].id {
+                trial.healthy.paused = [paused; 2];
+                trial.phases[1].rps *= 2.0;
+            }
+        };
+        let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::None, 0.0));
+        executor.adjust = &adjust;
+        assert_eq!(figure(&experiment, &mut executor).verdict(), expected);
+    }
+}
+
+#[test]
 fn a_missing_system_does_not_make_the_other_claims_undecided() {
     let claims = "{says: x, where: {workload.clients: 16}, at_least: 0.85x}, {says: y, where: {workload.clients: 32}, at_least: 0.85x}";
     let claims = CLAIM

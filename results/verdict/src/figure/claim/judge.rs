@@ -336,9 +336,7 @@ impl<'a> ClaimJudge<'a> {
             comparison.found = crashed.gap();
             return comparison;
         }
-        let with_faults = cells.iter().filter(|cell| cell.phase() == Phase::Fault);
-        let pauses = with_faults.filter_map(|cell| cell.cell()?.pace_setting_pauses());
-        let paused = pauses.reduce(f64::max).map(Reason::Paused);
+        let paused = pauses(cells).map(Reason::Paused);
         let limit = cells
             .iter()
             .find_map(|cell| cell.cell()?.generator_at_limit());
@@ -384,8 +382,11 @@ impl<'a> ClaimJudge<'a> {
             .filter(|_| promise.is_some());
         let (low, high) = claim.published_range();
         let (verdict, remark) = grade(claim, &judgement);
-        // Pauses can hide a loss and invent a gain. A loss that breaks a promise in spite of them still counts.
-        let is_loss = promise.is_some() && claim.of.harm(measured.estimate) > 1.0;
+        // Pauses can hide a loss and invent a gain. A loss that breaks a promise in spite of them still counts, unless it
+        // may be the gain of the cell that it is compared with.
+        let is_loss = promise.is_some()
+            && claim.of.harm(measured.estimate) > 1.0
+            && pauses(&cells[1..]).is_none();
         let (verdict, remark) = match verdict {
             _ if claim.is_measurement() => (ClaimVerdict::Measured, String::new()),
             ClaimVerdict::Fails if is_loss => (verdict, remark),
@@ -443,4 +444,12 @@ impl<'a> ClaimJudge<'a> {
             },
         }
     }
+}
+
+/// Returns the largest share of the periods in which a budget paused a healthy server, among the cells with faults whose pace that set.
+fn pauses(cells: &[&Subject<'_>]) -> Option<f64> {
+    let with_faults = cells.iter().filter(|cell| cell.phase() == Phase::Fault);
+    with_faults
+        .filter_map(|cell| cell.cell()?.pace_setting_pauses())
+        .reduce(f64::max)
 }
