@@ -2,6 +2,7 @@
 
 import csv
 import json
+import math
 import re
 from datetime import datetime
 from itertools import groupby
@@ -12,25 +13,20 @@ from .markdown import table
 from .measurement import DATA, Cell, Measurement, estimate, shown
 
 COLUMNS = ["minutes", "same shape", "confirmed", "failed", "undecided"]
-VERDICTS = [("holds", "better than published"), ("does not hold",), ("undecided",)]
+VERDICTS = [("holds",), ("does not hold",), ("undecided",)]
 # These targets run only from a build that the command names.
 OWN_BUILDS = ["libpaxos", "s-paxos"]
 MAIN_FIGURES = ["atc22-fig5", "atc22-fig6", "raft-and-etcd", "both-copilots"]
 # The claims that the README shows, in words that stand without a figure. Each lists the figures that it draws on, with the
 # beginning of its claim there, and the beginning of the cases that concern it.
 HEADLINES = {
-    "DepFast-Raft's peak throughput, against that of etcd": [("atc22-fig5", "With three replicas", "")],
     "DepFast-Raft's throughput with a slow follower": [
         ("atc22-fig5", "With one slow follower of three", ""),
-        ("raft-and-etcd", "With a slow follower in either system, throughput", "depfast-raft"),
+        ("raft-and-etcd", "With a slow follower, DepFast-Raft's throughput", ""),
     ],
     "DepFast-Raft's p99 latency with slow followers": [
         ("atc22-fig5", "With slow followers, p99", ""),
-        ("raft-and-etcd", "With a slow follower in either system, p99", "depfast-raft"),
-    ],
-    "etcd's throughput with a slow follower": [
-        ("atc22-fig8", "With one slow follower of three", ""),
-        ("raft-and-etcd", "With a slow follower in either system, throughput", "etcd"),
+        ("raft-and-etcd", "With a slow follower, DepFast-Raft's p99", ""),
     ],
     "DepFast-Copilot's throughput with a slow follower": [
         ("atc22-fig6", "With a slow follower, throughput", ""),
@@ -42,10 +38,10 @@ HEADLINES = {
     ],
     "DepFast-Copilot's median latency with two slow followers of five": [("atc22-fig10", "With two slow followers, the median", "")],
     "the reference Copilot, when a follower's CPU is slow": [("both-copilots", "The reference Copilot crashes", "")],
-    "the reference Copilot's throughput with other faults on a follower": [("both-copilots", "Under the other faults", "")],
+    "the reference Copilot's tolerance of a slow follower, against DepFast-Copilot's": [("both-copilots", "The reference tolerates some", "")],
 }
 # The answers to a claim, from the best to the worst.
-ANSWERS = ["better than published", "holds as published", "holds within the wider margin", "cannot run here", "undecided", "does not hold"]
+ANSWERS = ["not judged", "holds", "cannot run here", "undecided", "does not hold"]
 
 
 def record(series: Path, commit: str) -> None:
@@ -82,20 +78,17 @@ def overview() -> str:
     return f"{table(['figure', *COLUMNS], rows)}\n\n{totals()}"
 
 
-def answer(row: dict[str, str]) -> str:
-    if row["verdict"] != "holds":
-        return row["verdict"]
-    return "holds as published" if row["bound_met"] == "published" else "holds within the wider margin"
-
-
 def outcome(cases: list[dict[str, str]]) -> list[str]:
-    """Shows a claim by its published bound, its least favourable case, and the worst verdict of any case."""
-    bound = re.search(r"at (least|most) \S+", cases[0]["needs"])
-    sign = -1 if bound and bound[1] == "least" else 1
-    # Among the cases that hold as published or better, only the ratio counts.
-    worst = max(cases, key=lambda row: (max(ANSWERS.index(answer(row)), 1), sign * float(row["ratio"] or 0)))
+    """Shows a claim by its published bounds, its least favourable case, and the worst verdict of any case."""
+    bound = re.search(r"at (least|most) \S+|from \S+ to \S+", cases[0]["needs"])
+
+    def badness(row: dict[str, str]) -> tuple[int, float]:
+        log = math.log(float(row["ratio"] or 0) or 1)
+        return ANSWERS.index(row["verdict"]), {"least": -log, "most": log}.get(bound[1] if bound else "", abs(log))
+
+    worst = max(cases, key=badness)
     ratio = shown(estimate(worst["ratio"], worst["ratio_low"], worst["ratio_high"])) if worst["ratio_low"] else ""
-    return [bound[0] if bound else worst["needs"], ratio, max(map(answer, cases), key=ANSWERS.index)]
+    return [bound[0] if bound else worst["needs"], ratio, worst["verdict"]]
 
 
 def cases_by_claim(name: str) -> dict[str, list[dict[str, str]]]:
