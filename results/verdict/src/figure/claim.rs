@@ -1,9 +1,10 @@
 //! The claims of a publication, in a form that a run can test.
 //!
 //! A claim selects cells by their labels and bounds a ratio in each of them. A claim with two bounds is a band,
-//! which a gain can miss as well as a loss. `judge` makes the comparisons, and `verdict` holds their results.
+//! which a gain can miss as well as a loss. `judge` makes the comparisons, `bounded` decides them, and `verdict` holds their results.
 //! `implied` derives claims from the panels of a figure that states none.
 
+mod bounded;
 mod caveat;
 mod grade;
 mod implied;

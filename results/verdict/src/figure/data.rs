@@ -248,12 +248,13 @@ fn setup(environment: &Environment) -> String {
         .versions
         .iter()
         .filter(|(name, _)| !name.contains('.'));
-    let versions = String::from_iter(versions.map(
-        |(name, version)| match version.contains(name) {
-            true => format!(", {version}"),
-            false => format!(", {name} {version}"),
-        },
-    ));
+    let versions = String::from_iter(versions.map(|(name, version)| {
+        if version.contains(name) {
+            format!(", {version}")
+        } else {
+            format!(", {name} {version}")
+        }
+    }));
     format!(
         "This run: {}{}{}. The programs were depbench {}{versions}.",
         environment.provider,

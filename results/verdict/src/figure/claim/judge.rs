@@ -3,16 +3,13 @@
 use std::collections::BTreeMap;
 
 use evidence::{Comparison, Selection};
-use records::{Ops, ResultsError};
-use vocab::ids::Phase;
+use records::ResultsError;
 
-use super::grade::{grade, is_between};
+use super::grade::is_between;
 use super::{ClaimComparison, ClaimResult, ClaimSpec, ClaimVerdict, Observation, caveat};
-use crate::bound::{Bound, BoundVerdict};
+use crate::bound::BoundVerdict;
 use crate::figure::subject::Subject;
 use crate::figure::{labels, proofs, waits};
-use crate::judge::{Judgement, Reason, judge};
-use crate::outcome::{ComparisonOutcome, FailureComparison};
 
 /// This many trials without a crash refute the claim that a system crashes. A system that crashes in a third of its
 /// trials survives them all with a probability below 5 %.
@@ -300,111 +297,6 @@ impl<'a> ClaimJudge<'a> {
         }
     }
 
-    /// Judges the evidence on the first of these cells.
-    pub(super) fn bounded(
-        &self,
-        cells: &[&Subject<'_>],
-        evidence: Option<Comparison<'_>>,
-        published: Option<f64>,
-    ) -> ClaimComparison {
-        let claim = self.claim;
-        let mut comparison = ClaimComparison {
-            published,
-            ..self.open(cells)
-        };
-        let (promise, _) = claim.sides();
-        let Some(evidence) = evidence else {
-            return comparison;
-        };
-        let judgement = judge(evidence, &claim.of, Some(Ops::All), &claim.bounds());
-        if let Some(crashed) = cells.iter().find(|cell| cell.crashes().is_some()) {
-            // A crash breaks any promise. It does not tell how much the clients lost, which a claim of harm is about.
-            // But it is worse than what the same faults did to a system that survived them.
-            let survived = |other: &&Subject<'_>| {
-                other.valid_trials().count() >= cells[0].cell().map_or(0, |own| own.trials.len())
-            };
-            match promise {
-                Some(_) => comparison.verdict = judgement.verdict.into(),
-                None if claim.relative
-                    && claim.is_about_harm()
-                    && cells[1..].iter().all(survived) =>
-                {
-                    comparison.verdict = ClaimVerdict::Holds;
-                }
-                None => {}
-            }
-            comparison.found = crashed.gap();
-            return comparison;
-        }
-        let paused = pauses(cells).map(Reason::Paused);
-        let limit = cells
-            .iter()
-            .find_map(|cell| cell.cell()?.generator_at_limit());
-        let work = comparison.cpu_ms.and_then(caveat::hidden_work);
-        let caveats = [
-            limit.map(ToString::to_string),
-            work,
-            paused.as_ref().map(ToString::to_string),
-        ];
-        let caveats =
-            String::from_iter(caveats.iter().flatten().map(|caveat| format!("; {caveat}")));
-        let judgement = match claim.is_measurement() {
-            true => Judgement {
-                ratio: evidence.ratio(&claim.of, Ops::All),
-                ..judgement
-            },
-            false => judgement,
-        };
-        let ratio @ Some(measured) = judgement.ratio else {
-            return comparison;
-        };
-        if let Some(starvation) = cells.iter().find_map(|cell| cell.starvation()) {
-            return ClaimComparison {
-                ratio,
-                found: format!("{}, but {starvation}", measured.show(2)),
-                ..comparison
-            };
-        }
-        let failures = FailureComparison::of(evidence, cells[0].phase(), Ops::All, None)
-            .filter(|failures| promise.is_some() && failures.result == ComparisonOutcome::Worse);
-        let failed = failures.map(|failures| failures.clause(""));
-        // A claim cannot bound the failures as `expect` can, and failing quickly must not count as being fast.
-        if let Some(failed) = failed.as_ref().filter(|_| !claim.of.more_is_better()) {
-            return ClaimComparison {
-                ratio,
-                found: format!("{}, but {failed}", measured.show(2)),
-                verdict: ClaimVerdict::Fails,
-                ..comparison
-            };
-        }
-        let hidden = failed
-            .or_else(|| caveat::hidden_harm(claim, evidence))
-            .filter(|_| promise.is_some());
-        let (low, high) = claim.published_range();
-        let (verdict, remark) = grade(claim, &judgement);
-        // Pauses can hide a loss and invent a gain. A loss that breaks a promise in spite of them still counts, unless it
-        // may be the gain of the cell that it is compared with.
-        let is_loss = promise.is_some()
-            && claim.of.harm(measured.estimate) > 1.0
-            && pauses(&cells[1..]).is_none();
-        let (verdict, remark) = match verdict {
-            _ if claim.is_measurement() => (ClaimVerdict::Measured, String::new()),
-            ClaimVerdict::Fails if is_loss => (verdict, remark),
-            _ if paused.is_some() => (ClaimVerdict::Undecided, String::new()),
-            _ => (verdict, remark),
-        };
-        ClaimComparison {
-            ratio,
-            found: format!("{}{remark}{caveats}", measured.show(2)),
-            has_caveat: !caveats.is_empty(),
-            verdict,
-            reason: paused.or(judgement.reason),
-            bounds: Some([Bound::AtLeast(low), Bound::AtMost(high)]),
-            ..comparison
-        }
-        .with_caveat(hidden)
-    }
-
     /// Creates a comparison for the first of `cells` that has no ratio and is not decided yet.
     pub(super) fn open(&self, cells: &[&Subject<'_>]) -> ClaimComparison {
         let is_fixed = |label: &String| {
@@ -444,12 +336,4 @@ impl<'a> ClaimJudge<'a> {
             },
         }
     }
-}
-
-/// Returns the largest share of the periods in which a budget paused a healthy server, among the cells with faults whose pace that set.
-fn pauses(cells: &[&Subject<'_>]) -> Option<f64> {
-    let with_faults = cells.iter().filter(|cell| cell.phase() == Phase::Fault);
-    with_faults
-        .filter_map(|cell| cell.cell()?.pace_setting_pauses())
-        .reduce(f64::max)
 }
