@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use records::InvalidCause;
-use records::{HistoryVerdict, Ops, Parameters, TrialSetup};
+use records::{HistoryVerdict, Ops, Parameters, ServerCpus, TrialSetup};
 use vocab::ids::{CellId, Phase};
 use vocab::numbers::MedianRange;
 use vocab::units::Span;
@@ -19,6 +19,9 @@ use crate::ratio::Looks;
 use crate::resource_loss::ResourceLoss;
 use crate::summary::{PhaseSummary, Quantiles, SteadyTail};
 use crate::trial::TrialAnalysis;
+
+/// Pauses in a larger share of a budget's periods set the pace of a server.
+const MAX_PAUSED_SHARE: f64 = 0.05;
 
 /// All trials of a cell.
 #[derive(Debug, Clone, PartialEq)]
@@ -173,6 +176,34 @@ impl CellEvidence {
             .filter_map(|trial| trial.generator_limit.as_ref());
         let is_usual = 2 * found.clone().count() >= self.valid_trials().count();
         found.next().filter(|_| is_usual)
+    }
+
+    /// Returns the share of the periods in which a budget paused a healthy server, if that set the pace of either phase. A budget
+    /// of a whole core does not count, because the server would be no faster on a core of its own.
+    pub fn pace_setting_pauses(&self) -> Option<f64> {
+        let trials = self.valid_trials().filter(|trial| {
+            !matches!(trial.record.server_cpus, Some(ServerCpus::Each(least, _)) if least >= 1.0)
+        });
+        let count = trials.clone().count().max(1) as f64;
+        let [without, with] = [0, 1].map(|phase| {
+            trials
+                .clone()
+                .map(|trial| trial.healthy.paused[phase])
+                .sum::<f64>()
+                / count
+        });
+        Some(without.max(with)).filter(|share| *share > MAX_PAUSED_SHARE)
+    }
+
+    /// Returns the median [`crate::HealthyLoad::cpu_ms`] of the valid trials.
+    pub fn healthy_cpu_ms(&self) -> Option<[f64; 2]> {
+        let [without, with] = [0, 1].map(|phase| {
+            let all = self
+                .valid_trials()
+                .filter_map(|trial| Some(trial.healthy.cpu_ms?[phase]));
+            MedianRange::of(all).map(|all| all.median)
+        });
+        Some([without?, with?])
     }
 
     /// The valid trials, unless others crashed: the survivors alone would flatter the system.

@@ -3,18 +3,13 @@
 //! A server that its budget often pauses is paced by the kernel, and its ratios then describe the test bed. A server that is never
 //! paused has time to spare, and can hide a flaw that costs only CPU time. So both the pauses and the CPU time are kept.
 
-use records::{Environment, Ops, SampleScope, ServerCpus};
+use records::{Environment, Ops, SampleScope};
 use vocab::ids::Phase;
-use vocab::numbers::MedianRange;
 
-use crate::cell::CellEvidence;
 use crate::counters::CounterSeries;
 use crate::locality::hit;
 use crate::summary::PhaseSummary;
 use crate::trial_data::TrialData;
-
-/// Pauses in a larger share of a budget's periods set the pace of a server.
-const MAX_PAUSED_SHARE: f64 = 0.05;
 
 /// The load of a trial's servers that had no fault, first in the baseline and then in the fault phase.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -70,35 +65,5 @@ impl HealthyLoad {
             paused: [Phase::Baseline, Phase::Fault].map(|phase| paused(phase).unwrap_or(0.0)),
             cpu_ms: both.filter(|_| trial.readings.is_empty()).map(Into::into),
         }
-    }
-}
-
-impl CellEvidence {
-    /// Returns the share of the periods in which a budget paused a healthy server, if that set the pace of either phase. A budget
-    /// of a whole core does not count, because the server would be no faster on a core of its own.
-    pub fn pace_setting_pauses(&self) -> Option<f64> {
-        let trials = self.valid_trials().filter(|trial| {
-            !matches!(trial.record.server_cpus, Some(ServerCpus::Each(least, _)) if least >= 1.0)
-        });
-        let count = trials.clone().count().max(1) as f64;
-        let [without, with] = [0, 1].map(|phase| {
-            trials
-                .clone()
-                .map(|trial| trial.healthy.paused[phase])
-                .sum::<f64>()
-                / count
-        });
-        Some(without.max(with)).filter(|share| *share > MAX_PAUSED_SHARE)
-    }
-
-    /// Returns the median [`HealthyLoad::cpu_ms`] of the valid trials.
-    pub fn healthy_cpu_ms(&self) -> Option<[f64; 2]> {
-        let [without, with] = [0, 1].map(|phase| {
-            let all = self
-                .valid_trials()
-                .filter_map(|trial| Some(trial.healthy.cpu_ms?[phase]));
-            MedianRange::of(all).map(|all| all.median)
-        });
-        Some([without?, with?])
     }
 }

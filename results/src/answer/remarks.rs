@@ -29,15 +29,18 @@ pub(super) fn generator_at_limit(cell: &CellAnalysis) -> Option<String> {
     ))
 }
 
-/// A fault only takes something away, so a clear gain suggests that the time without it was no fair reference.
-fn gain(cell: &CellAnalysis) -> Option<String> {
+/// A fault only takes something away, so a clear gain suggests that the time without it was no fair reference. `flaw` is what
+/// is known to be wrong with the baseline.
+fn gain(cell: &CellAnalysis, flaw: Option<&String>) -> Option<String> {
     let ratio = throughput(cell).filter(|_| cell.crashes().is_none())?;
     let least = 1.0 + Metric::Throughput.default_tolerance();
     ratio.interval.filter(|(low, _)| *low > least)?;
-    let why = cell.pace_setting_pauses().map_or_else(
-        || "the slow member may have left its CPU time to the others, or the system may still have been warming up".to_owned(),
-        |share| Reason::Paused(share).to_string(),
-    );
+    let why = cell
+        .pace_setting_pauses()
+        .map(|share| Reason::Paused(share).to_string());
+    let why = why
+        .or(flaw.cloned())
+        .unwrap_or_else(|| "the slow member may have left its CPU time to the others".to_owned());
     Some(format!(
         "the system was faster with the fault than without it, which casts doubt on the set-up: {why}"
     ))
@@ -120,6 +123,8 @@ pub(super) fn warnings(cell: &CellAnalysis, shown: &[Metric]) -> Vec<String> {
     let doubt = doubt
         .filter(|_| is_vague(cell))
         .map(|why| format!("the lasting effect is uncertain, because {why}"));
+    // If the flaw could change the verdict on an expectation, it is already given as the reason.
+    let flaw = poor_baseline(cell, shown).filter(|_| cell.expectations.is_empty());
     cell.not_local()
         .into_iter()
         .chain(
@@ -128,10 +133,7 @@ pub(super) fn warnings(cell: &CellAnalysis, shown: &[Metric]) -> Vec<String> {
                 losses::warning(cell),
                 generator_at_limit(cell),
                 biased(cell),
-                // If the flaw could change the verdict on an expectation, it is already given as the reason.
-                gain(cell).or_else(|| {
-                    poor_baseline(cell, shown).filter(|_| cell.expectations.is_empty())
-                }),
+                gain(cell, flaw.as_ref()).or(flaw),
                 doubt,
             ]
             .into_iter()
@@ -159,11 +161,12 @@ pub(super) fn remarks(cell: &CellAnalysis) -> Vec<String> {
         ));
     }
 
+    let flaw = poor_baseline(cell, &Metric::COMPARED);
     remarks.extend(
         [
             hidden_median(cell),
             biased(cell),
-            gain(cell).or_else(|| poor_baseline(cell, &Metric::COMPARED)),
+            gain(cell, flaw.as_ref()).or(flaw),
             unserved(cell),
         ]
         .into_iter()

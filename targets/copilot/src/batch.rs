@@ -148,6 +148,7 @@ impl<'a> CommandRun<'a> {
 #[derive(Debug, Default)]
 pub struct BatchBuilder {
     bytes: BytesMut,
+    commands: u64,
 }
 
 impl BatchBuilder {
@@ -161,7 +162,14 @@ impl BatchBuilder {
 
     /// Appends groups that are already encoded.
     pub fn extend(&mut self, groups: &[u8]) {
+        let counts = CommandRuns { rest: groups }.map(|group| u64::from(group.count));
+        self.commands += counts.sum::<u64>();
         self.bytes.put_slice(groups);
+    }
+
+    /// The number of commands that are not taken yet.
+    pub const fn commands(&self) -> u64 {
+        self.commands
     }
 
     /// Whether nothing was gathered.
@@ -182,6 +190,7 @@ impl BatchBuilder {
                 break;
             }
             end = longer;
+            self.commands -= u64::from(group.count);
         }
         Batch(self.bytes.split_to(end).freeze())
     }

@@ -128,7 +128,9 @@ impl Copilot {
         let has_majority = round.majority("majority of votes").await;
         self.set_votes_due(&votes_due);
         if has_majority {
-            self.note_majority(role, index, began + flush_time);
+            // The voters flush too. They begin only after this pilot if the proposal had to wait for its own flush.
+            let flushes = 1 + u32::from(logged.previous.is_none());
+            self.note_majority(role, index, began + flush_time * flushes);
             // The last votes for the fast path may be on their way.
             self.wait_for_prompt_voters(&fast).await;
         }

@@ -68,8 +68,8 @@ impl Pilot {
         } else {
             self.round_trip / 2
         };
-        // A crossing costs each pilot a round trip, so it is worth waiting that much longer.
-        let jitter = batching / 2 + self.round_trip;
+        // A crossing costs the commands of both pilots a round trip, so under load it is worth waiting that much longer.
+        let jitter = batching / 2 + self.round_trip * u32::from(self.queue.commands() > 1);
         Some(self.voted_at?.max(self.queued_since + travel) + jitter)
     }
 
@@ -147,11 +147,12 @@ impl Copilot {
         }
     }
 
-    /// Notes that a majority has voted on a proposal. If the other pilot is prompt, it has the ball by now.
-    pub(super) fn note_majority(&self, role: PilotRole, index: Index, own_vote: Instant) {
+    /// Notes that a majority has voted on a proposal. If the other pilot is prompt, it has the ball by now. The time
+    /// since `sent` is the round trip, so the caller adds the time of a flush to it.
+    pub(super) fn note_majority(&self, role: PilotRole, index: Index, sent: Instant) {
         if let Some(pilot) = &mut self.state.borrow_mut().pilots[role] {
             let now = self.env.now();
-            pilot.round_trip = now.since(own_vote);
+            pilot.round_trip = now.since(sent);
             if index == pilot.last_proposed {
                 pilot.voted_at = Some(now);
                 if !pilot.queue.is_empty() && (now >= pilot.may_propose_at || pilot.is_alone()) {
@@ -194,15 +195,11 @@ impl Copilot {
             return None;
         }
         let pilot = pilots[role].as_mut()?;
+        pilot.is_busy = pilot.queue.commands() >= BUSY;
         let batch = pilot.queue.take(self.sizes.batch_bytes);
         if machine.is_batch_executed(&batch) {
             return None;
         }
-        pilot.is_busy = batch
-            .groups()
-            .map(|group| u64::from(group.count))
-            .sum::<u64>()
-            >= BUSY;
         pilot.ball = None;
         pilot.voted_at = None;
         pilot.unanswered += 1;
