@@ -14,7 +14,7 @@ cluster:
     machine: {link_latency: 20ms} # stretched only
 targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
-workload: {clients: 12, value: 2KiB}
+workload: {clients: 14, value: 2KiB, think: 10ms}
 # whole cores: workload: {clients: 200}
 phases: {warmup: 1s, baseline: 2s, fault: 5s}
 # paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
@@ -60,8 +60,9 @@ figures:
       differences:
         - There each server had a virtual machine on Azure and one core, and each system had a figure of its own.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
-        - There DepFast-Raft had 340 clients; here both systems have 12. Their values have 2 KiB, so that a follower writes more than the slow disk allows.
+        - There DepFast-Raft had 340 clients; here both systems have 14. Their values have 2 KiB, so that a follower writes more than the slow disk allows.
         # whole cores: - There DepFast-Raft had 340 clients; here both systems have 200.
+        - Each client waits 10 ms on average before its next request. On these links the clients would otherwise send in step, and the p99 of DepFast-Raft would jump by a round trip whenever one request in a hundred misses its batch. # stretched only
         - The paper sets etcd no bound, but says that it tolerates the faults well, and comparably to DepFast-Raft. So etcd may lose no more than DepFast-Raft. Gains are not judged, because the authors' etcd gained up to 8 %.
         - A competing program takes nothing from a server that needs only a small part of its budget. CPU contention is therefore a quota, which leaves the server the share of its usage that the program would leave a saturated one. # stretched only
         - CPU quotas and memory limits are shares of what the server uses, because the paper's own values take nothing from these servers.
