@@ -117,6 +117,9 @@ impl Target for Mongodb {
         argv.extend(own.ip.is_ipv6().then(|| "--ipv6".to_owned()));
         MemberCommand {
             form: MemberTask::Form(TargetSpec::Mongodb(self.clone()), layout.ips()).argv(layout),
+            // This pins glibc's default. Otherwise MongoDB's allocator uses restartable sequences itself, with which version 8
+            // refuses to start on Linux 6.19 and newer.
+            env: [("GLIBC_TUNABLES".into(), "glibc.pthread.rseq=1".into())].into(),
             ..MemberCommand::of(argv)
         }
     }

@@ -30,12 +30,18 @@ pub(super) async fn avoid_rseq(
     env: &mut BTreeMap<String, String>,
 ) -> Result<(), NodeError> {
     if faults.iter().any(is_share) && has_cgroup_v1(node).await? {
-        let tunables = env
-            .entry("GLIBC_TUNABLES".to_owned())
-            .and_modify(|own| own.push(':'));
-        tunables.or_default().push_str("glibc.pthread.rseq=0");
+        turn_off_rseq(env);
     }
     Ok(())
+}
+
+/// A target's own choice stays, because some allocators take over the restartable sequences that glibc leaves.
+fn turn_off_rseq(env: &mut BTreeMap<String, String>) {
+    let tunables = env.entry("GLIBC_TUNABLES".to_owned()).or_default();
+    if !tunables.contains("glibc.pthread.rseq=") {
+        tunables.extend((!tunables.is_empty()).then_some(':'));
+        tunables.push_str("glibc.pthread.rseq=0");
+    }
 }
 
 /// Returns whether a member with these last words died of a system call that one of the faults on its node made fail.
@@ -51,4 +57,25 @@ pub(in crate::trial) async fn was_denied_memory(
     Ok(ERRORS.iter().any(|error| last_words.contains(error))
         && faults.iter().any(is_cause)
         && has_cgroup_v1(node).await?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keeps_the_tunables_of_the_target() {
+        for (own, expected) in [
+            ("", "glibc.pthread.rseq=0"),
+            (
+                "glibc.malloc.check=3",
+                "glibc.malloc.check=3:glibc.pthread.rseq=0",
+            ),
+            ("glibc.pthread.rseq=1", "glibc.pthread.rseq=1"),
+        ] {
+            let mut env = BTreeMap::from([("GLIBC_TUNABLES".to_owned(), own.to_owned())]);
+            turn_off_rseq(&mut env);
+            assert_eq!(env["GLIBC_TUNABLES"], expected);
+        }
+    }
 }
