@@ -72,6 +72,16 @@ fn a_follower_that_stays_behind_is_noticed() {
     run.assert_snapshots();
 }
 
+/// Since the fault, every third write fails. The other two keep the throughput above 60 %.
+#[test]
+fn a_store_that_keeps_failing_has_not_regained_its_speed() {
+    let run = Run::judge("keeps-failing");
+    assert_eq!(run.verdict, RunVerdict::Fail);
+    assert_eq!(run.symptoms(), [Symptom::StaysSlow]);
+    assert_eq!(run.absences(), [Outside]);
+    run.assert_snapshots();
+}
+
 /// Every write waits for the follower that is 400 ms away.
 #[test]
 fn a_wait_for_every_member_is_named_in_a_single_trial() {

@@ -22,6 +22,7 @@ mod period;
 mod scene;
 
 mod size;
+mod stays_slow;
 mod symptoms;
 mod words;
 

@@ -6,7 +6,6 @@ use vocab::ids::Phase;
 use super::{Comparison, Contrast};
 use crate::metric::Metric;
 use crate::ratio::Ratio;
-use crate::scale::SLOW_THROUGHPUT;
 use crate::timeline::Recovery;
 
 impl Comparison<'_> {
@@ -26,10 +25,9 @@ impl Comparison<'_> {
         let of_trials = Ratio::of_absolute_trials(&Vec::from_iter(values), metric, self.looks())
             .map(|found| found.based_on([self.subject.requests(metric, ops), u64::MAX], metric));
         if *metric == Metric::Recovery {
-            // A system can lose a quarter of its speed just because its data grows, so only a clearly slow service breaks the bound.
             let slow_for = cell
                 .valid_trials()
-                .map(|trial| trial.timeline.back_at(SLOW_THROUGHPUT));
+                .map(|trial| trial.timeline.rough_recovery());
             let slow_for = slow_for.filter_map(Recovery::milliseconds);
             let mut found = of_trials?;
             found.include(slow_for.fold(f64::INFINITY, f64::min));

@@ -43,8 +43,14 @@ impl Timeline {
         self.back_at(NOTICEABLE_SPEED)
     }
 
+    /// Returns when the service was no longer clearly slow. Only that is held against a system, because it can lose a quarter of
+    /// its speed just because its data grows.
+    pub(crate) fn rough_recovery(&self) -> Recovery {
+        self.back_at(SLOW_THROUGHPUT)
+    }
+
     /// Returns when the service had this `share` of its normal throughput for good.
-    pub(crate) fn back_at(&self, share: f64) -> Recovery {
+    fn back_at(&self, share: f64) -> Recovery {
         let (start, after) = self.after_faults();
         let Some(last) = after.last().filter(|_| self.total.normal.rps > 0.0) else {
             return Recovery::Unknown;
@@ -94,12 +100,31 @@ impl Timeline {
 }
 
 impl Series {
+    /// Returns the share of the requests that failed in some slots, if too many did in every one of them.
+    pub(crate) fn steady_failures(&self, slots: &[&TimeSlot]) -> Option<f64> {
+        let (tolerated, share) = (self.tolerated_failures(), failed_share(slots));
+        let has_enough =
+            slots.iter().map(|slot| slot.failed() as f64).sum::<f64>() >= MIN_DUE_REQUESTS;
+        let is_steady = slots.chunks(1).all(|slot| failed_share(slot) > tolerated);
+        (has_enough && is_steady).then_some(share)
+    }
+
+    /// The share of the requests that may fail in a system that has recovered.
+    fn tolerated_failures(&self) -> f64 {
+        failed_share(&self.during(Phase::Baseline)) + MIN_FAILING_SHARE
+    }
+
     fn is_late(&self, start: TrialTime) -> bool {
         let place = self.slots.binary_search_by_key(&start, |slot| slot.start);
         let latency = place.ok().and_then(|at| self.slots[at].value(&Metric::P50));
         let both = latency.zip(self.normal.p50_ms);
         both.is_some_and(|(own, normal)| own > SLOW_LATENCY * normal)
     }
+}
+
+fn failed_share(slots: &[&TimeSlot]) -> f64 {
+    let failed: f64 = slots.iter().map(|slot| slot.failed() as f64).sum();
+    failed / (failed + super::served(slots))
 }
 
 /// The requests of one kind from some moment to the end of the trial. A single second may have too few to judge a rare kind.
@@ -116,12 +141,10 @@ struct Remainder<'a> {
 
 impl<'a> Remainder<'a> {
     fn of(series: &'a Series) -> Remainder<'a> {
-        let baseline = series.during(Phase::Baseline);
-        let failed: f64 = baseline.iter().map(|slot| slot.failed() as f64).sum();
         Remainder {
             earlier: &series.slots,
             normal_rps: series.normal.rps,
-            tolerated: failed / (failed + super::served(&baseline)) + MIN_FAILING_SHARE,
+            tolerated: series.tolerated_failures(),
             due: 0.0,
             ok: 0,
             failed: 0,
