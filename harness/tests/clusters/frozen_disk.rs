@@ -47,8 +47,8 @@ fn gives_valid_trials(test: &str, faults: &[&str], durability: &str) {
         let Some(lab) = Lab::as_root(test) else {
             return;
         };
-        // These faults may swap, which needs a real disk.
-        let disk = if fault.starts_with("memory") {
+        // Swapping needs a real disk. So does contention, because writers hardly slow a disk in memory.
+        let disk = if fault.starts_with("memory") || *fault == "disk.contention" {
             FreezableDisk::mount(lab.path())
         } else {
             FreezableDisk::mount_in_memory(lab.path())
