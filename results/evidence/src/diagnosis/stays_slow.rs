@@ -18,7 +18,7 @@ use crate::timeline::{Recovery, Series, seconds, served};
 const MIN_STALLS: usize = 3;
 
 pub(super) fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {
-    let has_recovered = matches!(scene.trial.timeline.rough_recovery(), Recovery::After(_));
+    let recovery = scene.trial.timeline.rough_recovery();
     let end = end_of(scene, after);
     let judge = |series: &Series| {
         if Speeds::throughput(scene, series, &end).is_none() {
@@ -26,8 +26,15 @@ pub(super) fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {
                 "the load had too few {}s to measure their speed at the end",
                 series.noun()
             ))
-        } else if has_recovered {
-            Sighting::Absent
+        } else if let Recovery::After(time) = recovery {
+            // One good second at the end may be chance.
+            if time.as_secs_f64() + 0.5 < length(after) {
+                Sighting::Absent
+            } else {
+                undecided(
+                    "the service was normal again only at the very end; lengthen the recovery phase",
+                )
+            }
         } else {
             lasting_harm(scene, series, after)
         }

@@ -170,6 +170,7 @@ fn a_check_without_evidence_is_undecided_and_says_why() {
         (StaysDown, 2, 17..20, steady(0), "a longer fault"),
         (StaysDown, 2, 18..20, steady(0), "the last 2 s"),
         (StaysSlow, 2, 25..30, steady(100), "too brief"),
+        (StaysSlow, 2, 20..29, steady(100), "very end"),
         (
             MemoryGrowth,
             2,
