@@ -29,6 +29,6 @@ pub use records::{Goal, ResultsError, RunDir, StoppingRule, TrialDir, TrialWrite
 pub use sheet;
 pub use verdict::{
     Absence, AbsenceResult, Analysis, Assertion, Blocks, CandidateComparison, CandidateMetric,
-    ComparisonOutcome, ExpectEntry, Expectation, ExpectationResult, FailureComparison, Limit,
-    Search, SearchAnswer, SearchPoint, figure, regression, windows,
+    ComparisonOutcome, ExpectEntry, Expectation, ExpectationResult, FailureComparison, Judgement,
+    Limit, Search, SearchAnswer, SearchPoint, figure, regression, windows,
 };

@@ -70,6 +70,9 @@ pub struct LoadJob {
     /// Sends all requests to this key, to test the set-up or the service. If the workload has writes and reads, they alternate.
     #[serde(default)]
     pub probe_key: Option<u64>,
+    /// Makes the requests health checks beside a load that samples this many keys. They leave those keys alone, and each is reported.
+    #[serde(default)]
+    pub checks_beside: Option<u32>,
 }
 
 impl LoadJob {
@@ -107,6 +110,7 @@ impl LoadJob {
             rest: None,
             windows: None,
             probe_key: None,
+            checks_beside: None,
         }
     }
 }

@@ -1,7 +1,9 @@
 //! The generation, pacing and recording of requests, which all drivers share.
 
 mod backoff;
+mod check_rest;
 mod churn;
+mod dispatch;
 mod early_end;
 mod generator;
 mod inserts;
@@ -20,6 +22,7 @@ mod ycsb_keys;
 
 pub(crate) use backoff::Backoff;
 pub(crate) use churn::Churn;
+pub(crate) use dispatch::Senders;
 pub(crate) use early_end::{EarlyEnd, end_signal};
 pub(crate) use generator::Generator;
 pub(crate) use intervals::{PlannedInterval, WaitingClient, plan_intervals};

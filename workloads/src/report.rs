@@ -48,6 +48,8 @@ pub enum LoadReport {
     Notice(LoadNotice),
     /// An operation on a sampled key ended; the last ones, after the load, read every sampled key once.
     Operation(Operation),
+    /// A health check ended.
+    Check(HealthCheck),
     /// The last phase is over.
     Done(LoadTotals),
     /// The load could not go on.
@@ -55,6 +57,19 @@ pub enum LoadReport {
         /// The error message for the user.
         message: String,
     },
+}
+
+/// The outcome of a request of a job with [`crate::LoadJob::checks_beside`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HealthCheck {
+    /// The kind of operation.
+    pub kind: records::OpKind,
+    /// The member that was asked.
+    pub server: Option<std::net::SocketAddr>,
+    /// When it was sent.
+    pub sent: TrialTime,
+    /// When it succeeded, if it did.
+    pub served: Option<TrialTime>,
 }
 
 impl LoadReport {

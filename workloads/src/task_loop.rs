@@ -5,6 +5,7 @@
 mod alarm;
 mod client;
 mod driver;
+mod idle;
 mod reader;
 mod restarts;
 mod route;

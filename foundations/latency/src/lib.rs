@@ -63,24 +63,6 @@ impl Latency {
             .expect("all distributions have the same bounds");
     }
 
-    /// Adds each operation of `other` `weight` times.
-    pub fn merge_weighted(&mut self, other: &Latency, weight: u64) {
-        for step in other.0.iter_recorded() {
-            self.record_micros_n(step.value_iterated_to(), step.count_at_value() * weight);
-        }
-    }
-
-    /// Splits the distribution into the operations that took at most `limit` and those that took longer.
-    pub fn split_at(&self, limit: Duration) -> [Latency; 2] {
-        let mut parts = [Latency::new(), Latency::new()];
-        for step in self.0.iter_recorded() {
-            let micros = step.value_iterated_to();
-            parts[usize::from(Duration::from_micros(micros) > limit)]
-                .record_micros_n(micros, step.count_at_value());
-        }
-        parts
-    }
-
     /// How many operations were counted.
     pub fn count(&self) -> u64 {
         self.0.len()

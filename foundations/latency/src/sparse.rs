@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use crate::Latency;
 
-/// The latencies that occurred, in microseconds and rounded by at most 0.5 %, with their counts.
+/// The latencies that occurred, in microseconds, with their counts.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct SparseLatency {
     /// Each latency in ascending order, with its cumulative count of requests.
@@ -21,12 +21,31 @@ impl SparseLatency {
         steps.map(move |&(micros, up_to)| (micros, up_to - std::mem::replace(&mut before, up_to)))
     }
 
-    /// Builds a distribution from latencies and their counts, in any order.
+    /// Builds a distribution from latencies and their counts, in any order. The latencies are rounded by at most 0.5 %.
     pub fn from_counts(mut counts: Vec<(u32, u32)>) -> SparseLatency {
+        for (micros, _) in &mut counts {
+            *micros = round(*micros);
+        }
+        SparseLatency::unrounded(counts)
+    }
+
+    /// Keeps all the digits of a full distribution.
+    pub fn exact(latency: &Latency) -> SparseLatency {
+        let narrow = |number: u64| u32::try_from(number).unwrap_or(u32::MAX);
+        let steps = latency.histogram().iter_recorded();
+        let counts = steps.map(|step| {
+            (
+                narrow(step.value_iterated_to()),
+                narrow(step.count_at_value()),
+            )
+        });
+        SparseLatency::unrounded(counts.collect())
+    }
+
+    fn unrounded(mut counts: Vec<(u32, u32)>) -> SparseLatency {
         counts.sort_unstable();
         let (mut sparse, mut up_to) = (SparseLatency::default(), 0_u32);
         for (micros, count) in counts.into_iter().filter(|(_, count)| *count > 0) {
-            let micros = round(micros);
             up_to = up_to.saturating_add(count);
             sparse.total_micros += f64::from(micros) * f64::from(count);
             match sparse.cumulative.last_mut() {
@@ -39,7 +58,7 @@ impl SparseLatency {
 
     /// Adds all requests of `other`.
     pub fn merge(&mut self, other: &SparseLatency) {
-        *self = SparseLatency::from_counts(self.counts().chain(other.counts()).collect());
+        *self = SparseLatency::unrounded(self.counts().chain(other.counts()).collect());
     }
 
     /// Returns the distribution in which every request takes `factor` times as long. Its latencies are not rounded again.
@@ -55,9 +74,26 @@ impl SparseLatency {
 
     /// Adds these requests to a full distribution.
     pub fn add_to(&self, latency: &mut Latency) {
+        self.add_weighted_to(latency, 1);
+    }
+
+    /// Adds each of these requests to a full distribution as if it had occurred `weight` times.
+    pub fn add_weighted_to(&self, latency: &mut Latency, weight: u64) {
         for (micros, count) in self.counts() {
-            latency.record_micros_n(micros.into(), count.into());
+            latency.record_micros_n(micros.into(), u64::from(count) * weight);
         }
+    }
+
+    /// Returns a quantile in milliseconds, if `not_served` further requests count as infinitely slow. It is `None` without any
+    /// requests.
+    pub fn quantile_ms(&self, quantile: f64, not_served: u64) -> Option<f64> {
+        let total = self.count().saturating_add(not_served);
+        let rank = ((quantile * total as f64).ceil() as u64).max(1);
+        let place = self
+            .cumulative
+            .partition_point(|step| u64::from(step.1) < rank);
+        let step = self.cumulative.get(place);
+        (total > 0).then(|| step.map_or(f64::INFINITY, |step| f64::from(step.0) / 1000.0))
     }
 
     /// Removes the requests that took longer than `micros`, and returns them.
@@ -66,8 +102,8 @@ impl SparseLatency {
             return SparseLatency::default();
         }
         let (kept, longer) = self.counts().partition(|(latency, _)| *latency <= micros);
-        *self = SparseLatency::from_counts(kept);
-        SparseLatency::from_counts(longer)
+        *self = SparseLatency::unrounded(kept);
+        SparseLatency::unrounded(longer)
     }
 
     /// The number of requests.
@@ -128,19 +164,10 @@ fn round(micros: u32) -> u32 {
 
 impl From<&Latency> for SparseLatency {
     fn from(latency: &Latency) -> SparseLatency {
-        let narrow = |number: u64| u32::try_from(number).unwrap_or(u32::MAX);
-        let steps = latency.histogram().iter_recorded();
-        let counts = steps.map(|step| {
-            (
-                narrow(step.value_iterated_to()),
-                narrow(step.count_at_value()),
-            )
-        });
-        SparseLatency::from_counts(counts.collect())
+        SparseLatency::from_counts(SparseLatency::exact(latency).counts().collect())
     }
 }
 
-/// Writes `250x3 1200x1` for three requests of 250 µs and one of 1.2 ms.
 impl fmt::Display for SparseLatency {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let counts = self

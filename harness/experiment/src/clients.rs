@@ -4,7 +4,7 @@
 
 use serde_json::json;
 use targets::{Endpoints, Target};
-use workloads::{Mode, Workload};
+use workloads::{DriverKind, Mode, Workload};
 
 use crate::changes::Override;
 use crate::document::YamlNode;
@@ -16,13 +16,18 @@ const MAX_CLIENTS_PER_CONNECTION: u32 = 512;
 /// The default 16 connections carry this many clients.
 const MAX_CLIENTS: u32 = 8192;
 
+/// An HTTP client connects only when all others are busy. Servers commonly accept 1,024 connections.
+const MAX_HTTP_CLIENTS: u32 = 512;
+
 /// Each request in flight keeps its value in the memory of the load generator.
 const MAX_BYTES_IN_FLIGHT: u64 = 256 << 20;
 
-/// Completes the parts of a document that the command line has chosen. `cells` reads the experiment of each cell.
+/// Completes the clients of a document that `is_new`, and the parts of a stored one that the command line has chosen. `cells` reads
+/// the experiment of each cell.
 pub(super) fn complete(
     root: &mut YamlNode,
     changes: &[Override],
+    is_new: bool,
     cells: impl Fn(&YamlNode) -> Vec<Spec>,
 ) {
     let names_targets = changes.iter().any(
@@ -31,6 +36,10 @@ pub(super) fn complete(
     let names_rate = changes
         .iter()
         .any(|change| matches!(change, Override::Values { path, .. } if path == "workload.rate"));
+    let workload = root.get("workload");
+    let has_rate =
+        workload.is_some_and(|load| load.get("mode").is_some() && load.get("clients").is_none());
+    let names_rate = names_rate || (is_new && has_rate);
     if !names_targets && !names_rate {
         return;
     }
@@ -88,14 +97,16 @@ fn for_rate(cells: &[Spec]) -> Option<u32> {
 /// An idle client costs nothing only if it shares a connection. Otherwise it may be a process, or exceed a server's limit.
 fn limit(cell: &Spec) -> u32 {
     let load = &cell.workload;
-    let are_cheap = cell.targets.iter().all(|spec| {
-        let driver = spec.target().driver().capabilities();
-        driver.shares_connections && driver.paces_requests
+    let by_driver = cell.targets.iter().map(|spec| {
+        let driver = spec.target().driver();
+        match driver.capabilities() {
+            _ if load.command.is_some() => 0,
+            _ if driver == DriverKind::Http => MAX_HTTP_CLIENTS,
+            driver if driver.shares_connections && driver.paces_requests => {
+                MAX_CLIENTS.min(MAX_CLIENTS_PER_CONNECTION.saturating_mul(load.connections.get()))
+            }
+            _ => 0,
+        }
     });
-    if !are_cheap || load.command.is_some() {
-        return 0;
-    }
-    let by_memory = (MAX_BYTES_IN_FLIGHT / load.value.0.max(1)) as u32;
-    let by_connections = MAX_CLIENTS_PER_CONNECTION.saturating_mul(load.connections.get());
-    MAX_CLIENTS.min(by_memory).min(by_connections)
+    by_driver.fold((MAX_BYTES_IN_FLIGHT / load.value.0.max(1)) as u32, u32::min)
 }

@@ -64,13 +64,15 @@ pub(super) fn compile(
     }
     inventory::expand(&mut root, request.purpose, &mut problems)?;
     shorthand::roles_for_absent_nodes(&mut root);
+    shorthand::arrange_history(&mut root);
     // A text that depbench has stored keeps its meaning.
-    if matches!(inline, InlineSecrets::Extract) {
+    let is_new = matches!(inline, InlineSecrets::Extract);
+    if is_new {
         shorthand::ambiguous_rates(&mut root, &mut problems);
     }
     problems.extend(missing(&root));
     let extracted = secrets::settle(&mut root, &source.name, inline);
-    clients::complete(&mut root, &request.changes, unchecked_cells);
+    clients::complete(&mut root, &request.changes, is_new, unchecked_cells);
     let mut found = cells_of(&root, request.purpose, problems.clone());
     if found.is_err() {
         let length = request.changes.iter().find_map(|change| match change {

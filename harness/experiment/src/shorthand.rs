@@ -1,6 +1,7 @@
 //! Expands the short forms that files share with the command line, so that everything else sees only the long ones.
 
 mod ambiguous;
+mod history;
 mod objective;
 mod place;
 
@@ -9,12 +10,10 @@ use serde_json::{Value, json};
 use vocab::ids::Role;
 
 pub(super) use self::ambiguous::ambiguous_rates;
+pub(super) use self::history::arrange_history;
 pub(super) use self::place::roles_for_absent_nodes;
 use crate::diagnostic::Diagnostic;
 use crate::document::{Meaning, Quoting, YamlNode, YamlValue};
-
-/// The number of keys whose history the objective `linearizable` checks.
-const SAMPLE_KEYS: u32 = 16;
 
 /// Returns the path for which `path` stands.
 pub(super) fn long_path(path: &str) -> String {
@@ -30,7 +29,7 @@ pub(super) fn expand(root: &mut YamlNode) -> Vec<Diagnostic> {
         roles: known_roles(root),
         problems: Vec::new(),
     };
-    check_history(root);
+    history::record(root);
     expansion.sweep_lists(root);
     expansion.fields(root, &[]);
     expansion.problems
@@ -98,6 +97,7 @@ impl Expansion {
     fn element(&mut self, node: &mut YamlNode, path: &[&str]) {
         match path {
             ["targets"] => self.replace(node, |name| Ok(json!({name: {}}))),
+            ["expect"] if history::is_asked_by(node) => {}
             ["expect"] => self.replace(node, objective::parse),
             ["faults"] => self.fields(node, &["faults", ""]),
             ["cases"] => self.fields(node, path),
@@ -189,39 +189,6 @@ impl Expansion {
                 ),
             }
         }
-    }
-}
-
-/// Replaces the objective `linearizable` by a load whose history is recorded, and that has reads unless its mix is given.
-fn check_history(root: &mut YamlNode) {
-    let Some(expected) = root.get_mut("expect") else {
-        return;
-    };
-    let (asked, others): (Vec<_>, Vec<_>) = expected
-        .elements()
-        .iter()
-        .cloned()
-        .partition(|entry| words(entry).is_some_and(objective::is_about_history));
-    let Some(asked) = asked.first() else { return };
-    *expected = YamlNode::list(expected.span, others);
-    let Some(workload) = root.get_or_insert("workload", &json!({})) else {
-        return;
-    };
-    if workload
-        .get("sample_keys")
-        .and_then(YamlNode::text)
-        .is_none_or(|count| count == "0")
-    {
-        workload.insert(
-            "sample_keys",
-            YamlNode::from_json(asked.span, &json!(SAMPLE_KEYS)),
-        );
-    }
-    if ["ycsb", "scan", "modify", "insert"]
-        .iter()
-        .all(|key| workload.get(key).is_none())
-    {
-        workload.get_or_insert("write", &json!("50%"));
     }
 }
 

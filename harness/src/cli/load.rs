@@ -111,6 +111,7 @@ impl LoadArgs {
             rest: None,
             windows: None,
             probe_key: None,
+            checks_beside: None,
             driver: servers.driver,
             servers: addresses,
             to_leader: self.to_leader,

@@ -4,10 +4,15 @@
 //! verdicts.
 
 mod claims;
+mod edits;
 mod executor;
+mod measure;
 mod rates;
+mod rules;
 mod strategies;
 mod system;
+mod verdicts;
+
 use experiment::Experiment;
 use model::{fixture as support, replayed_seed, seeds};
 

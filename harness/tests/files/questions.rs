@@ -262,9 +262,49 @@ fn a_described_target_brings_its_load() {
 }
 
 #[test]
+fn a_question_about_lost_writes_lets_clients_reach_an_isolated_member() {
+    let exempt = |fault| {
+        let cells = asked(&format!(
+            "targets: [etcd]\nfaults: [{fault}]\nexpect: [linearizable]"
+        ))
+        .cells;
+        Vec::from_iter(
+            cells
+                .iter()
+                .map(|cell| cell.faults[0].on.clients == faults::spec::ClientTraffic::Exempt),
+        )
+    };
+    assert_eq!(
+        exempt("{type: net.partition, on: [leader, follower]}"),
+        [true; 2]
+    );
+    assert_eq!(
+        exempt("{type: net.partition, on: {role: leader, clients: included}}"),
+        [false]
+    );
+    assert_eq!(
+        exempt("{type: [net.partition, process.pause], on: leader}"),
+        [false; 2]
+    );
+}
+
+#[test]
+fn a_rate_in_a_file_gets_the_clients_that_it_needs() {
+    let clients = |load| {
+        let text = format!(
+            "name: q\ncluster: {{local: {{servers: 3}}}}\ntargets: [etcd]\nfaults: [net.loss=1%]\nworkload: {load}"
+        );
+        let found = from_bytes_as("q", text.into(), &LoadOptions::default()).unwrap();
+        found.cells[0].workload.clients.get()
+    };
+    assert_eq!(clients("{rate: 400/s}"), 2000);
+    assert_eq!(clients("{rate: 400/s, clients: 8}"), 8);
+}
+
+#[test]
 fn a_question_about_lost_writes_checks_a_history_that_has_reads() {
     let spec = |body| asked(&format!("targets: [etcd]\nfaults: [net.loss=1%]\n{body}")).spec;
-    let long = spec("workload: {sample_keys: 16, write: 50%}");
+    let long = spec("workload: {sample_keys: 16, write: 50%, sticky: true}");
     for short in [
         "expect: [linearizable]",
         "expect: [never lost-writes]\nworkload: {sample_keys: 0}",

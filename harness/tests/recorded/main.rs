@@ -20,3 +20,4 @@ mod support;
 mod systems;
 mod test_bed;
 mod windows;
+mod witnesses;

@@ -100,6 +100,11 @@ pub enum Sighting {
     Undecided(String),
 }
 
+impl Sighting {
+    /// The reason why it is undecided whether a member has caught up, if nothing could show that.
+    pub const NO_POSITION: &str = "the slow member neither answered reads from its own copy of the data, nor could writes be made to depend on it";
+}
+
 /// The signatures in one trial, whether or not its clients were hurt.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Diagnosis {
@@ -167,7 +172,7 @@ impl Diagnosis {
                 &symptoms[&Symptom::StaysSlow],
                 &symptoms[&Symptom::StaysBehind]
             ),
-            (Sighting::Seen(_), Sighting::Absent)
+            (Sighting::Seen(_), Sighting::Absent | Sighting::Undecided(_))
         ) {
             causes.retain(|cause, _| !matches!(cause, Cause::BlockedSender | Cause::FlowControl));
         }

@@ -4,12 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use records::{EventKind, IntervalRow, TrialEvent, TrialRecord, tolerated_overhang};
+use records::{EventKind, TrialEvent, TrialRecord, tolerated_overhang};
 use vocab::ids::{NodeName, Phase};
 use vocab::time::TrialTime;
 use vocab::units::Span;
 
-use crate::timeline::TimeSlot;
+use crate::rule::Rule;
+use crate::timeline::{TimeSlot, seconds, served};
 
 /// Faults are requested within milliseconds of a phase boundary, on either side of it, and last at least half a second.
 const PHASE_MARGIN: Span = Span::millis(250);
@@ -22,32 +23,8 @@ pub(crate) struct FaultActivity {
     ordered: Vec<TrialTime>,
 }
 
-/// The requests of all kinds in one interval.
-struct Total {
-    start: TrialTime,
-    length: Span,
-    ok: u64,
-    failed: u64,
-}
-
-fn totals<'a>(rows: impl Iterator<Item = &'a IntervalRow>) -> Vec<Total> {
-    let mut all = BTreeMap::new();
-    for slot in rows.map(TimeSlot::of) {
-        let total = all.entry(slot.start).or_insert(Total {
-            start: slot.start,
-            length: slot.length,
-            ok: 0,
-            failed: 0,
-        });
-        total.ok += slot.ok;
-        total.failed += slot.failed();
-    }
-    all.into_values().collect()
-}
-
-fn rps(all: &[Total]) -> f64 {
-    let seconds: f64 = all.iter().map(|total| total.length.as_secs_f64()).sum();
-    all.iter().map(|total| total.ok).sum::<u64>() as f64 / seconds
+fn rps(slots: &[&TimeSlot]) -> f64 {
+    served(slots) / seconds(slots)
 }
 
 impl FaultActivity {
@@ -117,7 +94,7 @@ impl FaultActivity {
 
     /// Finds the intervals whose successes came largely from the moments without the fault. Under a severe fault, a tenth of a
     /// healthy second can hold most requests of the whole phase, and so set its median.
-    fn flattered(&self, all: &[Total], healthy_rps: f64) -> Vec<TrialTime> {
+    fn flattered(&self, all: &[&TimeSlot], healthy_rps: f64) -> Vec<TrialTime> {
         /// The same share as is tolerated of an interval's time.
         const MAX_HEALTHY_SHARE: f64 = 0.25;
         let mean = rps(all);
@@ -125,7 +102,7 @@ impl FaultActivity {
             let in_force = self.in_force(total.start, total.length);
             let overhang = total.length.duration().saturating_sub(in_force);
             // Leaving out failures, or an interval that is worse than the others, would hide a harm.
-            total.failed == 0
+            total.failed() == 0
                 && total.ok as f64 > mean * total.length.as_secs_f64()
                 && healthy_rps * overhang.as_secs_f64() > MAX_HEALTHY_SHARE * total.ok as f64
                 && !self.spans.is_empty()
@@ -156,7 +133,8 @@ impl FaultActivity {
 /// The intervals from which the statistics of each phase are computed.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct CountedIntervals {
-    pub(crate) left_out: BTreeSet<TrialTime>,
+    /// The starts of the slots that do not count, with the rule that leaves each out.
+    pub(crate) left_out: BTreeMap<TrialTime, Rule>,
     faulty: BTreeSet<Phase>,
     incomparable: BTreeSet<Phase>,
     missed: Option<Phase>,
@@ -165,11 +143,11 @@ pub(crate) struct CountedIntervals {
 impl CountedIntervals {
     pub(crate) fn of(
         record: &TrialRecord,
-        rows: &[IntervalRow],
+        rows: &[TimeSlot],
         fault_activity: &FaultActivity,
     ) -> CountedIntervals {
         let mut counted = CountedIntervals::default();
-        let healthy_rps = rps(&totals(
+        let healthy_rps = rps(&Vec::from_iter(
             rows.iter().filter(|row| row.phase == Phase::Baseline),
         ));
         for phase in Phase::ALL {
@@ -201,26 +179,28 @@ impl CountedIntervals {
             let without_gaps = fault_activity.without_gaps(start, end);
             let without_gaps = without_gaps.filter(|_| faulty && !shown_by(fault_activity));
             let fault_activity = without_gaps.as_ref().unwrap_or(fault_activity);
-            let shows = |row: &&IntervalRow| fault_activity.shows(row.start, row.length, faulty);
-            if rows().any(|row| shows(&row)) {
-                let others = rows().filter(|row| !shows(row)).map(|row| row.start);
-                counted.left_out.extend(others);
-                if faulty {
-                    let shown = rows().filter(shows);
-                    counted
-                        .left_out
-                        .extend(fault_activity.flattered(&totals(shown), healthy_rps));
-                }
-            } else {
+            let (shown, others): (Vec<&TimeSlot>, Vec<_>) =
+                rows().partition(|row| fault_activity.shows(row.start, row.length, faulty));
+            if shown.is_empty() {
                 counted.incomparable.insert(phase);
+                continue;
+            }
+            counted.leave_out(Rule::FaultInForce, others.iter().map(|row| row.start));
+            if faulty {
+                counted.leave_out(
+                    Rule::HealthyMoment,
+                    fault_activity.flattered(&shown, healthy_rps),
+                );
             }
         }
         counted
     }
 
-    /// Whether the interval that begins at `start` is counted.
-    pub(crate) fn holds(&self, start: TrialTime) -> bool {
-        !self.left_out.contains(&start)
+    fn leave_out(&mut self, rule: Rule, starts: impl IntoIterator<Item = TrialTime>) {
+        if rule.applies() {
+            self.left_out
+                .extend(starts.into_iter().map(|start| (start, rule)));
+        }
     }
 
     /// Returns the first phase in which the planned faults were never active.

@@ -25,7 +25,6 @@
 //! a fault was injected is excluded too, but the crash is a result of its cell ([`Crashes`]).
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
-mod baseline;
 mod bystander;
 mod cell;
 mod client_shortage;
@@ -49,10 +48,10 @@ mod metric;
 mod node_cpus;
 mod paired;
 mod phase;
-mod quiet;
 mod ratio;
 mod regression;
 mod resource_loss;
+mod rule;
 mod scale;
 mod starvation;
 mod stored;
@@ -99,9 +98,9 @@ pub use metric::Metric;
 pub use paired::{
     Outlasting, PairedRatios, Reading, WindowLog, WindowPair, p99_ms, summarise_window,
 };
-pub use quiet::QuietSeconds;
 pub use ratio::{Doubts, Looks, Ratio, student};
 pub use resource_loss::{LimitedResource, ResourceLoss};
+pub use rule::Rule;
 pub use scale::{NOTICEABLE_SPEED, SEVERE_THROUGHPUT};
 pub use starvation::Starvation;
 pub use stored::{

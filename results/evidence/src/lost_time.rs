@@ -8,6 +8,8 @@ use std::time::Duration;
 use records::{ErrorKind, EventKind, IntervalRow, TrialEvent, WindowRecord, tolerated_overhang};
 use vocab::time::TrialTime;
 
+use crate::rule::Rule;
+
 /// The intervals that were left out, in the order of time.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct LostTime(Vec<Range<TrialTime>>);
@@ -77,7 +79,8 @@ impl LostTime {
         let time = |row: &IntervalRow| row.start..row.start.plus(row.length);
         let lost = rows.extract_if(.., |row| {
             let tolerated = tolerated_overhang(row.length.duration());
-            !failed.contains(&row.start)
+            Rule::LostClients.applies()
+                && !failed.contains(&row.start)
                 && gaps.iter().any(|gap| overlap(gap, &time(row)) > tolerated)
                 && !outages.iter().any(|outage| outage.contains(&row.start))
         });

@@ -27,7 +27,6 @@ pub use log::WindowLog;
 pub use outlasting::Outlasting;
 pub(crate) use parts::side_of;
 pub use reading::Reading;
-pub(crate) use rebuild::LogBuilder;
 pub use sample::{p99_ms, summarise_window};
 
 use records::{Ops, WindowSummary};

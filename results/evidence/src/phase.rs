@@ -4,22 +4,28 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use records::{ErrorKind, IntervalRow, Latency, Ops};
+use records::{ErrorKind, IntervalRow, Ops};
 use vocab::ids::Phase;
+use vocab::time::TrialTime;
 
 use crate::metric::Metric;
 use crate::paired::{Reading, side_of};
+use crate::rule::Rule;
 use crate::summary::{PhaseSummary, Quantiles, SteadyTail};
 use crate::timeline::{Series, TimeSlot, length, unanswered};
-use crate::trial_data::TrialData;
+use crate::trial_data::{PhaseLatencies, TrialData};
 
 /// Returns a summary for each phase and kind of operation. In a mixed load, a summary of all kinds together comes first.
-pub(crate) fn summarise(trial: &TrialData) -> Vec<PhaseSummary> {
+/// Only the slots that begin at the `counted` times are included.
+pub(crate) fn summarise(trial: &TrialData, counted: &BTreeSet<TrialTime>) -> Vec<PhaseSummary> {
+    let slots = trial.slots().iter();
+    let mut latencies =
+        PhaseLatencies::of(trial, slots.filter(|slot| counted.contains(&slot.start)));
     let mut summaries = Vec::new();
     for phase in Phase::ALL {
         let of_phase = trial.slots().iter().filter(|slot| slot.phase == phase);
         let (slots, left_out): (Vec<&TimeSlot>, Vec<&TimeSlot>) =
-            of_phase.partition(|slot| slot.is_counted);
+            of_phase.partition(|slot| counted.contains(&slot.start));
         let (covered, left_out) = (length(&slots), length(&left_out));
         let planned = trial.planned(phase).map(|span| span.length.duration());
         let without_intervals = planned
@@ -35,7 +41,7 @@ pub(crate) fn summarise(trial: &TrialData) -> Vec<PhaseSummary> {
             [downtime, at_end]
         };
         let rows = trial.intervals.iter().filter(|row| row.phase == phase);
-        let rows: Vec<&IntervalRow> = rows.filter(|row| trial.counted.holds(row.start)).collect();
+        let rows: Vec<&IntervalRow> = rows.filter(|row| counted.contains(&row.start)).collect();
         let kinds: BTreeSet<Ops> = rows.iter().map(|row| row.op).collect();
         let all = (!kinds.is_empty()).then_some(Ops::All);
         let each = kinds.iter().copied();
@@ -43,17 +49,13 @@ pub(crate) fn summarise(trial: &TrialData) -> Vec<PhaseSummary> {
         for ops in all.into_iter().chain(each) {
             let counts = |kind: Ops| ops == Ops::All || ops == kind;
             let rows = || rows.iter().filter(|row| counts(row.op));
-            let mut latency = Latency::new();
-            for kind in kinds.iter().filter(|kind| counts(**kind)) {
-                if let Some(part) = trial.latencies.get(&(phase, *kind)) {
-                    latency.merge(part);
-                }
-            }
+            let latency = latencies.merged(phase, ops);
             let n = rows().map(|row| row.ok).sum::<u64>();
             let errors = rows().map(|row| row.known_errors()).sum::<Option<u64>>();
             let dropped = rows().map(|row| row.known_dropped()).sum::<Option<u64>>();
             let failed = errors.unwrap_or(0) + dropped.unwrap_or(0);
             let missed = unanswered(n, covered.saturating_sub(downtime), at_end);
+            let missed = missed * u64::from(Rule::Unanswered.applies());
             let not_served = failed.max(missed).max(u64::from(n == 0));
             let is_known = n == 0 || (errors.is_some() && !latency.is_empty());
             let served = Quantiles::of(&latency);
@@ -62,7 +64,7 @@ pub(crate) fn summarise(trial: &TrialData) -> Vec<PhaseSummary> {
                 Some(all) if all.p99.is_infinite() || !downtime.is_zero() => {
                     Some(SteadyTail::NOT_SERVED)
                 }
-                Some(_) => trial.tails.get(&phase).copied(),
+                Some(_) => latencies.tail(phase),
                 None => None,
             };
             let timeouts: u64 = rows()

@@ -15,7 +15,7 @@ pub(crate) use noise::{MIN_REPORTED_SHARE, heavier_by, max_noise_harm};
 pub(crate) use pairs::{Average, Pair};
 pub(crate) use {
     few::{limited, reach},
-    trials::{SINGLE_TRIAL_ERROR_FACTOR, TrialPair},
+    trials::TrialPair,
 };
 
 /// A measured ratio, such as that of a phase to its baseline, and its uncertainty.
@@ -49,9 +49,11 @@ pub struct Ratio {
 pub struct Doubts {
     /// Other work on the machines was clearly heavier on one side.
     pub disturbed: Option<(f64, f64)>,
-    /// The baselines dipped or were still rising, and there is no control trial to show what that does.
+    /// The baselines dipped or were still rising, and no control trial lasted long enough to show what that does.
     pub unsteady_baseline: Option<(f64, f64)>,
-    /// The harm was still growing when the fault ended, or a trial with a fault of another length was worse.
+    /// The controls got worse by themselves, but were too short to correct the trials.
+    pub short_controls: Option<(f64, f64)>,
+    /// A trial with a longer fault was worse.
     pub growing_harm: Option<(f64, f64)>,
     /// Requests waited for a free client, which is no fault of the system.
     pub few_clients: Option<(f64, f64)>,

@@ -147,11 +147,8 @@ impl PhaseSummary {
             Metric::P99P95 => Some(self.tail?.p95),
             Metric::P99TimeWeighted => Some(self.tail?.time_weighted),
             Metric::Percentile(_) => {
-                let mut served = Latency::new();
-                self.distribution.add_to(&mut served);
-                self.of_all
-                    .and(metric.quantile())
-                    .map(|share| Quantiles::one(&served, self.not_served, share))
+                let share = self.of_all.and(metric.quantile())?;
+                self.distribution.quantile_ms(share, self.not_served)
             }
             Metric::Errors | Metric::Outage | Metric::Recovery | Metric::Trace(_) => None,
         }

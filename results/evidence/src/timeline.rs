@@ -6,6 +6,8 @@
 //!
 //! Each kind of operation is judged by itself, because in a sum the reads hide an outage of the writes.
 
+mod baseline;
+mod disturbed;
 mod longest_outage;
 mod recovery;
 mod series;
@@ -39,6 +41,8 @@ pub struct Timeline {
     pub(crate) lost: LostTime,
     /// When the last fault was cleared.
     pub(crate) cleared: Option<TrialTime>,
+    /// Whether the load had a fixed rate.
+    pub(crate) fixed_rate: bool,
 }
 
 /// A time in which no operation of some kind succeeded.
@@ -62,6 +66,7 @@ impl Timeline {
             total,
             lost: LostTime::default(),
             cleared: None,
+            fixed_rate: false,
         }
     }
 
@@ -80,6 +85,12 @@ impl Timeline {
     /// Whether any health check succeeded.
     pub fn has_health_checks(&self) -> bool {
         self.kinds.iter().any(|series| !series.checks.is_empty())
+    }
+
+    /// Returns the starts of the slots that pass a `test`.
+    pub(crate) fn starts(&self, test: impl Fn(&TimeSlot) -> bool) -> BTreeSet<TrialTime> {
+        let slots = self.total.slots.iter().filter(|slot| test(slot));
+        slots.map(|slot| slot.start).collect()
     }
 
     pub(crate) fn of(&self, ops: Ops) -> Option<&Series> {
@@ -161,7 +172,7 @@ mod tests {
             let empty = Interval::new(phase, start, Span::seconds(1), OpKind::Write);
             TimeSlot {
                 max_ms: Some(max_ms),
-                is_counted: second != 1,
+                left_out: (second == 1).then_some(crate::rule::Rule::FaultInForce),
                 ..TimeSlot::of(&Interval { ok: 100, ..empty })
             }
         };

@@ -17,7 +17,6 @@ use crate::locality::Locality;
 use crate::paired::WindowLog;
 use crate::paired::{Reading, WindowPair};
 use crate::phase::{compared, summarise};
-use crate::quiet::QuietSeconds;
 use crate::resource_loss::ResourceLoss;
 use crate::starvation::Starvation;
 use crate::summary::PhaseSummary;
@@ -60,7 +59,7 @@ pub struct TrialAnalysis {
     /// Interference from other work on the machines.
     pub interference: Interference,
     /// The results without the seconds that this work disturbed, if there are any and the trial has no windows.
-    pub quiet: Option<QuietSeconds>,
+    quiet: Option<Vec<PhaseSummary>>,
     /// The machine that lost most CPU time to its hypervisor, if any was starved.
     pub starvation: Option<Starvation>,
     /// For how much of the fault phase the faults were in force, including the seconds that no result counts.
@@ -85,21 +84,21 @@ impl TrialAnalysis {
     /// # Errors
     /// Fails if a file cannot be read.
     pub fn load(dir: &TrialDir, environment: &Environment) -> Result<TrialAnalysis, ResultsError> {
-        let mut trial = TrialAnalysis::of(&TrialData::load(dir)?, environment);
-        let disturbed = QuietSeconds::to_leave_out(&trial.timeline, &trial.interference.moments);
-        if !disturbed.is_empty() && !trial.has_windows() {
-            let phases = summarise(&TrialData::read(dir, trial.turns.clone(), &disturbed)?);
-            trial.quiet = Some(QuietSeconds { disturbed, phases });
-        }
-        Ok(trial)
+        Ok(TrialAnalysis::of(&TrialData::load(dir)?, environment))
     }
 
-    /// Like [`TrialAnalysis::load`], but without the quiet seconds, which only the ratios of a cell need.
+    /// Analyses one trial of a run that was made in this environment.
     pub fn of(trial: &TrialData, environment: &Environment) -> TrialAnalysis {
-        let phases = summarise(trial);
+        let counted = trial.timeline.starts(TimeSlot::is_counted);
+        let phases = summarise(trial, &counted);
         let compared = compared(trial, &phases);
         let cpu = BaselineCpu::of(trial);
         let interference = Interference::of(trial, environment);
+        let mut timeline = trial.timeline.clone();
+        if trial.readings.is_empty() {
+            timeline.mark_disturbed(&interference.moments);
+        }
+        let quiet = timeline.starts(|slot| slot.left_out.is_none());
         TrialAnalysis {
             record: trial.record.clone(),
             effects: Effects::of(trial, &phases),
@@ -115,7 +114,7 @@ impl TrialAnalysis {
             losses: ResourceLoss::all(&trial.probes),
             diagnosis: Diagnosis::of(trial, &[&compared[..], &phases].concat(), &interference),
             interference,
-            quiet: None,
+            quiet: (quiet != counted).then(|| summarise(trial, &quiet)),
             starvation: Starvation::of(trial, environment),
             fault_length: trial.planned(Phase::Fault).map(|phase| {
                 let worst_turn = trial.turns.first().map(|turn| &turn.node);
@@ -123,7 +122,7 @@ impl TrialAnalysis {
                 activity.in_force(phase.start, phase.length).into()
             }),
             longest_window: trial.log.longest_fault(),
-            timeline: Arc::new(trial.timeline.clone()),
+            timeline: Arc::new(timeline),
             compared,
             locality: Locality::of(trial, environment),
             warmed_up_after: crate::warmup::length(trial.slots()),
@@ -174,19 +173,18 @@ impl TrialAnalysis {
         (ops == Ops::All || summary.n > 0 || FailureCount::of(summary).is_some()).then_some(summary)
     }
 
-    pub(crate) fn is_quiet_in(&self, slot: &TimeSlot) -> bool {
-        let quiet = self.quiet.as_ref();
-        quiet.is_none_or(|quiet| !quiet.disturbed.contains(&slot.start))
-    }
-
     /// Returns the numbers of a phase's quiet seconds, if there are any and they can be compared.
     pub(crate) fn in_quiet_seconds(&self, phase: Phase, ops: Ops) -> Option<&PhaseSummary> {
         let whole = self.comparable(phase, ops)?;
         let Some(quiet) = &self.quiet else {
             return Some(whole);
         };
-        let mut all = quiet.phases.iter();
+        let mut all = quiet.iter();
         all.find(|summary| (summary.phase, summary.ops) == (phase, ops))
+    }
+
+    pub(crate) fn has_disturbed_seconds(&self) -> bool {
+        self.quiet.is_some()
     }
 
     pub(crate) fn is_disturbed_throughout(&self, phase: Phase) -> bool {

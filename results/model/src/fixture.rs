@@ -3,11 +3,14 @@
 use std::collections::BTreeMap;
 use std::ops::Deref;
 
+use evidence::Metric;
 use records::{
     Environment, EventKind, Interval, OpKind, Parameters, PhaseSpan, ProgramVersion, RunDir, Topic,
     TrialEvent, TrialSetup,
 };
+use serde_json::json;
 use tempfile::TempDir;
+use verdict::Expectation;
 use vocab::ids::{CellId, Phase, TrialId};
 use vocab::time::{TrialTime, Wall};
 use vocab::units::Span;
@@ -31,6 +34,31 @@ pub fn environment() -> Environment {
         nodes: Vec::new(),
         versions: BTreeMap::new(),
     }
+}
+
+/// Describes a machine with two CPUs and one node.
+pub(crate) fn with_one_node() -> Environment {
+    let machine = json!({
+        "host": "model", "kernel": "", "system": "", "processor": "", "cpus": 2, "memory_bytes": 1 << 30, "cgroups": "v2",
+    });
+    let node = json!({
+        "node": "c1", "purpose": "client", "host": "model", "address": "", "budget": null, "pinned_to": [], "disk": "",
+    });
+    Environment {
+        machines: vec![serde_json::from_value(machine).unwrap()],
+        nodes: vec![serde_json::from_value(node).unwrap()],
+        ..environment()
+    }
+}
+
+/// The expectation that allows a metric to get worse by this factor, or this share of failures.
+pub fn allowing(metric: &Metric, harm: f64) -> Expectation {
+    let (side, limit) = match metric {
+        Metric::Throughput => ("at_least", format!("{:.4}x", 1.0 / harm)),
+        Metric::Errors => ("at_most", format!("{:.4}%", 100.0 * harm)),
+        _ => ("at_most", format!("{harm:.4}x")),
+    };
+    serde_json::from_value(json!({"of": metric.to_string(), side: limit})).unwrap()
 }
 
 /// A new run in a temporary directory, which is removed on drop.

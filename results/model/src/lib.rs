@@ -12,7 +12,7 @@ mod store;
 
 pub use harm::Harm;
 pub use machine::{Gauge, Machine};
-pub use recording::{Recording, plain_value};
+pub use recording::{Recording, analyse, plain_value};
 pub use simulation::Simulation;
 pub use store::{Start, Store};
 

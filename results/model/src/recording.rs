@@ -1,18 +1,16 @@
-//! The requests of a simulated trial, as files or as a quick summary.
+//! The requests of a simulated trial, as the records that a real trial leaves.
 
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use evidence::{
-    Metric, PhaseSummary, Quantiles, QuietSeconds, TimeSlot, Timeline, TrialAnalysis, WindowLog,
-};
+use evidence::{Metric, TrialAnalysis, TrialData, WindowLog};
 use records::{
-    ErrorKind, EventKind, Interval, Ops, PhaseSpan, RequestSlice, RunDir, SparseLatency,
-    TrialSetup, TrialWriter, Validity,
+    Environment, ErrorKind, EventKind, FailureDetail, Interval, IntervalRow, LatencyFigures,
+    NodeSample, Ops, PhaseSpan, RequestSlice, RunDir, SampleScope, SparseLatency, TrialContents,
+    TrialEvent, TrialRecord, TrialSetup, TrialState, TrialWriter, Validity,
 };
-use verdict::Analysis;
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
 use vocab::units::Span;
@@ -20,18 +18,7 @@ use vocab::units::Span;
 use crate::fixture;
 use crate::simulation::Simulation;
 
-/// An uneventful trial, which supplies all that a summary does not set.
-static BLANK: LazyLock<TrialAnalysis> = LazyLock::new(|| {
-    let run = fixture::run();
-    let mut writer = run
-        .trial(fixture::setup("blank", 1), fixture::wall())
-        .unwrap();
-    writer
-        .interval(&fixture::second(Phase::Baseline, 0.0, &[1000; 100]))
-        .unwrap();
-    writer.finish(Validity::Valid, fixture::wall()).unwrap();
-    Analysis::of(&run).unwrap().cells[0].trials[0].clone()
-});
+static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(fixture::with_one_node);
 
 /// A simulated trial.
 #[derive(Default)]
@@ -40,8 +27,10 @@ pub struct Recording {
     pub phases: BTreeMap<Phase, Vec<RequestSlice>>,
     /// The times at which the fault began and ended, in turn.
     pub switches: Vec<Duration>,
-    /// The times at which the machine's counters showed other work.
-    pub disturbances: Vec<(TrialTime, TrialTime)>,
+    /// The starts of the ticks in which the machine's counters showed other work.
+    pub disturbed: BTreeSet<TrialTime>,
+    /// Whether the load had a fixed rate.
+    pub fixed_rate: bool,
     /// The windows, if the fault phase was paired.
     pub log: WindowLog,
 }
@@ -49,39 +38,21 @@ pub struct Recording {
 impl Recording {
     /// Writes the files of the trial, in which s1 leads and `slow` has the fault. The caller finishes them.
     pub fn write(&self, run: &RunDir, mut setup: TrialSetup, slow: &str) -> TrialWriter {
-        setup.phases = PhaseSpan::in_turn(
-            self.phases
-                .iter()
-                .map(|(phase, slices)| (*phase, length(slices))),
-        );
+        setup.phases = self.spans();
         setup.stopping = self.log.sequential.then_some(Simulation::RULE);
         let mut writer = run.trial(setup, fixture::wall()).unwrap();
-        writer.fixed_rate(self.log.fixed_rate);
-        let switches = self.switches.iter().zip(
-            [EventKind::FaultEffective, EventKind::FaultCleared]
-                .iter()
-                .cycle(),
-        );
-        let switches = switches.map(|(at, kind)| (at.as_secs_f64(), *kind, slow));
-        for (at, kind, node) in [(0.0, EventKind::LoadStarted, "s1")]
-            .into_iter()
-            .chain(switches)
-        {
-            writer
-                .event(&fixture::event(at, kind).on(node.parse().unwrap()))
-                .unwrap();
+        writer.fixed_rate(self.fixed_rate);
+        for event in self.events(slow) {
+            writer.event(&event).unwrap();
         }
-        for (phase, second) in self.seconds() {
-            for op in BTreeSet::from_iter(second.iter().map(|slice| slice.op)) {
-                let mut interval = Interval::new(phase, second[0].start, length(second), op);
-                for slice in of_kind(second, op) {
-                    interval.ok += slice.ok;
-                    *interval.errors.entry(ErrorKind::Overload).or_default() +=
-                        slice.errors.unwrap();
-                    slice.latencies.add_to(&mut interval.latency);
-                }
-                writer.interval(&interval).unwrap();
-            }
+        for (row, latencies) in self.intervals() {
+            let mut interval = Interval {
+                ok: row.ok,
+                errors: row.errors,
+                ..Interval::new(row.phase, row.start, row.length, row.op)
+            };
+            latencies.add_to(&mut interval.latency);
+            writer.interval(&interval).unwrap();
         }
         if !self.log.windows.is_empty() {
             for window in &self.log.windows {
@@ -92,73 +63,103 @@ impl Recording {
         writer
     }
 
-    /// Summarises the phases without files and histograms, for simulations of very many trials.
-    pub fn summary(&self, setup: TrialSetup) -> TrialAnalysis {
-        let mut trial = BLANK.clone();
-        trial.phases = self.summaries(&BTreeSet::new());
-        let slots = |ops| {
-            Vec::from_iter(
-                self.seconds()
-                    .map(|(phase, second)| slot(phase, second, ops)),
-            )
-        };
-        let kinds = BTreeSet::from_iter(self.phases.values().flatten().map(|slice| slice.op));
-        let total = slots(Ops::All);
-        let of_kind = |ops| {
-            (
-                ops,
-                if kinds.len() > 1 {
-                    slots(ops)
-                } else {
-                    total.clone()
-                },
-            )
-        };
-        let kinds = kinds.iter().copied().map(of_kind).collect();
-        trial.timeline = Timeline::new(total, kinds).into();
-        let disturbed = QuietSeconds::to_leave_out(&trial.timeline, &self.disturbances);
-        trial.quiet = (!disturbed.is_empty()).then(|| QuietSeconds {
-            phases: self.summaries(&disturbed),
-            disturbed,
+    /// Returns the records of a valid trial in memory, with the counters of a node that has no fault.
+    pub fn contents(&self, mut setup: TrialSetup) -> TrialContents {
+        setup.phases = self.spans();
+        let mut trial = TrialContents::new(TrialRecord {
+            fixed_rate: self.fixed_rate,
+            state: TrialState::Complete {
+                validity: Validity::Valid,
+                ended: fixture::wall(),
+            },
+            ..TrialRecord::new(setup, fixture::wall())
         });
-        trial.record.setup = setup;
+        for (row, latencies) in self.intervals() {
+            trial.latencies.insert((row.start, row.op), latencies);
+            trial.intervals.push(row);
+        }
+        (trial.events, trial.samples) = (self.events("s2"), self.samples());
+        if !self.log.windows.is_empty() {
+            trial.windows = Some(self.log.windows.clone());
+            trial.window_requests.clone_from(&self.log.slices);
+        }
         trial
     }
 
-    /// Summarises each phase, without the seconds whose starts are `left_out`.
-    fn summaries(&self, left_out: &BTreeSet<TrialTime>) -> Vec<PhaseSummary> {
-        let (blank, mut summaries) = (&BLANK.phases[0], Vec::new());
-        let mut phases = BTreeMap::<Phase, Vec<&RequestSlice>>::new();
-        for (phase, second) in self.seconds() {
-            if !left_out.contains(&second[0].start) {
-                phases.entry(phase).or_default().extend(second);
-            }
-        }
-        for (&phase, slices) in &phases {
-            let kinds = BTreeSet::from_iter(slices.iter().map(|slice| slice.op));
-            let each = kinds.iter().filter(|_| kinds.len() > 1);
-            for &ops in [&Ops::All].into_iter().chain(each) {
-                let [rps, mean, p50, p99] =
-                    [Metric::Throughput, Metric::Mean, Metric::P50, Metric::P99]
-                        .map(|metric| plain_value(slices, &metric, ops));
-                let (n, not_served) = counts(slices, ops);
-                summaries.push(PhaseSummary {
+    fn spans(&self) -> Vec<PhaseSpan> {
+        let phases = self.phases.iter();
+        PhaseSpan::in_turn(phases.map(|(phase, slices)| (*phase, length(slices))))
+    }
+
+    fn events(&self, slow: &str) -> Vec<TrialEvent> {
+        let kinds = [EventKind::FaultEffective, EventKind::FaultCleared];
+        let switches = self.switches.iter().zip(kinds.iter().cycle());
+        let switches = switches.map(|(at, kind)| (at.as_secs_f64(), *kind, slow));
+        let all = [(0.0, EventKind::LoadStarted, "s1")]
+            .into_iter()
+            .chain(switches);
+        Vec::from_iter(
+            all.map(|(at, kind, node)| fixture::event(at, kind).on(node.parse().unwrap())),
+        )
+    }
+
+    fn intervals(&self) -> impl Iterator<Item = (IntervalRow, SparseLatency)> {
+        self.seconds().flat_map(|(phase, second)| {
+            let kinds = BTreeSet::from_iter(second.iter().map(|slice| slice.op));
+            kinds.into_iter().map(move |op| {
+                let (ok, failed) = counts(second, op);
+                let each = of_kind(second, op).flat_map(|slice| slice.latencies.counts());
+                let row = IntervalRow {
                     phase,
-                    ops,
-                    n,
-                    not_served,
-                    rps,
-                    errors: Some(not_served),
-                    covered: length(slices),
-                    mean: Some(mean),
-                    of_all: blank.of_all.map(|others| Quantiles { p50, p99, ..others }),
-                    latency: None,
-                    tail: None,
-                    ..blank.clone()
-                });
+                    start: second[0].start,
+                    length: length(second),
+                    op,
+                    ok,
+                    errors: [(ErrorKind::Overload, failed)].into(),
+                    failures: FailureDetail::Reasons,
+                    late: 0,
+                    dropped: 0,
+                    latency: (),
+                    figures: LatencyFigures::default(),
+                    fastest_ms: None,
+                    answered: None,
+                };
+                (row, SparseLatency::from_counts(each.collect()))
+            })
+        })
+    }
+
+    /// The node uses one of its machine's two CPUs, and other work takes the other one. It is sampled twice a second.
+    fn samples(&self) -> Vec<NodeSample> {
+        let node = ENVIRONMENT.nodes[0].node.clone();
+        let mut sample = NodeSample::new(TrialTime::default(), node, SampleScope::Node);
+        let ticks = self
+            .phases
+            .values()
+            .flat_map(|slices| of_kind(slices, slices[0].op));
+        let (mut samples, mut totals) = (Vec::new(), [0.0; 3]);
+        let mut ticks = ticks.peekable();
+        loop {
+            let [own, machine, runs] = totals.map(|total| Some(total as u64));
+            (
+                sample.cpu_ns,
+                sample.machine_cpu_ns,
+                sample.machine_steal_ns,
+            ) = (own, machine, Some(0));
+            (sample.gauge_ns, sample.gauge_runs) = (own, runs);
+            samples.push(sample.clone());
+            let due = sample.at.plus(Span::millis(500));
+            if ticks.peek().is_none() {
+                return samples;
+            }
+            while let Some(tick) = ticks.next_if(|tick| tick.start < due) {
+                let nanos = 1e9 * tick.length.as_secs_f64();
+                totals[0] += nanos;
+                totals[1] += nanos * (1.0 + f64::from(self.disturbed.contains(&tick.start)));
+                totals[2] += nanos * 1e3 * tick.cpu_speed.unwrap_or(0.0);
+                sample.at = tick.end();
             }
         }
-        summaries
     }
 
     /// Returns the requests of each second with its phase.
@@ -171,15 +172,9 @@ impl Recording {
     }
 }
 
-fn slot(phase: Phase, second: &[RequestSlice], ops: Ops) -> TimeSlot {
-    let mut slot = TimeSlot::of(&Interval::new(phase, second[0].start, length(second), ops));
-    let (ok, failed) = counts(second, ops);
-    (slot.ok, slot.errors) = (ok, Some(failed));
-    [slot.p50_ms, slot.p99_ms] = [Metric::P50, Metric::P99]
-        .map(|metric| Some(plain_value(second, &metric, ops)).filter(|ms| ms.is_finite()));
-    let speeds: Option<f64> = second.iter().map(|slice| slice.cpu_speed).sum();
-    slot.speed = speeds.map(|sum| sum / second.len() as f64);
-    slot
+/// Analyses a simulated trial as a real one is analysed.
+pub fn analyse(trial: TrialContents) -> TrialAnalysis {
+    TrialAnalysis::of(&TrialData::of(trial), &ENVIRONMENT)
 }
 
 /// Each tick has one slice for each kind of operation.

@@ -98,15 +98,15 @@ impl Simulation {
         let (mut running, mut recording) = (Running::default(), Recording::default());
         for &(phase, length) in phases {
             let ((faulty, factor), end) = (conditions(phase), running.age + length.duration());
-            if phase == Phase::Fault {
+            if phase == Phase::Fault && faulty {
                 recording.switches.extend([running.age, end]);
             }
             while running.age < end {
                 let step = self.now.as_millis() as usize / 500;
                 if self.disturbed.get(step % self.speeds.len()) == Some(&true) {
-                    let ends = [running.age, running.age + self.store.tick];
-                    let ends = ends.map(|at| seconds(at.as_secs_f64()));
-                    recording.disturbances.push(ends.into());
+                    recording
+                        .disturbed
+                        .insert(seconds(running.age.as_secs_f64()));
                 }
                 recording.phases.entry(phase).or_default().extend(self.tick(
                     &mut running,
@@ -115,7 +115,10 @@ impl Simulation {
                 ));
             }
         }
-        recording
+        Recording {
+            fixed_rate: self.store.is_open_loop,
+            ..recording
+        }
     }
 
     /// Runs a trial in windows of half a second, until the expectation is decided.
@@ -169,6 +172,7 @@ impl Simulation {
         }
         Recording {
             log: meter.log().clone(),
+            fixed_rate: self.store.is_open_loop,
             ..recording
         }
     }

@@ -1,6 +1,7 @@
 //! The data that is recorded during a run. The load and the agents produce it, and [`RunDir`] stores it.
 
 mod canary;
+mod contents;
 mod disk;
 mod environment;
 mod error;
@@ -23,6 +24,7 @@ pub mod wall_text;
 mod window;
 
 pub use canary::CanaryReading;
+pub use contents::TrialContents;
 pub use disk::{
     LogLine, RunDir, TrialDir, TrialWriter, read_json, replace_file, subdirectories,
     write_atomically, write_json,

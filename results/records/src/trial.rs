@@ -187,6 +187,9 @@ pub struct TrialRecord {
     /// Whether every follower could make up a majority after the load, if that was tested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quorum_test: Option<crate::QuorumTest>,
+    /// How far each member lagged at the end of the load, if that was measured.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub lags: BTreeMap<NodeName, Span>,
     /// When the leader last reported its term, if it ever did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub term_seen: Option<TrialTime>,
@@ -211,6 +214,33 @@ pub struct TrialRecord {
 }
 
 impl TrialRecord {
+    /// Creates the record of a trial that has just begun.
+    pub fn new(setup: TrialSetup, began: Wall) -> TrialRecord {
+        TrialRecord {
+            setup,
+            began,
+            load: None,
+            clients: None,
+            timeout: None,
+            server_cpus: None,
+            roles: BTreeMap::new(),
+            last_roles: BTreeMap::new(),
+            quorum_test: None,
+            lags: BTreeMap::new(),
+            term_seen: None,
+            links: BTreeMap::new(),
+            fault_phases: BTreeSet::new(),
+            history: None,
+            takes_turns: false,
+            fixed_rate: false,
+            crash: None,
+            unwatched_children: false,
+            allowed_exits: Vec::new(),
+            earlier_attempts: Vec::new(),
+            state: TrialState::Incomplete,
+        }
+    }
+
     /// Returns the time that counts towards `measure.total`, which is zero if the trial was interrupted or skipped as impossible.
     pub fn time_spent(&self) -> Duration {
         match self.invalid_cause() {

@@ -281,9 +281,8 @@ mod tests {
             StdRng::seed_from_u64(1),
         );
         let trials = (1..=3).map(|number| {
-            simulation
-                .trial(&[(Phase::Baseline, Span::seconds(1))], |_| (false, 1.0))
-                .summary(setup(name, number))
+            let trial = simulation.trial(&[(Phase::Baseline, Span::seconds(1))], |_| (false, 1.0));
+            model::analyse(trial.contents(setup(name, number)))
         });
         let cell = Some(CellEvidence::new(&setup(name, 1), trials.collect()));
         SystemResult {

@@ -170,6 +170,8 @@ fn cell(slow: usize, new_leader: Option<usize>, at: impl Fn(u64) -> Moment) -> C
     };
     trial.roles(by_node(at(0).roles));
     trial.last_roles(by_node(at(0).last_roles));
+    // No member's reads lag, so only its traffic can show that it is behind.
+    trial.lags((1..=3).map(|index| (node(index), Span::ZERO)).collect());
     for (at, kind, on) in events
         .into_iter()
         .chain(new_leader.map(|on| (at(0).election_at, EventKind::LeaderChanged, on)))

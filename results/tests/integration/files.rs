@@ -80,7 +80,7 @@ fn a_finished_trial_reads_back() {
     assert_eq!(trial.intervals.len(), 4);
     assert_eq!(trial.intervals[1].start, seconds(1.0));
     assert_eq!(trial.intervals[1].errors[&ErrorKind::Timeout], 2);
-    let latency = &trial.latencies[&(Phase::Baseline, Ops::Only(OpKind::Write))];
+    let latency = trial.compared_latency(Phase::Baseline);
     assert_eq!(latency.count(), 12);
     let p99 = trial.slots()[3].p99_ms.unwrap();
     assert_eq!((p99 * 100.0).round(), 300.0);

@@ -1,10 +1,8 @@
 //! The checks that a verdict must pass besides its interval. Each is a pure function of a bound and a ratio.
-//!
-//! A test switches off each check that guards a pass, and requires that a simulated harm then passes wrongly.
 
 use std::fmt;
 
-use evidence::Ratio;
+use evidence::{Ratio, Rule};
 
 use crate::bound::{Bound, BoundVerdict};
 
@@ -15,8 +13,10 @@ pub enum Check {
     AllCompared,
     /// Other work on the machines cannot have brought the verdict about.
     Undisturbed,
-    /// Without control trials, a pass does not rest on a baseline that dipped or was still rising.
+    /// A pass does not rest on a baseline that dipped or was still rising.
     SteadyBaseline,
+    /// A failure does not rest on drift that the controls were too short to correct.
+    ShortControls,
     /// A pass does not rest on faults that ended before their harm had fully shown.
     SettledHarm,
     /// A failure does not rest on requests that waited for one of depbench's own clients.
@@ -27,37 +27,44 @@ pub enum Check {
 
 impl Check {
     /// All checks, in the order in which their reasons are given.
-    pub const ALL: [Check; 6] = [
+    pub const ALL: [Check; 7] = [
         Check::FeltFault,
         Check::EnoughClients,
         Check::AllCompared,
         Check::Undisturbed,
         Check::SteadyBaseline,
         Check::SettledHarm,
+        Check::ShortControls,
     ];
 
     /// Whether this check objects to the verdict that the estimate of a ratio suggests.
     pub fn objects(self, bound: Bound, ratio: &Ratio) -> bool {
+        let doubts = ratio.doubts;
         let possible = match self {
-            Check::AllCompared => return ratio.not_compared > 0 && bound.keeps(ratio.estimate),
-            Check::Undisturbed => ratio.doubts.disturbed,
-            Check::SteadyBaseline => ratio.doubts.unsteady_baseline,
-            Check::EnoughClients => ratio.doubts.few_clients,
-            Check::FeltFault => ratio.doubts.mild_fault,
-            Check::SettledHarm => ratio.doubts.growing_harm,
+            Check::AllCompared => {
+                return Rule::AllCompared.applies()
+                    && ratio.not_compared > 0
+                    && bound.keeps(ratio.estimate);
+            }
+            Check::Undisturbed => doubts.disturbed.filter(|_| Rule::Undisturbed.applies()),
+            Check::EnoughClients => doubts.few_clients.filter(|_| Rule::EnoughClients.applies()),
+            Check::FeltFault => doubts.mild_fault.filter(|_| Rule::FeltFault.applies()),
+            Check::SteadyBaseline => doubts.unsteady_baseline,
+            Check::SettledHarm => doubts.growing_harm,
+            Check::ShortControls => doubts.short_controls,
         };
         possible.is_some_and(|range| {
             bound.of_range(range) != bound.of_range((ratio.estimate, ratio.estimate))
         })
     }
 
-    /// Returns the verdict of the interval, or "undecided" with the first of these `checks` that objects to it.
-    pub fn judge(checks: &[Check], bound: Bound, ratio: &Ratio) -> (BoundVerdict, Option<Check>) {
+    /// Returns the verdict of the interval, or "undecided" with the first check that objects to it.
+    pub fn judge(bound: Bound, ratio: &Ratio) -> (BoundVerdict, Option<Check>) {
         let verdict = ratio.interval.map(|interval| bound.of_range(interval));
         let Some(verdict) = verdict.filter(|verdict| *verdict != BoundVerdict::Undecided) else {
             return (BoundVerdict::Undecided, None);
         };
-        match checks.iter().find(|check| check.objects(bound, ratio)) {
+        match Check::ALL.iter().find(|check| check.objects(bound, ratio)) {
             Some(check) => (BoundVerdict::Undecided, Some(*check)),
             None => (verdict, None),
         }
@@ -68,7 +75,7 @@ impl Bound {
     /// Judges a ratio by its interval and by all checks.
     pub(crate) fn judge(self, ratio: Option<Ratio>) -> BoundVerdict {
         ratio.map_or(BoundVerdict::Undecided, |ratio| {
-            Check::judge(&Check::ALL, self, &ratio).0
+            Check::judge(self, &ratio).0
         })
     }
 }
@@ -86,7 +93,8 @@ impl fmt::Display for Check {
             }
             Check::EnoughClients => "requests waited inside depbench for a free client, so deciding it takes more clients",
             Check::FeltFault => "the fault took almost nothing, so deciding it takes a more severe fault or a higher load",
-            Check::SettledHarm => "the harm grew the longer the fault lasted, or one trial was far worse than the others, so deciding it takes longer faults",
+            Check::SettledHarm => "the harm grew in the one trial with a longer fault, so deciding it takes longer faults",
+            Check::ShortControls => "the system got worse even without a fault, and the control trials were too short to show how much, so deciding it takes longer faults in all trials",
         })
     }
 }

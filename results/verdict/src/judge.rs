@@ -109,7 +109,7 @@ fn reason(
     metric: &Metric,
     doubt: Option<Outlasting>,
 ) -> Option<Reason> {
-    match Check::judge(&Check::ALL, bound, &ratio) {
+    match Check::judge(bound, &ratio) {
         _ if ratio.interval.is_none() => Some(Reason::SingleValue),
         (_, Some(check)) => Some(Reason::Check(check)),
         (BoundVerdict::Undecided, _)

@@ -11,7 +11,8 @@ use super::pilots::{PilotDiscovery, Pilots};
 use crate::clock;
 use crate::leader_watch::LeaderWatch;
 use crate::load::{
-    Generator, InFlight, LoadRequest, Recorder, Requests, ServiceRecord, WaitingClient,
+    Churn, Generator, InFlight, LoadRequest, Recorder, Requests, Senders, ServiceRecord,
+    WaitingClient,
 };
 
 /// The state that all client groups of a load share.
@@ -36,6 +37,11 @@ pub(crate) trait ClientGroup {
     fn connections(&self) -> usize;
 
     fn connection(&mut self, index: usize) -> &mut ClientConnection;
+
+    /// The member that the group uses, unless it sends each request to those that lead.
+    fn member(&self) -> Option<SocketAddr> {
+        None
+    }
 
     /// Returns the send time of the oldest unanswered request on a connection.
     fn oldest_send_time(&self, connection: usize) -> Option<Monotonic>;
@@ -97,6 +103,36 @@ pub(crate) trait ClientGroup {
     fn idle_error(&self) -> ErrorKind;
 
     fn service(&mut self) -> &mut ServiceRecord;
+}
+
+/// The groups of a load at one moment.
+pub(super) struct Groups<'a, G> {
+    pub(super) all: &'a [G],
+    pub(super) churn: &'a Churn,
+    pub(super) are_spread: bool,
+    pub(super) now: Monotonic,
+}
+
+impl<G: ClientGroup> Senders for Groups<'_, G> {
+    fn count(&self) -> usize {
+        self.all.len()
+    }
+
+    fn member(&self, index: usize) -> Option<SocketAddr> {
+        self.all[index].member().filter(|_| self.are_spread)
+    }
+
+    fn is_waiting(&self, index: usize) -> bool {
+        self.all[index].in_flight().next().is_some()
+    }
+
+    fn free(&self, from: usize, member: Option<SocketAddr>) -> Option<usize> {
+        (from..self.all.len()).chain(0..from).find(|index| {
+            self.all[*index].room() > 0
+                && !self.churn.is_due(*index, self.now)
+                && (member.is_none() || self.member(*index) == member)
+        })
+    }
 }
 
 /// Tells the recorder which clients wait, now that a phase has ended.

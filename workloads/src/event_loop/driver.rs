@@ -9,7 +9,7 @@ use std::time::Duration;
 use records::ErrorKind;
 use vocab::time::Monotonic;
 
-use super::client_group::{ClientGroup, Context, close_phase, finish};
+use super::client_group::{ClientGroup, Context, Groups, close_phase, finish};
 use super::members::MemberAddresses;
 use super::pilots::{PilotDiscovery, Pilots};
 use super::poller::Poller;
@@ -46,6 +46,7 @@ pub(crate) fn run<G: ClientGroup>(
         clients.collect::<Vec<_>>()
     };
     let mut driver = EventLoop {
+        are_spread: !job.to_leader,
         timeout: job.workload.timeout.duration(),
         groups: (0..connections).map(clients_of).map(new_group).collect(),
         context: Context {
@@ -56,7 +57,6 @@ pub(crate) fn run<G: ClientGroup>(
         },
         poller: Poller::new()?,
         buffer: vec![0; READ_BUFFER],
-        turn: 0,
         think_times: ThinkTimes::new(connections as usize),
         churn: Churn::default(),
         last_failure: None,
@@ -80,8 +80,8 @@ struct EventLoop<'j, G> {
     context: Context<'j>,
     poller: Poller,
     buffer: Vec<u8>,
-    /// In an open loop, the group that gets the next request.
-    turn: usize,
+    /// Whether each group keeps to its own member, instead of following a leader.
+    are_spread: bool,
     think_times: ThinkTimes,
     churn: Churn,
     /// The last connection that broke or could not be made.
@@ -279,17 +279,16 @@ impl<G: ClientGroup> EventLoop<'_, G> {
     fn send_due(&mut self, now: Monotonic) {
         let mut unwritten = BTreeSet::new();
         let generator = &mut self.context.generator;
-        while generator.pace.next().is_some_and(|next| next <= now) {
-            let mut in_turn = (self.turn..self.groups.len()).chain(0..self.turn);
-            let Some(index) = in_turn
-                .find(|index| self.groups[*index].room() > 0 && !self.churn.is_due(*index, now))
-            else {
+        while !generator.pace.is_closed() {
+            let groups = Groups {
+                all: &self.groups,
+                churn: &self.churn,
+                are_spread: self.are_spread,
+                now,
+            };
+            let Some((index, request, due)) = generator.dispatch(&groups, now) else {
                 break;
             };
-            let Some((request, due)) = generator.next_due(now) else {
-                break;
-            };
-            self.turn = (index + 1) % self.groups.len();
             self.groups[index].send(request, due, now, &mut generator.requests);
             unwritten.insert(index);
         }
@@ -331,6 +330,7 @@ impl<G: ClientGroup> EventLoop<'_, G> {
         };
         let recorder = &mut self.context.generator.recorder;
         recorder.advance(now);
+        recorder.answers_from(server);
         for flight in group.reconnect(connection, next, now) {
             let kind = match error.kind() {
                 io::ErrorKind::InvalidData => ErrorKind::Protocol,

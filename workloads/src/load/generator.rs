@@ -6,6 +6,7 @@ use vocab::ids::Phase;
 use vocab::time::Monotonic;
 use vocab::units::Span;
 
+use super::dispatch::{Dispatch, Senders};
 use super::pace::{Pace, is_late};
 use super::preload::Preload;
 use super::recorder::Recorder;
@@ -28,6 +29,7 @@ const FOLLOWING_CONNECTION: u32 = 8;
 #[derive(Debug)]
 pub(crate) struct Generator {
     pub(crate) pace: Pace,
+    dispatch: Dispatch,
     pub(crate) requests: Requests,
     pub(crate) recorder: Recorder,
     /// The kind under which clients that cannot send are counted. Drawing a request for them would change the later requests.
@@ -52,9 +54,10 @@ impl Generator {
         Generator {
             pace: Pace::new(workload, recorder.start, job.seed)
                 .with_rest(job.rest.map(Span::duration).unwrap_or_default()),
+            dispatch: Dispatch::default(),
             is_sticky: workload.sticky,
             first_kind: workload.kinds()[0],
-            requests: Requests::new(workload, job.seed).of_worker(job.worker),
+            requests: Requests::of_job(job),
             last_turn: recorder.start,
             // A target that has answered 99 % of a long phase has kept up, too.
             brief_queue: BRIEF_QUEUE.max(last_phase.unwrap_or_default() / 100),
@@ -124,6 +127,29 @@ impl Generator {
         }
         self.drop_overdue(now);
         let due = self.pace.take(now)?;
+        Some((self.request(due, now), due))
+    }
+
+    /// In an open loop, returns the next request that one of the `senders` can take, with its index and the request's due time.
+    pub(crate) fn dispatch(
+        &mut self,
+        senders: &impl Senders,
+        now: Monotonic,
+    ) -> Option<(usize, LoadRequest, Monotonic)> {
+        if self
+            .recorder
+            .check_rest
+            .as_ref()
+            .is_some_and(|rest| rest.lasts(now))
+        {
+            self.skip_due(now);
+        }
+        self.drop_overdue(now);
+        let (index, due) = self.dispatch.next(senders, &mut self.pace, now)?;
+        Some((index, self.request(due, now), due))
+    }
+
+    fn request(&mut self, due: Monotonic, now: Monotonic) -> LoadRequest {
         let mut request = self.draw();
         if let Some(sampler) = &mut self.sampler {
             if let Some((key, kinds)) = &mut self.probe {
@@ -131,11 +157,15 @@ impl Generator {
                 kinds.reverse();
             }
             sampler.steer(&mut request, now);
+            let read = sampler.extra_read().filter(|_| self.probe.is_none());
+            self.recorder
+                .follow_ups
+                .extend(read.map(|read| (read, now)));
         }
         if is_late(due, now) {
             self.recorder.late(request.kind);
         }
-        Some((request, due))
+        request
     }
 
     /// Prepares a second attempt of a request, which is counted only once.
@@ -160,6 +190,16 @@ impl Generator {
         self.last_turn = now;
         while self.pace.is_overdue(now) {
             self.pace.take(now);
+            self.drop_requests(1);
+        }
+        let overdue = self
+            .dispatch
+            .remove(|due| self.pace.waited_too_long(due, now));
+        self.drop_requests(overdue);
+    }
+
+    fn drop_requests(&mut self, count: usize) {
+        for _ in 0..count {
             let request = self.draw();
             self.recorder.dropped(&request);
         }
@@ -171,6 +211,7 @@ impl Generator {
         while self.pace.next().is_some_and(|due| due <= now) {
             self.pace.take(now);
         }
+        self.dispatch.remove(|_| true);
     }
 
     fn draw(&mut self) -> LoadRequest {
@@ -187,6 +228,13 @@ impl Generator {
         let oldest = self.pace.next().map(|due| self.last_turn.since(due));
         let is_behind = oldest.is_some_and(|waited| waited > self.brief_queue);
         let end = now.min(self.recorder.interval_end());
+        let behind = self
+            .dispatch
+            .remove(|due| self.last_turn.since(due) > self.brief_queue);
+        self.drop_requests(behind);
+        for _ in 0..self.dispatch.remove(|_| true) {
+            self.recorder.unsent_at_end();
+        }
         self.pace.stop_waiting();
         if is_behind {
             self.drop_overdue(match free_clients {
@@ -291,7 +339,8 @@ mod tests {
                     sent: at(1),
                 };
                 generator.recorder.record(&flight, at(2), outcome);
-                next = generator.follow_up();
+                next = std::iter::from_fn(|| generator.follow_up())
+                    .find(|(request, _)| request.op == Access::Write);
             }
             let totals = generator.recorder.totals();
             assert_eq!(

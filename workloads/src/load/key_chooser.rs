@@ -51,8 +51,10 @@ impl KeyChooser {
 
     /// Records the outcome of a write to a key from [`KeyChooser::insert`].
     pub(super) fn insert_ended(&mut self, key: u64, succeeded: bool) {
-        let number = (key - self.keys.count()) / u64::from(self.worker.count);
-        self.inserts.end(number, succeeded);
+        if let Some(offset) = key.checked_sub(self.keys.count() + u64::from(self.worker.index)) {
+            self.inserts
+                .end(offset / u64::from(self.worker.count), succeeded);
+        }
     }
 
     /// The original key after which an inserted key is sorted, if inserts are spread among the others as in YCSB.

@@ -84,7 +84,11 @@ impl Pace {
     /// Whether the next request waited for a free client for too long.
     pub(crate) fn is_overdue(&self, now: Monotonic) -> bool {
         self.next()
-            .is_some_and(|next| now.since(next) > self.max_wait)
+            .is_some_and(|next| self.waited_too_long(next, now))
+    }
+
+    pub(super) fn waited_too_long(&self, due: Monotonic, now: Monotonic) -> bool {
+        now.since(due) > self.max_wait
     }
 
     /// Whether a client sends its next request as soon as the one before is answered.

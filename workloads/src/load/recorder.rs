@@ -9,6 +9,7 @@ use nix::sys::signal::{SigSet, Signal};
 use records::{ErrorKind, OpKind};
 use vocab::time::{Monotonic, TrialTime, Wall};
 
+use super::check_rest::CheckRest;
 use super::intervals::{Intervals, WaitingClient};
 use super::preload::Preload;
 use super::reporter::Reporter;
@@ -16,7 +17,7 @@ use super::requests::{Access, InFlight, LoadRequest};
 use super::values::Found;
 use crate::clock;
 use crate::job::LoadJob;
-use crate::report::{LoadNotice, LoadReport, LoadTotals, NoticeKind, Unserved};
+use crate::report::{HealthCheck, LoadNotice, LoadReport, LoadTotals, NoticeKind, Unserved};
 use crate::spec::DEFAULT_TIMEOUT;
 
 /// The shortest time between notices of one kind. In an outage, every request would otherwise add an event.
@@ -48,6 +49,11 @@ pub(crate) struct Recorder {
     intervals: Intervals,
     totals: LoadTotals,
     sample_keys: u32,
+    /// If the load has no reads, those of the sampled keys count towards no result.
+    has_reads: bool,
+    /// Whether each request is reported as a health check.
+    reports_checks: bool,
+    pub(super) check_rest: Option<CheckRest>,
     retries: u8,
     timeout: Duration,
     /// The member whose answers are being recorded.
@@ -92,6 +98,9 @@ impl Recorder {
             intervals: Intervals::new(job, start, reporter.clone()),
             totals: LoadTotals::default(),
             sample_keys: job.workload.sample_keys,
+            has_reads: job.workload.has_reads(),
+            check_rest: CheckRest::of(job),
+            reports_checks: job.checks_beside.is_some(),
             retries: job.workload.retries.unwrap_or(0),
             timeout: job.workload.timeout.duration(),
             answering: None,
@@ -176,6 +185,9 @@ impl Recorder {
             };
         }
         self.report_if_sampled(flight, now, outcome);
+        if request.kind == OpKind::Read && !self.has_reads {
+            return;
+        }
         if matches!(outcome, OperationOutcome::Failed(_))
             && request.failures < self.retries
             && !self.intervals.was_counted_as_waiting(flight.sent)
@@ -197,10 +209,23 @@ impl Recorder {
             self.totals.unfinished += 1;
             return;
         }
+        let is_ok = matches!(outcome, OperationOutcome::Ok(_));
+        let goes_on = is_ok && (request.kind, request.op) == (OpKind::Modify, Access::Read);
+        if let (Some(rest), OperationOutcome::Failed(ErrorKind::Timeout)) =
+            (&mut self.check_rest, outcome)
+        {
+            rest.timed_out(now);
+        }
+        if self.reports_checks && !goes_on {
+            self.reporter.send(LoadReport::Check(HealthCheck {
+                kind: request.kind,
+                server: self.answering,
+                sent: self.trial_time(flight.sent),
+                served: is_ok.then(|| self.trial_time(now)),
+            }));
+        }
         match outcome {
-            OperationOutcome::Ok(_)
-                if (request.kind, request.op) == (OpKind::Modify, Access::Read) =>
-            {
+            OperationOutcome::Ok(_) if goes_on => {
                 self.follow_ups.push_back((
                     LoadRequest {
                         op: Access::Write,

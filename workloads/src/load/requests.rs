@@ -6,7 +6,7 @@ use vocab::time::Monotonic;
 
 use super::key_chooser::KeyChooser;
 use super::values::{SAMPLED, write_value};
-use crate::job::WorkerIndex;
+use crate::job::LoadJob;
 use crate::spec::{ValueSizes, Workload};
 
 /// The length in bytes of `key:` and twelve digits.
@@ -75,6 +75,8 @@ pub(crate) struct Requests {
     random: Xoshiro256PlusPlus,
     keys: KeyChooser,
     shares: [f64; 4],
+    /// The number of keys, from the first one on, that belong to another load.
+    spared_keys: u64,
     longest_scan: u32,
     /// The size of the smallest value, in bytes.
     smallest: u32,
@@ -97,6 +99,7 @@ impl Requests {
             random,
             keys: KeyChooser::new(workload.keys),
             shares: workload.shares(),
+            spared_keys: 0,
             longest_scan: workload.scan.map_or(1, |scans| scans.longest.get()),
             smallest: smallest as u32,
             skewed_sizes: Zipf::new((workload.value.0 - smallest + 1) as f64, 0.99)
@@ -109,15 +112,26 @@ impl Requests {
         }
     }
 
-    /// Sets the worker's index, for a load with several workers.
-    pub(crate) fn of_worker(mut self, worker: WorkerIndex) -> Requests {
-        self.keys.worker = worker;
-        self
+    /// Creates the requests of one worker.
+    pub(crate) fn of_job(job: &LoadJob) -> Requests {
+        let mut requests = Requests::new(&job.workload, job.seed);
+        requests.keys.worker = job.worker;
+        if let Some(sampled) = job.checks_beside {
+            // A rare kind of operation needs as many checks as a frequent one.
+            let has_gets = job.workload.kinds().contains(&OpKind::Read);
+            let others = requests.shares.iter().filter(|share| **share > 0.0).count();
+            let each = 1.0 / (others + usize::from(has_gets)) as f64;
+            requests.shares = requests
+                .shares
+                .map(|share| if share > 0.0 { each } else { 0.0 });
+            requests.spared_keys = sampled.into();
+        }
+        requests
     }
 
     pub(crate) fn next(&mut self) -> LoadRequest {
         let [write, insert, modify, scan] = self.shares;
-        let key = self.keys.next(&mut self.random);
+        let key = self.keys.next(&mut self.random).max(self.spared_keys);
         let drawn = if write >= 1.0 {
             0.0
         } else {

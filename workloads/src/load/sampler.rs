@@ -25,6 +25,9 @@ pub(super) struct Sampler {
     last_written: Option<u64>,
     writes: Throttle,
     reads: Throttle,
+    has_reads: bool,
+    /// The key that is to be read besides the load.
+    to_read: Option<u64>,
 }
 
 #[derive(Debug, Default)]
@@ -62,6 +65,8 @@ impl Sampler {
                 last_written: None,
                 writes: Throttle::default(),
                 reads: Throttle::default(),
+                has_reads: job.workload.has_reads(),
+                to_read: None,
             }
         })
     }
@@ -75,6 +80,12 @@ impl Sampler {
         }
     }
 
+    /// Returns a read that is sent besides a load without reads, and counts towards no result. Without it, the next write of
+    /// that key would hide the loss of the last one.
+    pub(super) fn extra_read(&mut self) -> Option<LoadRequest> {
+        Some(LoadRequest::of(OpKind::Read, self.to_read.take()?, 0))
+    }
+
     fn steer_write(&mut self, request: &mut LoadRequest, now: Monotonic) {
         // Later requests rely on an insert having created its key.
         if (self.sample_keys..self.first_inserted_key).contains(&request.key)
@@ -83,6 +94,10 @@ impl Sampler {
             request.key = turn % self.sample_keys;
         }
         if request.key < self.sample_keys {
+            if !self.has_reads && self.reads.not_before <= Some(now) {
+                self.to_read = Some((request.key + 1) % self.sample_keys);
+                self.reads.restart(now);
+            }
             self.writes.restart(now);
             self.last_written = Some(request.key);
         }

@@ -83,6 +83,10 @@ impl ClientGroup for PipelinedClients {
         &mut self.connection
     }
 
+    fn member(&self) -> Option<SocketAddr> {
+        Some(self.connection.server)
+    }
+
     fn oldest_send_time(&self, _: usize) -> Option<Monotonic> {
         self.pipeline.oldest_send_time()
     }

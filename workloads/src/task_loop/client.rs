@@ -10,6 +10,11 @@ pub(crate) trait TaskClient: 'static {
     /// Chooses the member for the next call. `leader` is given if all calls are to go there.
     fn choose(&mut self, leader: Option<SocketAddr>) -> SocketAddr;
 
+    /// The member that the client keeps using until a call fails, unless it uses all of them in turn.
+    fn member(&self) -> Option<SocketAddr> {
+        None
+    }
+
     /// Connects to the chosen member before the load starts.
     async fn connect(&mut self) -> Result<(), String>;
 

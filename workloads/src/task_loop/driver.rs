@@ -1,4 +1,4 @@
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
@@ -10,6 +10,7 @@ use vocab::time::Monotonic;
 
 use super::alarm::PreciseSleep;
 use super::client::{Call, Failure, TaskClient};
+use super::idle::IdleClients;
 use super::restarts::Restarts;
 use crate::clock;
 use crate::error::LoadError;
@@ -47,7 +48,15 @@ async fn drive<C: TaskClient>(
     reporter: &Rc<Reporter>,
 ) -> Result<Recorder, LoadError> {
     let connections = clients.len().min(job.connections() as usize);
+    let has_spares = job.workload.is_open() && !job.driver.capabilities().shares_connections;
+    let regular = if has_spares {
+        IdleClients::regular(clients.len())
+    } else {
+        clients.len()
+    };
     let driver = Rc::new(TaskLoop {
+        idle: RefCell::new(IdleClients::new(clients.len(), regular)),
+        assigned: clients.iter().map(|_| Default::default()).collect(),
         in_flight: RefCell::new(vec![None; clients.len()]),
         clients: clients.into_iter().map(Mutex::new).collect(),
         connections: (0..connections).map(|_| RefCell::default()).collect(),
@@ -55,10 +64,9 @@ async fn drive<C: TaskClient>(
         generator: RefCell::new(Generator::idle(job)),
         churn: RefCell::default(),
         restarts: RefCell::new(Restarts::new(&job.workload)),
-        due: Notify::new(),
         taken: Notify::new(),
     });
-    let connected = driver.connect(job).await?;
+    let connected = driver.connect(job, regular.min(connections)).await?;
     if let Some(preloading) = Generator::preloading(job, reporter) {
         driver.make_load(preloading).await?;
         driver.generator.borrow().check_preload()?;
@@ -74,6 +82,9 @@ async fn drive<C: TaskClient>(
         .finish())
 }
 
+/// A request, and the time from which its latency is measured.
+type DueRequest = (LoadRequest, Monotonic);
+
 /// The state that all client tasks share. They run on one thread.
 struct TaskLoop<C> {
     /// Each client is locked by its task, and outlives the task that preloads.
@@ -87,8 +98,9 @@ struct TaskLoop<C> {
     restarts: RefCell<Restarts>,
     /// The outstanding request of each client.
     in_flight: RefCell<Vec<Option<InFlight>>>,
-    /// In an open loop, wakes an idle client when a request is due.
-    due: Notify,
+    idle: RefCell<IdleClients>,
+    /// In an open loop, the next request of each client with its due time, and what wakes the client for it.
+    assigned: Vec<(Cell<Option<DueRequest>>, Notify)>,
     /// In an open loop, signals that a client has taken the due request.
     taken: Notify,
 }
@@ -98,10 +110,10 @@ impl<C: TaskClient> TaskLoop<C> {
         self.leader_watch.as_ref().and_then(LeaderWatch::leader)
     }
 
-    /// Opens the initial connections and returns how many succeeded.
-    async fn connect(self: &Rc<Self>, job: &LoadJob) -> Result<u32, LoadError> {
+    /// Opens the first `count` connections, and returns how many succeeded.
+    async fn connect(self: &Rc<Self>, job: &LoadJob, count: usize) -> Result<u32, LoadError> {
         let mut attempts = JoinSet::new();
-        for index in 0..self.connections.len() {
+        for index in 0..count {
             let driver = self.clone();
             attempts.spawn_local(async move {
                 let mut client = driver.clients[index].lock().await;
@@ -114,7 +126,7 @@ impl<C: TaskClient> TaskLoop<C> {
             });
         }
         let mut failures: Vec<_> = attempts.join_all().await.into_iter().flatten().collect();
-        match self.connections.len() - failures.len() {
+        match count - failures.len() {
             0 => Err(LoadError::Unreachable {
                 servers: job.servers.clone(),
                 failure: failures.pop(),
@@ -153,16 +165,13 @@ impl<C: TaskClient> TaskLoop<C> {
                 if generator.recorder.phase_has_ended() {
                     generator.recorder.close_phase(&self.waiting());
                 }
-                generator.drop_overdue(now);
+                self.dispatch(&mut generator, now);
                 (generator.recorder.interval_end(), generator.pace.next())
             };
             let wake = match next_request {
                 None => interval_end,
                 Some(next) if next > now => interval_end.min(next),
-                Some(_) => {
-                    self.due.notify_one();
-                    interval_end.min(now + TICK)
-                }
+                Some(_) => interval_end.min(now + TICK),
             };
             tokio::select! {
                 rung = alarm.sleep_until(wake) => rung?,
@@ -179,7 +188,7 @@ impl<C: TaskClient> TaskLoop<C> {
         let mut backoff = Backoff::default();
         let mut stays_with = None;
         while !self.generator.borrow().recorder.is_over() {
-            let (request, due) = self.next_request().await;
+            let (request, due) = self.next_request(client as usize, caller.member()).await;
             let leader = stays_with.or_else(|| self.leader());
             let server = caller.choose(self.detour(&request, index).or(leader));
             if self.churn.borrow().is_due(index, due) {
@@ -256,7 +265,7 @@ impl<C: TaskClient> TaskLoop<C> {
     }
 
     /// Waits until a request is due, and returns it with the time from which its latency is measured.
-    async fn next_request(&self) -> (LoadRequest, Monotonic) {
+    async fn next_request(&self, client: usize, member: Option<SocketAddr>) -> DueRequest {
         if let Some(follow_up) = self.generator.borrow_mut().follow_up() {
             return follow_up;
         }
@@ -264,14 +273,38 @@ impl<C: TaskClient> TaskLoop<C> {
         if !think.is_zero() {
             tokio::time::sleep(think).await;
         }
-        loop {
+        if self.generator.borrow().pace.is_closed() {
             let next = self.generator.borrow_mut().next_due(clock::now());
-            if let Some(next) = next {
-                self.taken.notify_one();
+            return match next {
+                Some(next) => next,
+                // The other clients are writing the last keys of the preload.
+                None => std::future::pending().await,
+            };
+        }
+        let member = member.filter(|_| self.leader_watch.is_none());
+        self.idle.borrow_mut().add(client, member);
+        if self.dispatch(&mut self.generator.borrow_mut(), clock::now()) {
+            self.taken.notify_one();
+        }
+        let (request, is_assigned) = &self.assigned[client];
+        loop {
+            if let Some(next) = request.take() {
                 return next;
             }
-            self.due.notified().await;
+            is_assigned.notified().await;
         }
+    }
+
+    /// In an open loop, gives the due requests to idle clients. Returns whether any client got one.
+    fn dispatch(&self, generator: &mut Generator, now: Monotonic) -> bool {
+        let (mut idle, mut has_assigned) = (self.idle.borrow_mut(), false);
+        while let Some((client, request, due)) = generator.dispatch(&*idle, now) {
+            idle.take(client);
+            self.assigned[client].0.set(Some((request, due)));
+            self.assigned[client].1.notify_one();
+            has_assigned = true;
+        }
+        has_assigned
     }
 
     fn call(&self, request: &LoadRequest) -> Call {

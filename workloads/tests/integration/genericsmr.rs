@@ -32,6 +32,7 @@ fn load(replicas: &Replicas, millis: u64, happens: impl FnOnce()) -> Reported {
         rest: None,
         windows: None,
         probe_key: None,
+        checks_beside: None,
         driver: DriverKind::Genericsmr,
         servers: vec![replicas.supervisor],
         workload: Workload {

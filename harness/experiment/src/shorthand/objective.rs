@@ -21,11 +21,6 @@ const SIGNS: [(&str, &str); 13] = [
     (" more than ", "at_least"),
 ];
 
-/// Whether an objective asks for the check of the history, which is a setting of the load.
-pub(super) fn is_about_history(text: &str) -> bool {
-    ["linearizable", "never lost-writes", "never stale-reads"].contains(&text)
-}
-
 /// Converts `[KIND] METRIC SIGN LIMIT [during PHASE]` or `never SYMPTOM` to the fields of an expectation, which are checked later.
 pub(super) fn parse(text: &str) -> Result<Value, String> {
     if let Some(symptom) = text.strip_prefix("never ") {

@@ -108,7 +108,8 @@ impl Printer {
             LoadReport::Failed { .. }
             | LoadReport::Started { .. }
             | LoadReport::FaultPhaseEnds { .. }
-            | LoadReport::Operation(_) => Ok(()),
+            | LoadReport::Operation(_)
+            | LoadReport::Check(_) => Ok(()),
         }
     }
 

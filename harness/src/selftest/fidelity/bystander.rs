@@ -109,7 +109,7 @@ pub(super) fn verdict(ratio: Option<Ratio>, tolerance: f64) -> BoundVerdict {
     ];
     BoundVerdict::of_all(bounds.map(|bound| {
         ratio.map_or(BoundVerdict::Undecided, |ratio| {
-            Check::judge(&[], bound, &ratio).0
+            Check::judge(bound, &ratio).0
         })
     }))
 }

@@ -75,6 +75,15 @@ fn output_of(command: &str) -> &str {
 
 type Row = HashMap<String, String>;
 
+/// Version 0.5.0 gave the gauge of a slow node more weight than the others, which moved a corrected ratio a little.
+fn is_same(column: &str, before: &str, today: &str) -> bool {
+    let is_corrected = column.contains("_ratio") && !column.ends_with("_measured");
+    let numbers = before.parse::<f64>().ok().zip(today.parse::<f64>().ok());
+    before == today
+        || (is_corrected
+            && numbers.is_some_and(|(before, today)| (today / before - 1.0).abs() < 0.01))
+}
+
 fn assert_same_numbers(release: &Release, mut before: Vec<Row>, today: &[Row]) {
     // The fault and recovery phases count different seconds than in version 0.1.0, so they are not compared.
     if release.name.starts_with("0.1.0-") {
@@ -82,7 +91,10 @@ fn assert_same_numbers(release: &Release, mut before: Vec<Row>, today: &[Row]) {
     }
     assert!(!before.is_empty());
     for row in before {
-        let is_it = |today: &Row| row.iter().all(|(name, value)| today[name] == *value);
+        let is_it = |today: &Row| {
+            row.iter()
+                .all(|(name, value)| is_same(name, value, &today[name]))
+        };
         assert!(today.iter().any(is_it), "{row:?} is none of {today:?}");
     }
 }

@@ -30,6 +30,7 @@ pub fn job(driver: DriverKind, servers: Vec<SocketAddr>, length: Span) -> LoadJo
         rest: None,
         windows: None,
         probe_key: None,
+        checks_beside: None,
         driver,
         servers,
         workload: Workload {

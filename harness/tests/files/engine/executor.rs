@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use experiment::{Cell, Experiment};
 use futures_util::FutureExt;
+use model::{Simulation, analyse};
 use rand::prelude::*;
+use results::record::TrialContents;
 use results::stats::TrialAnalysis;
 use results::{
-    Analysis, InvalidCause, PhaseSpan, Search, SearchPoint, TrialRecord, TrialSetup, TrialState,
-    Validity,
+    Analysis, InvalidCause, Search, SearchPoint, TrialRecord, TrialSetup, TrialState, Validity,
 };
 use trials::engine::{
     self, Batch, Executor, ExperimentStrategy, Outcomes, PlannedPoint, SearchId, Setback,
@@ -18,8 +19,8 @@ use trials::plan::PlannedTrial;
 use vocab::ids::{CellId, Phase, TrialId};
 use vocab::time::Wall;
 
-use super::support;
 use super::system::{CAPACITY, Model};
+use super::{measure, support};
 
 /// In a search, a fault has no effect below this part of its range of severities.
 pub(crate) const MIN_FELT_SEVERITY: f64 = 0.3;
@@ -31,6 +32,8 @@ pub(crate) struct Interrupted;
 pub(crate) struct SimulatedExecutor<'a> {
     experiment: &'a Experiment,
     model: Model,
+    /// If this is set, all trials are those of its store, and not of the `model`.
+    pub(crate) simulation: Option<&'a mut Simulation>,
     /// The virtual time.
     now: Duration,
     pub(crate) trials: BTreeMap<TrialId, TrialAnalysis>,
@@ -45,6 +48,8 @@ pub(crate) struct SimulatedExecutor<'a> {
     pub(crate) impossible: Vec<CellId>,
     /// Changes each trial after it was drawn, given how many ran before it.
     pub(crate) adjust: &'a dyn Fn(usize, &mut TrialAnalysis, &mut StdRng),
+    /// Changes the records of each trial before they are analysed.
+    pub(crate) edit: fn(&mut TrialContents),
     /// After how many trials and points the run is interrupted.
     pub(crate) interrupt_after: Option<usize>,
 }
@@ -54,6 +59,7 @@ impl<'a> SimulatedExecutor<'a> {
         SimulatedExecutor {
             experiment,
             model,
+            simulation: None,
             now: Duration::ZERO,
             trials: BTreeMap::new(),
             points: BTreeMap::new(),
@@ -63,6 +69,7 @@ impl<'a> SimulatedExecutor<'a> {
             skipped: Vec::new(),
             impossible: Vec::new(),
             adjust: &|_, _, _| {},
+            edit: |_| {},
             interrupt_after: None,
         }
     }
@@ -114,7 +121,6 @@ impl<'a> SimulatedExecutor<'a> {
         let (cell, mut phases) = (&planned.cell, planned.cell.phases.list());
         let setup = TrialSetup {
             id: planned.id.clone(),
-            phases: PhaseSpan::in_turn(phases.clone()),
             target: cell.target.target().name().to_owned(),
             parameters: cell.parameters(),
             stopping: self.experiment.spec.measure,
@@ -127,15 +133,24 @@ impl<'a> SimulatedExecutor<'a> {
             validity == Validity::Valid && (!cell.faults.is_empty() || cell.is_candidate());
         let loss = f64::from(is_exposed) * model.draw_loss(random);
         self.hits.extend(is_exposed.then_some(loss > 0.0));
-        let mut trial = model
-            .trial(self.now, &phases, loss, cell.is_candidate(), random)
-            .summary(setup);
-        trial.record.began = self.wall();
-        self.now += planned.estimate();
-        trial.record.state = TrialState::Complete {
+        let began = self.wall();
+        let recording = if let Some(simulation) = &mut self.simulation {
+            let recording = measure::trial(simulation, cell);
+            self.now = simulation.now;
+            recording
+        } else {
+            let recording = model.trial(self.now, &phases, loss, cell.is_candidate(), random);
+            self.now += planned.estimate();
+            recording
+        };
+        let mut contents = recording.contents(setup);
+        contents.record.began = began;
+        contents.record.state = TrialState::Complete {
             validity,
             ended: self.wall(),
         };
+        (self.edit)(&mut contents);
+        let mut trial = analyse(contents);
         if trial.record.setup.is_control() {
             self.controls += 1;
         } else {

@@ -213,8 +213,8 @@ impl<'a> Assessment<'a> {
         let ids = Vec::from_iter(std::mem::take(&mut self.untested_followers));
         if !ids.is_empty() {
             self.audit.limits.push(format!(
-                "In {}, only its traffic suggests that the slow member caught up, so a lag that grows slowly would be missed. To test that, \
-                 depbench needs a single group with `durability: fsync`, which keeps serving while any one follower is paused.",
+                "In {}, depbench could not test whether the slow member caught up. That takes a single group whose followers either \
+                 answer reads from their own copy of the data, or acknowledge writes for a majority.",
                 ids.join(", ")
             ));
         }

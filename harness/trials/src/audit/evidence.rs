@@ -31,7 +31,6 @@ pub(super) struct Observation {
     pub(super) invalid: Option<(InvalidCause, String)>,
     pub(super) crash: Option<Crash>,
     pub(super) has_allowed_exit: bool,
-    pub(super) has_quorum_test: bool,
     /// How many members led when the load began.
     pub(super) leaders: usize,
     pub(super) history: Option<HistoryVerdict>,
@@ -149,7 +148,6 @@ impl Observation {
             invalid: validity.cause().zip(validity.reason().map(str::to_owned)),
             crash: record.crash.clone(),
             has_allowed_exit: !record.allowed_exits.is_empty(),
-            has_quorum_test: record.quorum_test.is_some(),
             leaders: record.roles.values().filter(|role| role.leads()).count(),
             history: record.history.clone(),
             diagnosis: trial.diagnosis.clone(),

@@ -28,7 +28,6 @@ fn sound_trial(cell: &Cell, number: u32) -> Observation {
             peer_traffic: 5e4,
             ..Diagnosis::default()
         },
-        has_quorum_test: true,
         baseline_rps: 200.0,
         warmed_up_after: Some(Span::ZERO),
         synced_files: vec!["*.wal".to_owned(), "db".to_owned()],

@@ -15,10 +15,11 @@ use super::drive::{TrialContext, drive};
 use super::events::TrialUpdate;
 use super::fault::{ActiveFaults, clear_all};
 use super::health_checks::HealthChecks;
+use super::linearizability::hides_deposed_leader;
 use super::objection::Objection;
 use super::recorder::{TrialRecorder, event};
 use super::roles::Roles;
-use super::setup::Setup;
+use super::setup::{Positions, Setup};
 use super::start_line::StartLine;
 use super::waits;
 use super::workers::{self, LOAD_WORKER};
@@ -380,7 +381,13 @@ async fn under_load(
     };
     prove_setup(setup, &mut context).await?;
     let quorums = setup.rehearse_quorums(&mut context.roles).await?;
-    let objections = run_with_health_checks(trial, &mut context).await?;
+    let needs_positions = setup.tests_followers(&context.roles)
+        && !quorums.is_some_and(|quorums| quorums.need_majority);
+    let objections = if needs_positions {
+        run_with_positions(trial, setup, &mut context).await?
+    } else {
+        run_with_health_checks(trial, &mut context).await?
+    };
     if let Some(quorums) = quorums.filter(|_| objections.is_empty()) {
         (context.live)(TrialUpdate::Doing(
             "testing whether the followers have caught up",
@@ -389,6 +396,29 @@ async fn under_load(
         context.recorder.files().quorum_test(outcome);
     }
     Ok(objections)
+}
+
+async fn run_with_positions(
+    trial: &Trial<'_>,
+    setup: Setup<'_>,
+    context: &mut TrialContext<'_>,
+) -> Result<Vec<Objection>, TrialError> {
+    let Some(mut positions) = Positions::start(setup, context.roles.leader()).await else {
+        return run_with_health_checks(trial, context).await;
+    };
+    let driven = async {
+        let objections = tokio::select! {
+            driven = run_with_health_checks(trial, context) => driven?,
+            never = positions.collect() => match never {},
+        };
+        if objections.is_empty() {
+            context.recorder.files().lags(positions.lags().await?);
+        }
+        Ok(objections)
+    };
+    let driven = driven.await;
+    positions.stop().await;
+    driven
 }
 
 async fn run_with_health_checks(
@@ -424,9 +454,10 @@ async fn run_load(
     record_settings(trial.cell, context.recorder.files());
     context.recorder.load_started(start)?;
     if trial.cell.workload.sample_keys > 0 {
-        context
-            .recorder
-            .expect_history(context.deployment.addresses());
+        context.recorder.expect_history(
+            context.deployment.addresses(),
+            hides_deposed_leader(trial.cell),
+        );
     }
     let driven = drive(trial, context, &mut load, start).await;
     if let Err(error) = &driven {

@@ -80,6 +80,7 @@ impl TrialObserver<'_> {
         match report {
             LoadReport::Interval(interval) => self.interval(&interval)?,
             LoadReport::Notice(notice) => self.notice(&notice)?,
+            LoadReport::Check(_) => {}
             LoadReport::Operation(operation) => self.recorder.operation(operation)?,
             LoadReport::Done(totals) => {
                 let windows = self.meter.borrow_mut().finish_until(Duration::MAX);

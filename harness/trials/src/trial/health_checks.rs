@@ -1,17 +1,19 @@
 //! A few impatient clients beside the load, which time an outage.
 //!
 //! The load's clients can all be waiting for a stopped member, and then find its successor only when they give up. That wait is
-//! depbench's, and must not pass for the system's outage.
+//! depbench's, and must not pass for the system's outage. The checks have the load's keys and operations, so that they fail where
+//! it does.
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::num::NonZeroU32;
 
-use history::Output;
 use results::OpKind;
 use vocab::ids::Phase;
 use vocab::time::{Monotonic, TrialTime};
-use vocab::units::{Share, Span};
-use workloads::{Arrivals, LoadJob, LoadReport, Mode, PhaseSegment, Workload};
+use vocab::units::Span;
+use workloads::report::HealthCheck;
+use workloads::{Arrivals, LoadJob, LoadReport, Mode, PhaseSegment, WorkerIndex, Workload};
 
 use super::announce::leader_file;
 use super::attempt::Trial;
@@ -19,7 +21,6 @@ use super::deploy::Deployment;
 use super::error::TrialError;
 use super::recorder::TrialRecorder;
 use super::roles::Roles;
-use super::setup::single_key_load;
 use super::workers::{self, LoadWorkers};
 
 /// This times an outage to a tenth of a second, and is small beside most loads.
@@ -34,11 +35,21 @@ const CLIENTS: NonZeroU32 = NonZeroU32::new(5).expect("5 is not zero");
 /// The checks are stopped with the load, whose preload may take this long.
 const MAX_PRELOAD: Span = Span::seconds(3600);
 
+/// A success counts only if this many later checks succeed too. A system that serves only its cached keys stops every client of
+/// the load, although some checks succeed.
+const STREAK: usize = 10;
+
+/// The checks insert the keys of this worker, which lie far beyond those of the load.
+const WORKER: WorkerIndex = WorkerIndex {
+    index: 4_000_000_000,
+    count: 1,
+};
+
 pub(super) struct HealthChecks {
     worker: LoadWorkers,
     zero: Monotonic,
-    /// When each successful request ended, counted from `zero`.
-    served: Vec<(TrialTime, OpKind)>,
+    /// Their times count from `zero`.
+    ended: Vec<HealthCheck>,
 }
 
 impl HealthChecks {
@@ -53,25 +64,37 @@ impl HealthChecks {
             return Ok(None);
         };
         let load = &trial.cell.workload;
-        let write = match (load.kinds().contains(&OpKind::Write), load.has_reads()) {
-            (true, true) => 0.5,
-            (true, false) => 1.0,
-            (false, _) => 0.0,
+        let clients = if trial
+            .cell
+            .target
+            .target()
+            .driver()
+            .keeps_abandoned_requests()
+        {
+            NonZeroU32::MIN
+        } else {
+            CLIENTS
         };
-        let (key, single) = single_key_load(load);
         let mut job = LoadJob {
             workload: Workload {
-                clients: CLIENTS,
-                connections: CLIENTS,
-                write: Share::from_fraction(write).expect("it is from 0 to 1"),
+                clients,
+                connections: clients,
                 mode: Mode::Open {
                     rate: RATE.parse().expect("it is a rate"),
                     arrivals: Arrivals::Constant,
                 },
                 timeout: TIMEOUT,
-                ..single
+                sample_keys: 0,
+                preload: None,
+                retries: None,
+                sticky: false,
+                think: None,
+                reconnect_every: None,
+                rate_changes: Vec::new(),
+                ..load.clone()
             },
-            probe_key: Some(key),
+            checks_beside: Some(load.sample_keys),
+            worker: WORKER,
             leader_file: Some(leader_file(node)),
             seed: !trial.seed,
             hold: false,
@@ -83,7 +106,7 @@ impl HealthChecks {
         Ok(Some(HealthChecks {
             worker,
             zero: start.monotonic,
-            served: Vec::new(),
+            ended: Vec::new(),
         }))
     }
 
@@ -91,11 +114,7 @@ impl HealthChecks {
     pub(super) async fn collect(&mut self) -> Infallible {
         loop {
             match self.worker.next().await {
-                Ok(LoadReport::Operation(operation)) => match operation.output {
-                    Output::Ok => self.served.push((operation.returned, OpKind::Write)),
-                    Output::Value(_) => self.served.push((operation.returned, OpKind::Read)),
-                    Output::Unknown => {}
-                },
+                Ok(LoadReport::Check(check)) => self.ended.push(check),
                 Ok(LoadReport::Done(_)) | Err(_) => return std::future::pending().await,
                 Ok(_) => {}
             }
@@ -103,14 +122,35 @@ impl HealthChecks {
     }
 
     /// Stops the checks, and records their results.
-    pub(super) async fn finish(mut self, recorder: &mut TrialRecorder) -> Result<(), TrialError> {
+    pub(super) async fn finish(self, recorder: &mut TrialRecorder) -> Result<(), TrialError> {
         self.worker.stop().await;
         let offset = recorder.time(self.zero).nanos();
-        for (at, _) in &mut self.served {
+        let mut served = in_streaks(self.ended);
+        for (at, _) in &mut served {
             *at = TrialTime::from_nanos(at.nanos() + offset);
         }
-        Ok(recorder.files().health_checks(&self.served)?)
+        Ok(recorder.files().health_checks(&served)?)
     }
+}
+
+/// Returns the successes after which the same member went on serving that kind of operation, in the order of time.
+fn in_streaks(mut checks: Vec<HealthCheck>) -> Vec<(TrialTime, OpKind)> {
+    checks.sort_by_key(|check| check.sent);
+    let (mut until_failure, mut served) = (BTreeMap::new(), Vec::new());
+    for check in checks.iter().rev() {
+        let later = until_failure
+            .entry((check.kind, check.server))
+            .or_insert(STREAK);
+        served.extend(
+            check
+                .served
+                .filter(|_| *later >= STREAK)
+                .map(|at| (at, check.kind)),
+        );
+        *later = check.served.map_or(0, |_| *later + 1);
+    }
+    served.sort_unstable();
+    served
 }
 
 fn are_needed(trial: &Trial<'_>, roles: &Roles) -> bool {
@@ -119,10 +159,42 @@ fn are_needed(trial: &Trial<'_>, roles: &Roles) -> bool {
     cell.faults.iter().any(|fault| fault.kind.stops_member())
         // Any other timeout describes the user's own clients, whose wait is part of the question.
         && load.timeout == Workload::default().timeout
-        // With shards, one key says nothing about the others.
+        // With shards, the checks of one member say nothing about the others.
         && roles.claimants().len() == 1
         && cell.phases.paired.is_none()
         && load.command.is_none()
         && driver.paces_requests
         && driver.reconnects
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the numbers of the checks that count. In `outcomes`, a letter is a success at that member, and a dot is a failure at
+    /// the member `a`.
+    fn counted(outcomes: &str) -> Vec<i64> {
+        let checks = (0..).zip(outcomes.bytes()).map(|(number, outcome)| {
+            let at = TrialTime::from_nanos(number);
+            HealthCheck {
+                kind: OpKind::Read,
+                server: Some(([127, 0, 0, 1], outcome.max(b'a').into()).into()),
+                sent: at,
+                served: (outcome != b'.').then_some(at),
+            }
+        });
+        Vec::from_iter(
+            in_streaks(checks.collect())
+                .iter()
+                .map(|(at, _)| at.nanos()),
+        )
+    }
+
+    #[test]
+    fn only_successes_that_the_same_member_keeps_up_count() {
+        assert_eq!(counted("..aa.aaa.aaaaaaaaaa."), [0; 0]);
+        assert_eq!(counted("..aaaaaaaaaaaa."), [2, 3]);
+        assert_eq!(counted("..a.aa"), [4, 5]);
+        assert_eq!(counted("..b.b."), [2, 4]);
+    }
 }

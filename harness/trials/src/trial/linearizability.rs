@@ -3,10 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
+use experiment::Cell;
+use faults::spec::{ClientTraffic, FaultType};
 use history::{Linearizability, Operation, Output, StepLimit, check};
 use results::HistoryVerdict;
 use vocab::ids::NodeName;
 use vocab::time::TrialTime;
+use workloads::FINAL_READER;
 
 use super::counterexample;
 
@@ -25,6 +28,18 @@ pub(super) struct TrialHistory {
     pub(super) members: Option<Vec<(NodeName, SocketAddr)>>,
     /// When the first fault took effect.
     pub(super) first_fault: Option<TrialTime>,
+    /// Whether the clients were meant to ask a deposed leader, but could not reach it.
+    pub(super) hides_deposed_leader: bool,
+}
+
+/// Whether a cell has sticky clients, but cuts them off from a member together with the other members.
+pub(super) fn hides_deposed_leader(cell: &Cell) -> bool {
+    let cuts_clients_off = |fault: &faults::FaultSpec| {
+        matches!(fault.kind, FaultType::NetPartition(_))
+            && (fault.on.clients, &fault.on.link, &fault.on.to)
+                == (ClientTraffic::Included, &None, &None)
+    };
+    cell.workload.sticky && cell.faults.iter().any(cuts_clients_off)
 }
 
 impl TrialHistory {
@@ -53,9 +68,16 @@ impl TrialHistory {
             judge(&self.operations, &members, self.first_fault)
         })
         .await;
-        Some(judged.unwrap_or_else(|error| HistoryVerdict::Unknown {
-            reason: error.to_string(),
-        }))
+        let reason = match judged {
+            Ok(HistoryVerdict::Linearizable { .. }) if self.hides_deposed_leader => {
+                "the partition also cut the clients off, so none could ask the isolated member; set `clients: exempt` in the \
+                 fault's `on`"
+                    .to_owned()
+            }
+            Ok(verdict) => return Some(verdict),
+            Err(error) => error.to_string(),
+        };
+        Some(HistoryVerdict::Unknown { reason })
     }
 }
 
@@ -73,9 +95,17 @@ fn missing_evidence(
         let first = written_at.entry(write.key).or_insert(write.returned);
         *first = write.returned.min(*first);
     }
-    let reads = operations
-        .iter()
-        .filter(|operation| matches!(operation.output, Output::Value(_)));
+    // The reads after the load see only the last write of each key, so they miss a loss that a later write has covered up.
+    let is_overwritten = first_fault.is_some_and(|fault| {
+        let mut acknowledged = operations
+            .iter()
+            .filter(|operation| operation.output == Output::Ok);
+        acknowledged.any(|write| write.invoked > fault)
+    });
+    let reads = operations.iter().filter(|operation| {
+        matches!(operation.output, Output::Value(_))
+            && !(is_overwritten && operation.client == FINAL_READER)
+    });
     let after_writes = reads.filter(|read| {
         written_at
             .get(&read.key)
@@ -84,6 +114,9 @@ fn missing_evidence(
     match after_writes.map(|read| read.invoked).max() {
         None if written_at.is_empty() => Some(
             "no write of a sampled key was acknowledged, and the check needs a load with `write` or `modify` that succeeds",
+        ),
+        last if last < first_fault && is_overwritten => Some(
+            "no key was read before the writes after the fault replaced its value, which would hide a lost write",
         ),
         None => Some("no sampled key was read after a write of it had been acknowledged"),
         last if last < first_fault => Some(
@@ -142,6 +175,14 @@ mod tests {
                 vec![write, read(7, Some(1), 30), read(8, None, 50)],
                 Some(40),
                 "undecided: no written key was read during",
+            ),
+            (
+                vec![
+                    write,
+                    Operation::read(FINAL_READER, 7, Some(1)).took(at(30), at(31)),
+                ],
+                Some(5),
+                "undecided: no key was read before",
             ),
             (vec![write, read(7, Some(1), 30)], None, "linearizable"),
             (vec![write, read(7, Some(1), 50)], Some(40), "linearizable"),

@@ -64,7 +64,12 @@ impl TrialRecorder {
     }
 
     /// Notes that these members are to be checked for linearizability, so that even an empty history gets a verdict.
-    pub(super) fn expect_history(&mut self, members: Vec<(NodeName, SocketAddr)>) {
+    pub(super) fn expect_history(
+        &mut self,
+        members: Vec<(NodeName, SocketAddr)>,
+        hides_deposed_leader: bool,
+    ) {
+        self.history.hides_deposed_leader = hides_deposed_leader;
         self.history.members = Some(members);
     }
 

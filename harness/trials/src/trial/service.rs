@@ -143,7 +143,7 @@ impl ServiceWatch {
     /// Describes how a member, or the whole service, fell silent before any fault. Without faults, an outage may be the
     /// result of a load that is too high.
     pub(super) fn early_silence(&self) -> Option<String> {
-        let outage = || self.baseline.outage().filter(|_| self.has_faults);
+        let outage = || self.baseline.outage(true).filter(|_| self.has_faults);
         self.early_silence.clone().or_else(outage)
     }
 
@@ -176,7 +176,11 @@ impl ServiceWatch {
             objections.extend(self.early_silence.or(self.unresponsive));
         }
         if objections.is_empty() && !member_ended {
-            objections.extend(self.unserved.into_iter().chain(self.baseline.outage()));
+            objections.extend(
+                self.unserved
+                    .into_iter()
+                    .chain(self.baseline.outage(self.has_faults)),
+            );
         }
         if objections.is_empty() && !member_ended {
             objections.extend(self.baseline.failures(self.has_faults));
@@ -212,9 +216,10 @@ mod tests {
     fn outage_is_valid_only_if_caused_by_the_fault() {
         assert_eq!(objections(&[50, 50, 50, 50], false), [""; 0]);
         assert_eq!(objections(&[50, 50, 0, 0], false), [""; 0]);
-        for (baseline, errors) in [(&[5, 5, 0, 0, 0][..], 10), (&[5, 5, 0, 0, 0, 0, 0, 0], 16)] {
+        for baseline in [&[5, 5, 0, 0, 0][..], &[5, 5, 0, 0, 0, 0, 0, 0]] {
+            let (down, errors) = (baseline.len() - 2, 2 * baseline.len());
             let expected = format!(
-                "no client was served any more from 2 s of the baseline on, before there was a fault (errors: server: {errors})"
+                "no client was served in the last {down}.0 s of the baseline: the service was down before any fault (errors: server: {errors})"
             );
             assert_eq!(objections(baseline, false), [expected]);
         }

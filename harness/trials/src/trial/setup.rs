@@ -4,6 +4,7 @@ mod adapter;
 mod client;
 mod majority;
 mod pause;
+mod positions;
 mod quorums;
 mod read_back;
 mod service;
@@ -15,7 +16,7 @@ use experiment::Cell;
 
 use super::deploy::Deployment;
 
-pub(super) use client::single_key_load;
+pub(super) use positions::Positions;
 
 /// A target that is ready, and has no load yet.
 #[derive(Clone, Copy)]

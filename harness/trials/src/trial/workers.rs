@@ -335,6 +335,7 @@ pub(super) fn order(
         worker: WorkerIndex { index, count },
         rest: None,
         probe_key: None,
+        checks_beside: None,
         hold: count > 1 || trial.start_line.is_some(),
     }
 }

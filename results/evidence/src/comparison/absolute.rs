@@ -30,13 +30,18 @@ impl Comparison<'_> {
                 .map(|trial| trial.timeline.rough_recovery());
             let slow_for = slow_for.filter_map(Recovery::milliseconds);
             let mut found = of_trials?;
-            found.include(slow_for.fold(f64::INFINITY, f64::min));
+            let least = slow_for.fold(f64::INFINITY, f64::min);
+            found.include(least);
+            // Noise cannot keep a system from serving a fixed rate for a whole phase, so one trial is enough to show that.
+            if least.is_infinite() && cell.valid_trials().all(|trial| trial.record.fixed_rate) {
+                found.interval = Some((least, least));
+            }
             return Some(found);
         }
         if cell.tolerance.is_none() || phase > Phase::Fault {
             let mut found = of_trials?;
             found.doubts.growing_harm = Contrast::of(cell, phase, metric, ops)
-                .if_harm_grows(&found, |trial| super::value(trial, phase, metric, ops));
+                .if_fault_lasts(&found, |trial| super::value(trial, phase, metric, ops));
             return Some(found);
         }
         let each = cell.valid_trials().map(|trial| match phase {

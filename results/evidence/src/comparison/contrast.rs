@@ -4,7 +4,8 @@
 //! in that time. The phase itself stays as it was measured, because a harmed system may not depend on the CPUs at all. The
 //! control trials are converted alike, and show what warming up and drift do to a ratio without any fault.
 
-mod growth;
+mod allowances;
+mod longer;
 mod reference;
 
 use records::Ops;
@@ -12,17 +13,14 @@ use vocab::ids::Phase;
 use vocab::numbers::MedianRange;
 
 use self::reference::CommonBaseline;
-use super::{flattery, value};
+use super::value;
 use crate::cell::CellEvidence;
 use crate::gauge;
 use crate::metric::Metric;
-use crate::ratio::student::moments;
 use crate::ratio::{Looks, Ratio, TrialPair};
+use crate::rule::Rule;
 use crate::timeline::TimeSlot;
 use crate::trial::TrialAnalysis;
-
-/// A mean conversion of this many standard errors is suspect. `docs/evidence/accuracy.md` shows how far faults move a gauge.
-const SUSPECT_STANDARD_ERRORS: f64 = 1.5;
 
 /// One metric in a phase of a cell, against the baseline.
 pub(crate) struct Contrast<'a> {
@@ -51,10 +49,15 @@ impl<'a> Contrast<'a> {
         // The load sets a fixed rate, whatever the speed of the CPUs. A fit would only follow the bursts after stalls.
         let is_fixed = *metric == Metric::Throughput
             && cell.valid_trials().any(|trial| trial.record.fixed_rate);
-        if !is_fixed {
+        if !is_fixed && Rule::Gauge.applies() {
             contrast.exponent = gauge::exponent(healthy, metric);
         }
-        contrast.with_controls(true)
+        contrast.common = contrast.common_baseline();
+        let controls = cell.controls.iter().filter(|_| Rule::Controls.applies());
+        let ratios = controls.filter_map(|trial| Some(contrast.pair(trial)?.ratio()));
+        // A control in which the healthy system had an outage says nothing about drift.
+        contrast.controls = ratios.filter(|ratio| ratio.is_normal()).collect();
+        contrast
     }
 
     fn as_measured(cell: &'a CellEvidence, phase: Phase, metric: &'a Metric, ops: Ops) -> Self {
@@ -70,26 +73,18 @@ impl<'a> Contrast<'a> {
         }
     }
 
-    /// A control in which the healthy system had an outage says nothing about drift.
-    fn with_controls(mut self, may_pool: bool) -> Self {
-        self.common = self.common_baseline(may_pool);
-        let pairs = self
-            .cell
-            .controls
-            .iter()
-            .filter_map(|trial| self.pair(trial));
-        let ratios = pairs.map(|pair| pair.ratio());
-        Contrast {
-            controls: ratios.filter(|ratio| ratio.is_normal()).collect(),
-            ..self
-        }
-    }
-
-    /// Returns the ratio with Student's interval.
+    /// Returns the ratio with Student's interval, after dividing out these `controls`.
     fn of_trials(&self, controls: &[f64], looks: Looks) -> Option<Ratio> {
         let trials = self.cell.valid_trials();
         let trials = trials.filter(|trial| !self.lacks(trial, self.phase));
-        let pairs = trials.map(|trial| self.pair(trial));
+        let pairs = trials.map(|trial| {
+            let mut pair = self.pair(trial)?;
+            if !controls.is_empty() {
+                // The drift of the controls is divided out of all trials alike.
+                pair.values[1] *= self.drift_in(trial) / self.drift();
+            }
+            Some(pair)
+        });
         Ratio::of_trials(pairs, controls, self.metric, looks)
     }
 
@@ -98,76 +93,34 @@ impl<'a> Contrast<'a> {
         if self.exponent > 0.0 || !self.controls.is_empty() {
             let measured = Contrast::as_measured(self.cell, self.phase, self.metric, self.ops);
             ratio.measured = measured.of_trials(&[], looks).map(|ratio| ratio.estimate);
-            // The gauge may be wrong about a machine that stalls, and the other baselines about one that drifts.
-            let is_quiet = self.is_quiet;
-            let ungauged = Contrast {
-                is_quiet,
-                ..measured
-            }
-            .with_controls(false);
-            ratio.include(ungauged.of_trials(&ungauged.controls, looks)?.estimate);
         }
-        // Nothing shows how wrong a single control is.
-        if self.controls.len() == 1
-            && let Some((low, high)) = self.of_trials(&[], looks)?.interval
-        {
-            ratio.include(low);
-            ratio.include(high);
-        }
-        if let Some(((low, high), excess)) = ratio.interval.zip(self.excess_conversion()) {
-            ratio.include(low * excess);
-            ratio.include(high * excess);
-        }
-        // A control cannot show how far a system warms up in a phase that is longer than its own.
-        let of_controls = self
-            .cell
-            .controls
-            .first()
-            .and_then(TrialAnalysis::plain_length);
-        if self.controls.is_empty() || of_controls < self.cell.shortest_fault() {
-            let flattery = flattery::of(self.cell, self.phase, self.metric, ratio.estimate);
-            let further = self.cell.valid_trials().next();
-            let further = further.map(|trial| self.metric.harm(self.further_drift(trial).recip()));
-            let harms = flattery
-                .into_iter()
-                .chain(further.filter(|harm| *harm > 1.0));
-            let harm = harms.reduce(f64::max);
-            ratio.doubts.unsteady_baseline =
-                harm.and_then(|harm| ratio.worsened(harm, self.metric));
-        }
-        ratio.doubts.growing_harm = self.if_harm_grows(&ratio, |trial| {
-            Some(self.corrected_whole(trial)? / self.further_drift(trial))
-        });
-        Some(ratio)
+        Some(allowances::applied(self, ratio, looks))
     }
 
     /// Returns the ratio of one trial, allowing for the gauge and the controls.
     pub(crate) fn corrected(&self, trial: &TrialAnalysis) -> Option<f64> {
-        Some(self.pair(trial).filter(TrialPair::has_reference)?.ratio() / self.drift())
+        Some(self.pair(trial).filter(TrialPair::has_reference)?.ratio() / self.drift_in(trial))
     }
 
-    /// Like [`Contrast::corrected`], but with the disturbed seconds of the phase. Only one trial shows what a longer fault does in
-    /// those seconds, so leaving them out could hide brief harm.
-    fn corrected_whole(&self, trial: &TrialAnalysis) -> Option<f64> {
-        let reference = self.reference(trial).filter(|value| value.is_normal())?;
-        Some(value(trial, self.phase, self.metric, self.ops)? / reference / self.drift())
-    }
-
+    /// The median ratio of the controls.
     fn drift(&self) -> f64 {
         MedianRange::of(self.controls.iter().copied()).map_or(1.0, |all| all.median)
     }
 
-    /// If the speed differed from that of the baseline in trial after trial, the fault may have moved the gauge. Returns the
-    /// factor that then takes the conversion back.
-    fn excess_conversion(&self) -> Option<f64> {
-        let logs = self.cell.valid_trials().map(|trial| {
-            let [from, to] = [Phase::Baseline, self.phase].map(|phase| self.slots(trial, phase));
-            self.conversion(&from, &to).ln()
-        });
-        let logs = Vec::from_iter(logs);
-        let (mean, variance) = moments(&logs)?;
-        (mean.abs() > SUSPECT_STANDARD_ERRORS * (variance / logs.len() as f64).sqrt())
-            .then(|| mean.exp())
+    /// The drift that is divided out of a trial. The controls have not seen the later seconds of a longer one, so they can count
+    /// only against it.
+    fn drift_in(&self, trial: &TrialAnalysis) -> f64 {
+        let is_excused = self.metric.harm(self.drift()) > 1.0;
+        if is_excused && self.outlasts_controls(trial) && Rule::ShortControls.applies() {
+            1.0
+        } else {
+            self.drift()
+        }
+    }
+
+    fn outlasts_controls(&self, trial: &TrialAnalysis) -> bool {
+        let control = self.cell.controls.first();
+        control.is_some_and(|control| control.plain_length() < trial.plain_length())
     }
 
     /// Returns the value of a trial, and what the healthy system would have had in its place.
@@ -184,7 +137,7 @@ impl<'a> Contrast<'a> {
     }
 
     fn value(&self, trial: &TrialAnalysis, phase: Phase) -> Option<f64> {
-        if self.is_quiet && trial.quiet.is_some() {
+        if self.is_quiet && trial.has_disturbed_seconds() {
             return trial.in_quiet_seconds(phase, self.ops)?.value(self.metric);
         }
         value(trial, phase, self.metric, self.ops)
@@ -202,20 +155,17 @@ impl<'a> Contrast<'a> {
     fn slots<'t>(&self, trial: &'t TrialAnalysis, phase: Phase) -> Vec<&'t TimeSlot> {
         let series = trial.timeline.of(self.ops);
         let mut slots = series.map_or_else(Vec::new, |series| series.during(phase));
-        slots.retain(|slot| self.counts(trial, slot));
+        slots.retain(|slot| self.counts(slot));
         slots
     }
 
-    fn counts(&self, trial: &TrialAnalysis, slot: &TimeSlot) -> bool {
-        !self.is_quiet || trial.is_quiet_in(slot)
+    fn counts(&self, slot: &TimeSlot) -> bool {
+        !self.is_quiet || slot.left_out.is_none()
     }
 
     /// The factor by which the metric of the healthy system changes from the speed of some slots to that of others.
     fn conversion(&self, from: &[&TimeSlot], to: &[&TimeSlot]) -> f64 {
-        self.between_speeds(gauge::speed(from), gauge::speed(to))
-    }
-
-    fn between_speeds(&self, from: Option<f64>, to: Option<f64>) -> f64 {
+        let (from, to) = (gauge::speed(from), gauge::speed(to));
         from.zip(to).map_or(1.0, |(from, to)| {
             self.metric.harm(from / to).powf(self.exponent)
         })

@@ -1,6 +1,5 @@
 //! Estimates how much baselines that dipped or were still rising may flatter a system. Control trials measure that instead, so
-//! this is only for runs that have none: those with a fixed number of trials, those whose faults were lengthened, and those of
-//! earlier versions.
+//! this is only for runs that have none: those with a fixed number of trials, and those of earlier versions.
 
 use records::Ops;
 use vocab::ids::Phase;

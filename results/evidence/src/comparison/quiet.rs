@@ -3,6 +3,7 @@
 use vocab::ids::Phase;
 
 use crate::cell::CellEvidence;
+use crate::rule::Rule;
 use crate::trial::TrialAnalysis;
 
 /// If faults meet this many times more disturbance than the time without them, they may be its cause.
@@ -21,9 +22,10 @@ impl CellEvidence {
                 .filter(|(trial, phase)| trial.is_disturbed_throughout(*phase));
             2 * lost.count() < phases.len()
         };
-        !self.controls.is_empty()
-            && otherwise > 0.0
-            && in_faults <= SUSPECT_FACTOR * otherwise
+        Rule::QuietSeconds.applies()
+            && !self.controls.is_empty()
+            && in_faults + otherwise > 0.0
+            && (in_faults <= SUSPECT_FACTOR * otherwise || !Rule::SuspectDisturbance.applies())
             && [&faulty, &healthy].into_iter().all(are_mostly_kept)
     }
 }
@@ -31,7 +33,7 @@ impl CellEvidence {
 fn disturbed_share(phases: &[(&TrialAnalysis, Phase)]) -> f64 {
     let are_quiet = Vec::from_iter(phases.iter().flat_map(|(trial, phase)| {
         let slots = trial.timeline.total.during(*phase).into_iter();
-        slots.map(|slot| trial.is_quiet_in(slot))
+        slots.map(|slot| slot.left_out.is_none())
     }));
     are_quiet.iter().filter(|is_quiet| !**is_quiet).count() as f64 / are_quiet.len().max(1) as f64
 }

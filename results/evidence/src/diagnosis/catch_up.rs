@@ -1,16 +1,17 @@
 //! Decides whether a member has caught up after its fault.
 //!
 //! Its traffic can show that it has not, but plausible traffic proves little: a member that gets nine tenths of the writes falls
-//! ever further behind. Wherever the trial has a [`QuorumTest`], only that test clears the member. The traffic still counts against
+//! ever further behind. Only a [`QuorumTest`] or the member's own position clears it. The traffic still counts against
 //! it, because a copy of the data that keeps failing under the load may succeed as soon as the load ends.
 
 use records::{EventKind, QuorumTest};
 use vocab::ids::{NodeName, Phase, Role};
+use vocab::units::Span;
 
 use super::Sighting;
 use super::period::{MemberPeriod, Period, Stretch, length};
 use super::scene::Scene;
-use super::symptoms::{afterwards, end_of, is_long_enough, recovery, undecided};
+use super::symptoms::{afterwards, end_of, is_long_enough, recovery, undecided, worst};
 use super::words::{bytes, percent};
 
 /// A lower write rate cannot show whether a member keeps up.
@@ -31,6 +32,9 @@ const PAUSED_PACE: f64 = 0.1;
 /// A member is behind if more than this many seconds' worth of writes lie unread in its sockets. A lower value would count
 /// a batch that has only just arrived.
 const MAX_UNREAD_SECONDS: f64 = 0.5;
+
+/// A member is behind if it lacks a write that is older than this. The test of the majorities allows as much.
+const MAX_LAG: Span = Span::seconds(1);
 
 pub(super) fn stays_behind(scene: &Scene<'_>) -> Sighting {
     behind_under_later_fault(scene).unwrap_or_else(|| afterwards(scene, is_behind))
@@ -90,7 +94,8 @@ fn is_behind(scene: &Scene<'_>, after: &Stretch) -> Sighting {
         by_traffic(scene, leader, after),
         &scene.trial.record.quorum_test,
     ) {
-        (sighting @ Sighting::Seen(_), _) | (sighting, None) => sighting,
+        (sighting @ Sighting::Seen(_), _) => sighting,
+        (_, None) => by_position(scene, leader, after),
         (_, Some(QuorumTest::Served)) => Sighting::Absent,
         (_, Some(QuorumTest::Unknown { reason })) => undecided(reason),
         (_, Some(QuorumTest::Stalled { paused, waited })) => {
@@ -116,6 +121,27 @@ fn is_behind(scene: &Scene<'_>, after: &Stretch) -> Sighting {
             }
         }
     }
+}
+
+fn by_position(scene: &Scene<'_>, leader: Option<&NodeName>, after: &Stretch) -> Sighting {
+    let lags = &scene.trial.record.lags;
+    let is_follower = |node: &&&NodeName| Some(**node) != leader;
+    let healthy = scene
+        .healthy
+        .iter()
+        .filter(is_follower)
+        .filter_map(|node| lags.get(*node));
+    let all_lag = healthy.min().is_some_and(|lag| *lag > MAX_LAG);
+    worst(scene.slow.iter().filter(is_follower).map(|slow| match lags.get(*slow) {
+        None => undecided(Sighting::NO_POSITION),
+        Some(lag) if *lag <= MAX_LAG => Sighting::Absent,
+        Some(_) if all_lag => undecided("the followers without a fault lagged too"),
+        Some(lag) => Sighting::Seen(format!(
+            "{slow} had not caught up {:.0} s after the fault: it still lacked a write that was {:.1} s old.",
+            length(after),
+            lag.as_secs_f64()
+        )),
+    }))
 }
 
 fn by_traffic(scene: &Scene<'_>, leader: Option<&NodeName>, after: &Stretch) -> Sighting {

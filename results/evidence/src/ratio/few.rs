@@ -1,5 +1,6 @@
 //! Limits the interval of a few values. Student's t allows for any amount of noise, so two trials could decide almost nothing.
 
+use crate::rule::Rule;
 use crate::scale::ROUNDING;
 
 /// The share by which the truth may lie beyond both of two values. One trial on a shared machine is accurate to about 25 %, and
@@ -20,6 +21,9 @@ pub(crate) fn limited(
     (least, most): (f64, f64),
     count: usize,
 ) -> (f64, f64) {
+    if !Rule::FewTrials.applies() {
+        return (low, high);
+    }
     let (low, high) = (low.max(least / reach(count)), high.min(most * reach(count)));
     let least = 1.0 + (ROUNDING / 2.0).max(LEAST_OF_TWO * 0.5_f64.powf(count as f64 - 2.0));
     let missing = (least / (high / low).sqrt()).max(1.0);

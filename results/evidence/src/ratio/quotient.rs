@@ -25,6 +25,7 @@ impl Ratio {
         let Doubts {
             disturbed,
             unsteady_baseline,
+            short_controls,
             growing_harm,
             few_clients,
             mild_fault,
@@ -32,6 +33,7 @@ impl Ratio {
         let doubts = [
             disturbed,
             unsteady_baseline,
+            short_controls,
             growing_harm,
             few_clients,
             mild_fault,

@@ -2,6 +2,7 @@
 
 use super::{Looks, Ratio};
 use crate::metric::Metric;
+use crate::rule::Rule;
 
 impl Metric {
     /// Returns the number of requests that a percentile above the median needs, which is 368 for p99. Fewer would too often
@@ -18,7 +19,7 @@ impl Metric {
 impl Ratio {
     /// Opens the interval of a percentile upwards if the measured side has too few requests, and downwards if its reference has.
     pub(crate) fn based_on(mut self, [measured, reference]: [u64; 2], metric: &Metric) -> Ratio {
-        if !metric.is_tail() {
+        if !metric.is_tail() || !Rule::FewRequests.applies() {
             return self;
         }
         let needed = metric.min_requests();

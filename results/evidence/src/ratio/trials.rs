@@ -10,9 +10,10 @@ use super::pairs::OUTAGE_FACTOR;
 use super::student::{critical_value, moments};
 use super::{Doubts, Looks, Ratio};
 use crate::metric::Metric;
+use crate::rule::Rule;
 
 /// The factor by which a single undisturbed trial may be off. A shared machine can halve its speed for many seconds.
-pub(crate) const SINGLE_TRIAL_ERROR_FACTOR: f64 = 2.0;
+const SINGLE_TRIAL_ERROR_FACTOR: f64 = 2.0;
 
 /// A value of a trial and what it is compared with.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -72,12 +73,11 @@ impl Ratio {
             count: own.count,
             ..Ratio::single(own.median / drift)
         };
-        // A few outages move the mean far from the median, whose own standard error the interval must allow for too.
-        let mut sorted = ratios.to_vec();
-        sorted.sort_by(f64::total_cmp);
-        let rank = (own.count as f64 - (own.count as f64).sqrt()) as usize / 2;
-        for value in [sorted[rank], sorted[own.count - 1 - rank]] {
-            ratio.include(value / drift);
+        ratio.include(ratio.estimate);
+        if Rule::MiddleTrials.applies() {
+            middle_trials(ratios)
+                .into_iter()
+                .for_each(|value| ratio.include(value / drift));
         }
         Some(ratio)
     }
@@ -114,6 +114,14 @@ impl Ratio {
             ..found
         })
     }
+}
+
+/// Returns the ratios that rank one standard error from the median. A few outages move the mean far from it.
+fn middle_trials(ratios: &[f64]) -> [f64; 2] {
+    let (mut sorted, count) = (ratios.to_vec(), ratios.len() as f64);
+    sorted.sort_by(f64::total_cmp);
+    let rank = (count - count.sqrt()) as usize / 2;
+    [sorted[rank], sorted[sorted.len() - 1 - rank]]
 }
 
 /// Returns the interval for the difference between the mean logarithms of `ratios` and `controls`, whose variances are pooled.

@@ -1,7 +1,7 @@
 //! Tail latencies that weight each second equally. The p99 of a whole phase weights requests equally, so one bad second
 //! decides it in an open loop, and hardly counts in a closed loop, which sends few requests then.
 
-use records::Latency;
+use records::{Latency, SparseLatency};
 use vocab::numbers::{MedianRange, quantile};
 
 use super::Quantiles;
@@ -48,16 +48,16 @@ pub(crate) struct TailBuilder {
 }
 
 impl TailBuilder {
-    pub(crate) fn add(&mut self, slot: &TimeSlot, latency: &Latency) {
+    pub(crate) fn add(&mut self, slot: &TimeSlot, latency: &SparseLatency) {
         let failed = slot.failed();
         let nanos = slot.length.duration().as_nanos() as u64;
         // A second without any request is either chance or part of an outage.
         let Some(weight) = nanos.checked_div(latency.count().saturating_add(failed)) else {
             return;
         };
-        self.p99s.push(Quantiles::one(latency, failed, 0.99));
+        self.p99s.extend(latency.quantile_ms(0.99, failed));
         self.weight_not_served = self.weight_not_served.saturating_add(failed * weight);
-        self.weighted.merge_weighted(latency, weight);
+        latency.add_weighted_to(&mut self.weighted, weight);
     }
 
     pub(crate) fn finish(mut self) -> Option<SteadyTail> {

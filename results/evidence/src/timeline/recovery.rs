@@ -43,10 +43,14 @@ impl Timeline {
         self.back_at(NOTICEABLE_SPEED)
     }
 
-    /// Returns when the service was no longer clearly slow. Only that is held against a system, because it can lose a quarter of
-    /// its speed just because its data grows.
+    /// Returns when the service was no longer clearly slow. Only that is held against a system, because at full load it can lose a
+    /// quarter of its speed just because its data grows. At a fixed rate it has no such excuse.
     pub(crate) fn rough_recovery(&self) -> Recovery {
-        self.back_at(SLOW_THROUGHPUT)
+        self.back_at(if self.fixed_rate {
+            NOTICEABLE_SPEED
+        } else {
+            SLOW_THROUGHPUT
+        })
     }
 
     /// Returns when the service had this `share` of its normal throughput for good.

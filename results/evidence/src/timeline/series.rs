@@ -42,7 +42,7 @@ impl Series {
             let place = total.slots.partition_point(|all| all.start < slot.start);
             if let Some(all) = total.slots.get(place) {
                 slot.others = all.ok.saturating_sub(slot.ok);
-                (slot.speed, slot.is_counted) = (all.speed, all.is_counted);
+                (slot.speed, slot.left_out) = (all.speed, all.left_out);
             }
         }
         Series::new(ops, slots, Some(total))
@@ -76,7 +76,7 @@ impl Series {
     /// Returns the slots that count for a phase, without a partial one at its end, which is too noisy.
     pub(crate) fn during(&self, phase: Phase) -> Vec<&TimeSlot> {
         let slots = self.slots.iter();
-        whole(slots.filter(|slot| slot.phase == phase && slot.is_counted))
+        whole(slots.filter(|slot| slot.phase == phase && slot.is_counted()))
     }
 
     /// Whether so many requests failed or were due in these slots that a lack of successes is no accident.

@@ -7,6 +7,7 @@ use vocab::time::TrialTime;
 use vocab::units::Span;
 
 use crate::metric::Metric;
+use crate::rule::Rule;
 
 /// A stretch of load, usually a second, for one kind of operation or for all together.
 #[derive(Debug, Clone, PartialEq)]
@@ -33,8 +34,8 @@ pub struct TimeSlot {
     pub speed: Option<f64>,
     /// Whether the slot belongs to an outage.
     pub is_down: bool,
-    /// Whether the faults were in their planned state, so that the slot counts for its phase.
-    pub is_counted: bool,
+    /// The rule by which the slot does not count for its phase, if there is one.
+    pub left_out: Option<Rule>,
     /// The failed operations that the system did not merely shed or redirect.
     pub(crate) unserved: u64,
     /// The successes of other kinds of operation.
@@ -64,7 +65,7 @@ impl TimeSlot {
             mean_ms: interval.figures.mean,
             speed: None,
             is_down: false,
-            is_counted: true,
+            left_out: None,
             unserved: unserved.map(|(_, count)| count).sum(),
             others: 0,
             answered: interval.answered,
@@ -101,6 +102,11 @@ impl TimeSlot {
             .reduce(f64::min);
         // The percentiles of different kinds cannot be merged.
         (self.p50_ms, self.p99_ms) = (None, None);
+    }
+
+    /// Whether the slot counts for its phase. A disturbed one does, because only some ratios leave it out.
+    pub fn is_counted(&self) -> bool {
+        matches!(self.left_out, None | Some(Rule::QuietSeconds))
     }
 
     /// Successful operations per second.

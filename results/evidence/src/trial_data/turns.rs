@@ -2,10 +2,9 @@
 //!
 //! An average over all turns would hide the one follower that matters, so the worst turn stands for the fault phase.
 
-use records::EventKind;
+use records::{EventKind, TrialContents};
 use vocab::ids::NodeName;
 
-use super::TrialData;
 use crate::fault_activity::{CountedIntervals, FaultActivity};
 use crate::scale::NEGLIGIBLE_FACTOR;
 use crate::timeline::TimeSlot;
@@ -23,23 +22,22 @@ pub struct Turn {
 
 impl Turn {
     /// The turns of a trial, the worst first. There are none unless each has a measured interval.
-    pub(super) fn all(trial: &TrialData) -> Vec<Turn> {
+    pub(super) fn all(trial: &TrialContents, slots: &[TimeSlot]) -> Vec<Turn> {
         let injections = trial
             .events
             .iter()
             .filter(|event| trial.record.takes_turns && event.kind == EventKind::FaultEffective);
-        let turns = injections.map(|event| Turn::of(trial, event.node.as_ref()?));
+        let turns = injections.map(|event| Turn::of(trial, slots, event.node.as_ref()?));
         worst_first(turns.collect::<Option<_>>().unwrap_or_default())
     }
 
-    fn of(trial: &TrialData, node: &NodeName) -> Option<Turn> {
+    fn of(trial: &TrialContents, slots: &[TimeSlot], node: &NodeName) -> Option<Turn> {
         let activity = FaultActivity::of(&trial.events, Some(node));
-        let counted = CountedIntervals::of(&trial.record, &trial.intervals, &activity);
-        let slots = trial
-            .slots()
+        let counted = CountedIntervals::of(&trial.record, slots, &activity);
+        let slots = slots
             .iter()
             .filter(|slot| activity.shows(slot.start, slot.length, true))
-            .filter(|slot| counted.holds(slot.start));
+            .filter(|slot| !counted.left_out.contains_key(&slot.start));
         Some(Turn {
             node: node.clone(),
             rps: mean(slots.clone().map(TimeSlot::rps))?,

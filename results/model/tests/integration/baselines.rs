@@ -1,5 +1,6 @@
 //! A baseline that flatters a store must not let its harm pass, and a noisy one must not blur it.
 
+use depbench_model::fixture::allowing;
 use depbench_model::{Machine, Simulation, Start, Store, fixture};
 use evidence::Metric;
 use rand::prelude::*;
@@ -10,8 +11,7 @@ use verdict::{Analysis, Bound, BoundVerdict, Check, Reason, judge};
 use vocab::ids::Phase;
 use vocab::units::Span;
 
-use crate::measure::{Method, judged, plain_trial, trial_at_speeds};
-use crate::verdicts::allowing;
+use crate::trials::{LENGTHS, judged, plain_trial, trial_at_speeds};
 
 fn analysis(store: Store) -> Analysis {
     let run = fixture::run();
@@ -90,13 +90,7 @@ fn precision([starts, baselines, faults]: [f64; 3]) -> (f64, f64) {
                 (deviation * simulation.random.sample::<f64, _>(StandardNormal)).exp()
             });
             let speeds = [start * before, start * later];
-            trial_at_speeds(
-                &mut simulation,
-                cell,
-                number,
-                Method::Plain.lengths(),
-                speeds,
-            )
+            trial_at_speeds(&mut simulation, cell, number, LENGTHS, speeds)
         };
         let trials = (1..=5).map(|number| ("model", number));
         let trials = trials.chain((1..=3).map(|number| ("control", number)));
@@ -142,7 +136,7 @@ fn only_a_throughput_that_the_load_does_not_fix_is_corrected_by_the_gauge() {
         let mut simulation = Simulation::new(Store::sound(2000.0), Machine::Shared, random);
         simulation.replay(Machine::Shared);
         let trials = (1..=5).map(|number| {
-            let mut trial = plain_trial(&mut simulation, "model", number, Method::Plain.lengths());
+            let mut trial = plain_trial(&mut simulation, "model", number, LENGTHS);
             trial.record.fixed_rate = is_fixed;
             trial
         });

@@ -1,78 +1,19 @@
-//! Each check of a verdict must be needed: without it, some harm passes.
+//! What the one trial with a longer fault must show.
 
-use depbench_model::{Machine, Simulation, Start, Store};
-use evidence::{InterferenceSource, Metric, Ratio};
+use depbench_model::fixture::allowing;
+use depbench_model::{Machine, Simulation, Store};
+use evidence::Metric;
 use rand::prelude::*;
-use records::Ops;
-use verdict::{Bound, BoundVerdict, Check};
+use verdict::BoundVerdict;
 use vocab::ids::Phase;
 use vocab::units::Span;
 
-use crate::measure::{Method, START, judged, plain_trial};
-use crate::verdicts::allowing;
-
-/// Runs nine trials of a store that the fault slows by a factor of 1.4, in circumstances that only this check notices.
-fn misleading_ratio(check: Check, metric: &Metric) -> Ratio {
-    let store = Store {
-        slowdown: 1.4,
-        ..Store::sound(2000.0)
-    };
-    let mut simulation = Simulation::new(store, Machine::Quiet, StdRng::seed_from_u64(1));
-    let trials = (1..=9).map(|number| {
-        let mut lengths = Method::Plain.lengths();
-        let store = &mut simulation.store;
-        match check {
-            // The starts that the fault harms also fail too many requests in their baselines to have a p99.
-            Check::AllCompared if number > 4 => (store.failing, store.slowdown) = ([0.05; 2], 1.4),
-            Check::AllCompared => store.slowdown = 1.0,
-            Check::EnoughClients | Check::FeltFault => unreachable!("recorded runs test these"),
-            Check::Undisturbed => (store.start, store.slowdown) = (Start::Dipped(0.0..3.0), 2.1),
-            Check::SteadyBaseline => store.start = Start::Stalled(1.0..2.0),
-            // The harm begins after the short faults have ended, and takes a fifth of the one long fault's requests.
-            Check::SettledHarm => {
-                store.onset = 60;
-                lengths[1] = Span::seconds(if number == 3 { 20 } else { 5 });
-            }
-        }
-        let mut trial = plain_trial(&mut simulation, "model", number, lengths);
-        if check == Check::Undisturbed {
-            trial
-                .interference
-                .shares
-                .insert((Phase::Baseline, InterferenceSource::Cpu), 1.0);
-        }
-        trial
-    });
-    let cell = judged(trials.collect(), &allowing(metric, 1.0));
-    cell.comparison(Phase::Fault)
-        .ratio(metric, Ops::All)
-        .unwrap()
-}
-
-#[test]
-fn without_any_one_check_some_harm_passes() {
-    for check in Check::ALL {
-        let (metric, bound) = match check {
-            // The model has neither an open loop nor probes, so recorded runs test these.
-            Check::EnoughClients | Check::FeltFault => continue,
-            Check::AllCompared => (Metric::P99, Bound::AtMost(1.25)),
-            _ => (Metric::Throughput, Bound::AtLeast(0.82)),
-        };
-        let ratio = misleading_ratio(check, &metric);
-        let others = Vec::from_iter(Check::ALL.into_iter().filter(|other| *other != check));
-        let found = [&Check::ALL[..], &others].map(|checks| Check::judge(checks, bound, &ratio));
-        let expected = [
-            (BoundVerdict::Undecided, Some(check)),
-            (BoundVerdict::Inside, None),
-        ];
-        assert_eq!(found, expected, "{check:?}: {ratio:.3?}");
-    }
-}
+use crate::trials::{LENGTHS, START, judged, plain_trial};
 
 /// Returns the verdict on five trials, of which the last has a longer fault. Other work disturbs that fault from 8 to 11 s.
 fn verdict_beside_other_work(store: Store) -> BoundVerdict {
     let mut simulation = Simulation::new(store, Machine::Quiet, StdRng::seed_from_u64(1));
-    let [baseline, usual] = Method::Plain.lengths();
+    let [baseline, usual] = LENGTHS;
     let mut trial = |cell, number, fault, disturbed: std::ops::Range<usize>| {
         let first = (simulation.now + START + baseline.duration()).as_millis() as usize / 500;
         let steps = first + 2 * disturbed.start..first + 2 * disturbed.end;

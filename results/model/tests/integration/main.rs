@@ -1,8 +1,7 @@
-//! Measures how often the verdicts on model stores are wrong. `docs/evidence/error-rates.md` has the results.
+//! Judges given trials of model stores. The tests in `harness/tests/files/engine` also let the engine choose the trials.
 #![expect(clippy::unwrap_used, reason = "a test may fail anywhere")]
 
 mod baselines;
 mod checks;
 mod diagnosis;
-mod measure;
-mod verdicts;
+mod trials;

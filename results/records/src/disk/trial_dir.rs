@@ -1,3 +1,4 @@
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use vocab::ids::Phase;
@@ -10,7 +11,8 @@ use super::{latency_log, rows};
 use crate::error::ResultsError;
 use crate::{
     CanaryReading, IntervalRow, Latency, MemberObservation, NodeSample, OpKind, Ops, OwnMetric,
-    ProbeReading, RequestSlice, TrialEvent, TrialRecord, Validity, WaitGraph, WindowRecord,
+    ProbeReading, RequestSlice, SparseLatency, TrialContents, TrialEvent, TrialRecord, Validity,
+    WaitGraph, WindowRecord,
 };
 
 const TWIN_SAMPLES: &str = "twin-nodes.csv";
@@ -36,6 +38,35 @@ impl TrialDir {
     /// The content of `trial.json`.
     pub fn record(&self) -> &TrialRecord {
         &self.record
+    }
+
+    /// Reads all files of the trial, except its logs and its history.
+    pub fn contents(&self) -> Result<TrialContents, ResultsError> {
+        let intervals = self.intervals()?;
+        let (mut latencies, mut next) = (BTreeMap::<_, SparseLatency>::new(), 0);
+        self.each_latency(|phase, start, op, latency| {
+            if let Some(at) = row_of(&intervals, next, phase, start, op) {
+                next = at + 1;
+                let own = latencies.entry((intervals[at].start, op)).or_default();
+                own.merge(&SparseLatency::exact(&latency));
+            }
+        })?;
+        Ok(TrialContents {
+            record: self.record.clone(),
+            intervals,
+            latencies,
+            events: self.events()?,
+            samples: self.samples()?,
+            twin_samples: self.twin_samples()?,
+            probes: self.probes()?,
+            canary: self.canary()?,
+            observations: self.observations()?,
+            own_metrics: self.own_metrics()?,
+            health_checks: self.health_checks()?,
+            windows: self.windows()?,
+            window_requests: self.window_requests()?,
+            waits: self.waits()?,
+        })
     }
 
     /// Reads the intervals of the load from `intervals.csv`, in chronological order.
@@ -167,4 +198,21 @@ impl TrialDir {
             Ending::MayBeTorn
         }
     }
+}
+
+/// Finds the row that matches a line of `latency.hlog`. The search starts at `next`, because both files have the same
+/// order unless `intervals.csv` was edited.
+fn row_of(
+    rows: &[IntervalRow],
+    next: usize,
+    phase: Phase,
+    start: TrialTime,
+    op: Ops,
+) -> Option<usize> {
+    let is_match = |row: &IntervalRow| {
+        let apart = row.start.nanos().max(0).abs_diff(start.nanos());
+        row.phase == phase && row.op == op && apart <= 1_000_000
+    };
+    let mut places = (next..rows.len()).chain(0..next.min(rows.len()));
+    places.find(|at| is_match(&rows[*at]))
 }

@@ -95,26 +95,8 @@ impl TrialWriter {
         let logs = dir.join("logs");
         fs::create_dir_all(&logs).map_err(ResultsError::write(&logs))?;
         let record = TrialRecord {
-            setup,
-            began,
-            load: None,
-            clients: None,
-            timeout: None,
-            server_cpus: None,
-            roles: [].into(),
-            last_roles: std::collections::BTreeMap::new(),
-            quorum_test: None,
-            term_seen: None,
-            links: std::collections::BTreeMap::new(),
-            fault_phases: Default::default(),
-            history: None,
-            takes_turns: false,
-            fixed_rate: false,
-            crash: None,
-            unwatched_children: false,
-            allowed_exits: Vec::new(),
             earlier_attempts,
-            state: TrialState::Incomplete,
+            ..TrialRecord::new(setup, began)
         };
         write_json(&dir.join("trial.json"), &record)?;
         let queue = WriteQueue::start().map_err(ResultsError::write(dir))?;
@@ -183,6 +165,14 @@ impl TrialWriter {
     /// Records the outcome of the test after the load. It is stored with the end of the trial.
     pub fn quorum_test(&mut self, outcome: Option<crate::QuorumTest>) {
         self.record.quorum_test = outcome;
+    }
+
+    /// Records how far the members lagged at the end of the load. That is stored with the end of the trial.
+    pub fn lags(
+        &mut self,
+        lags: std::collections::BTreeMap<vocab::ids::NodeName, vocab::units::Span>,
+    ) {
+        self.record.lags = lags;
     }
 
     /// Records the CPUs of the servers. They are stored with the start of the load.

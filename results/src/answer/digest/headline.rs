@@ -95,6 +95,10 @@ fn effect(cell: &CellAnalysis, system: &str, is_brief: bool) -> String {
         return format!("{system} gave answers that are not linearizable");
     }
     if let Some(shortage) = client_shortage(cell) {
+        if !shortage.is_total {
+            let clients = counted(shortage.clients as usize, "client");
+            return format!("the {clients} were too few to send {system} all of its requests");
+        }
         return format!(
             "the {} could send {system} only {} requests a second, because each took about {}",
             counted(shortage.clients as usize, "client"),

@@ -150,9 +150,13 @@ fn to_decide(cell: &CellAnalysis) -> String {
     ) {
         return longer(absence.expectation.never.phase());
     }
-    let phase = open.find_map(|result| match result.reason {
-        Some(Reason::Check(Check::SettledHarm)) => Some(Phase::Fault),
-        Some(Reason::UnendedOutage) => Some(result.expectation.during),
+    let length = open.find_map(|result| match result.reason {
+        Some(Reason::Check(Check::SettledHarm)) => Some(longer(Phase::Fault)),
+        Some(Reason::Check(Check::ShortControls)) => Some(format!(
+            "--for {}",
+            cell.valid_trials().next()?.plain_length()?
+        )),
+        Some(Reason::UnendedOutage) => Some(longer(result.expectation.during)),
         _ => None,
     });
     let took: Duration = cell.trials.iter().map(|trial| trial.record.took()).sum();
@@ -161,7 +165,7 @@ fn to_decide(cell: &CellAnalysis) -> String {
         .filter(|more| *more <= MAX_ADVISED_TIME);
     let needed = (took + more.unwrap_or_default()).max(took * LONGER);
     let within = format!("--within {}m", needed.as_secs() / 60 + 1);
-    Vec::from_iter(phase.map(longer).into_iter().chain([within])).join(" ")
+    Vec::from_iter(length.into_iter().chain([within])).join(" ")
 }
 
 /// Returns the option that lengthens a phase.

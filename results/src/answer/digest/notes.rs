@@ -2,7 +2,7 @@
 
 use evidence::{InterferenceSource, Metric, TrialAnalysis};
 use records::{Ops, Topic};
-use verdict::{Analysis, BoundVerdict, CellAnalysis, ExpectationResult};
+use verdict::{Analysis, BoundVerdict, CellAnalysis, Expectation, ExpectationResult, Limit};
 use vocab::ids::Phase;
 
 use super::headline::{client_shortage, is_harmed, may_suffer_from_placement};
@@ -89,6 +89,7 @@ pub(super) fn of(
             hidden_delay(analysis, cell)
                 .into_iter()
                 .chain(outage_of_clients(cell))
+                .chain(outage_afterwards(cell))
                 .collect(),
         );
         let diagnosis = cell.diagnosis();
@@ -285,6 +286,30 @@ fn held(analysis: &Analysis) -> Vec<String> {
 pub(super) fn notable_outage(cell: &CellAnalysis) -> Option<f64> {
     cell.compared_value(&Metric::Outage, Ops::All, Phase::Fault)
         .filter(|ms| *ms >= NOTABLE_OUTAGE_MS)
+}
+
+/// A bound on the outage covers only its own phase, but the end of a fault can cause an outage too.
+fn outage_afterwards(cell: &CellAnalysis) -> Option<String> {
+    let outage = cell.compared_value(&Metric::Outage, Ops::All, Phase::Recovery)?;
+    let kept = cell
+        .expectations
+        .iter()
+        .filter(|result| result.verdict != BoundVerdict::Outside);
+    let mut bounds = kept.filter_map(|result| match result.expectation {
+        Expectation {
+            of: Metric::Outage,
+            during: Phase::Fault,
+            at_most: Some(Limit::Time(most)),
+            ..
+        } => Some(most),
+        _ => None,
+    });
+    let most = bounds.find(|most| outage > 1e3 * most.as_secs_f64())?;
+    Some(format!(
+        "after the fault there was an outage of {}, which the bound of {most} does not cover; to judge it, expect \
+         `outage <= {most} during recovery`",
+        Metric::Outage.show(outage)
+    ))
 }
 
 /// Clients that all wait for a stopped member notice its successor only when they give up.

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use evidence::TrialAnalysis;
+use evidence::{Rule, TrialAnalysis};
 use records::{Goal, StoppingRule};
 
 use crate::cell::CellAnalysis;
@@ -81,7 +81,7 @@ impl<'a> Blocks<'a> {
 
     /// Whether there are enough valid blocks to stop early with a pass.
     pub fn suffice_to_pass(&self) -> bool {
-        self.current_valid() >= Blocks::LOOKS[1]
+        self.current_valid() >= Blocks::LOOKS[1] || !Rule::FiveTrials.applies()
     }
 
     /// Whether the measurement may stop or change its course now, if `least` blocks were planned.

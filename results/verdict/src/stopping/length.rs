@@ -1,9 +1,9 @@
 //! How long the fault of a cell's next trial lasts.
 //!
 //! Short faults give a precise ratio soon, but some harm begins only when a buffer is full. So one trial on the way to a pass has
-//! a longer fault. If that trial breaks a bound, or the harm was growing as the faults ended, all further trials have it too.
+//! a longer fault. If that trial breaks a bound, all further trials have it too.
 
-use evidence::{NOTICEABLE_SPEED, TrialAnalysis};
+use evidence::{Rule, TrialAnalysis};
 use records::Goal;
 use vocab::units::Span;
 
@@ -34,7 +34,8 @@ impl CellAnalysis {
     /// Whether faults of the `usual` length are too short for a pass, and no valid trial has had a longer one.
     fn lacks_longer(&self, usual: Span) -> bool {
         let mut valid = self.trials.iter().filter(|trial| trial.is_valid());
-        self.may_lengthen()
+        Rule::LongerTrial.applies()
+            && self.may_lengthen()
             && usual <= SHORT_FAULT
             && self.goal() == Some(Goal::Decided)
             && valid.all(|trial| trial.plain_length() <= Some(usual))
@@ -73,13 +74,13 @@ impl CellAnalysis {
             && (fits(1, long) || self.owes_longer_fault());
         let is_erratic = bounded.iter().any(|(bound, ratio)| {
             let differ = ratio.is_some_and(|ratio| ratio.range.1 > ERRATIC_FACTOR * ratio.range.0);
-            differ && bound.judge(*ratio) == BoundVerdict::Undecided
+            Rule::ErraticTrials.applies()
+                && differ
+                && bound.judge(*ratio) == BoundVerdict::Undecided
         });
         let is_growing = bounded.iter().any(|(bound, ratio)| {
-            ratio.is_some_and(|ratio| match ratio.doubts.growing_harm {
-                _ if bound.keeps(ratio.estimate) => Check::SettledHarm.objects(*bound, &ratio),
-                // A ratio that is just beyond its bound may break it clearly in longer faults.
-                growth => growth.is_some_and(|(low, high)| low < NOTICEABLE_SPEED * high),
+            ratio.is_some_and(|ratio| {
+                bound.keeps(ratio.estimate) && Check::SettledHarm.objects(*bound, &ratio)
             })
         });
         let moves_on = Blocks::of(&[self]).is_look(least)

@@ -92,6 +92,10 @@ impl TaskClient for AdapterClient {
         self.route.choose(leader)
     }
 
+    fn member(&self) -> Option<SocketAddr> {
+        Some(self.route.current())
+    }
+
     async fn connect(&mut self) -> Result<(), String> {
         let connect = async {
             self.connect_if_needed().await?;

@@ -60,6 +60,10 @@ impl TaskClient for HttpClient {
         self.route.choose(leader)
     }
 
+    fn member(&self) -> Option<SocketAddr> {
+        Some(self.route.current())
+    }
+
     async fn connect(&mut self) -> Result<(), String> {
         let sender = self.open().await.map_err(|error| error.to_string())?;
         self.idle = Some((self.route.current(), sender));

@@ -74,6 +74,7 @@ pub(crate) fn job(driver: DriverKind, servers: &[SocketAddr], workload: Workload
         rest: None,
         windows: None,
         probe_key: None,
+        checks_beside: None,
         driver,
         servers: servers.to_vec(),
         to_leader: false,

@@ -79,10 +79,8 @@ impl<'a> Assessment<'a> {
                         "the fault may have missed the follower that matters".to_owned(),
                     );
                 }
-                Standing::Fine
-                    if tally.check == Check::Never(Symptom::StaysBehind)
-                        && scenario.cell.must_catch_up
-                        && !trials.iter().any(|trial| trial.has_quorum_test) =>
+                Standing::Undecided(reason)
+                    if reason == Sighting::NO_POSITION && tally.seen.is_empty() =>
                 {
                     self.untested_followers.insert(result.id.clone());
                 }

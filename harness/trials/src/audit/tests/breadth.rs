@@ -412,13 +412,19 @@ fn a_shard_is_fine_only_if_the_load_reaches_it() {
 fn an_audit_says_where_it_could_not_test_a_follower() {
     for is_tested in [false, true] {
         let (audit, _) = audit(&["returns"], None, |_, trial| {
-            trial.has_quorum_test = is_tested;
+            if !is_tested {
+                let sighting = Sighting::Undecided(Sighting::NO_POSITION.to_owned());
+                trial
+                    .diagnosis
+                    .symptoms
+                    .insert(Symptom::StaysBehind, sighting);
+            }
         });
         assert_eq!(
             audit
                 .limits
                 .concat()
-                .contains("In follower-returns, only its traffic"),
+                .contains("In follower-returns, depbench could not"),
             !is_tested
         );
     }

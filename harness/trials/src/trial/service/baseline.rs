@@ -1,16 +1,12 @@
 //! Checks that the clients were served well enough for the baseline to represent the healthy system.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use results::stats::{Series, TimeSlot};
 use results::{ErrorKind, Interval};
 use vocab::terminal::escape_control;
 use vocab::time::TrialTime;
 use workloads::report::NoticeKind;
-
-/// The longest outage at the end of a baseline. A leader can change without a fault, too.
-const MAX_ELECTION: Duration = Duration::from_secs(3);
 
 /// The share of the requests that may be refused, second after second. Conflicts between transactions stay below it.
 const MAX_REFUSED_SHARE: f64 = 0.2;
@@ -84,26 +80,12 @@ impl Baseline {
         self.last_problem = Some(format!("{what} {}", escape_control(detail)));
     }
 
-    /// Describes the outage with which the baseline ended, if it did.
-    pub(super) fn outage(&self) -> Option<String> {
+    /// Describes the outage that makes the baseline unusable, if there is one.
+    pub(super) fn outage(&self, has_faults: bool) -> Option<String> {
         let series = Series::of_total(self.slots.values().cloned().collect());
-        let length: Duration = series.slots.iter().map(|slot| slot.length.duration()).sum();
-        let outage = Series::final_outage(&Vec::from_iter(&series.slots));
-        if 2 * outage <= length && outage <= MAX_ELECTION {
-            return None;
-        }
+        let outage = series.unusable_baseline(has_faults)?;
         let errors = self.total().errors_in_words();
-        Some(match length - outage {
-            Duration::ZERO => format!(
-                "no client was served in the baseline ({errors}){}",
-                self.cause()
-            ),
-            served => format!(
-                "no client was served any more from {:.0} s of the baseline on, before there was a fault ({errors}){}",
-                served.as_secs_f64(),
-                self.cause()
-            ),
-        })
+        Some(format!("{outage} ({errors}){}", self.cause()))
     }
 
     /// Describes the failures if many requests failed in most intervals. An election makes them fail in only a few.

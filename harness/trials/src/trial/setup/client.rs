@@ -15,12 +15,14 @@ use workloads::{Keys, LoadJob, LoadReport, NoticeKind, Workload};
 
 use super::Setup;
 use crate::trial::TrialError;
+use crate::trial::announce::leader_file;
 use crate::trial::workers::LoadWorkers;
+use targets::Endpoints;
 
 /// The smallest value that identifies its write.
 const MIN_VALUE: Bytes = Bytes(16);
 
-/// The client ends by itself this long after the target's `start_within`, which bounds each test.
+/// The client ends by itself this long after the phases and the target's `start_within`, which bounds each test.
 const LIFETIME_MARGIN: Duration = Duration::from_secs(300);
 
 /// The requests that the client sends.
@@ -30,20 +32,10 @@ pub(super) enum Requests {
     WritesAndReads,
     /// Small writes in quick succession.
     Writes,
-}
-
-/// Returns a key for [`LoadJob::probe_key`], and a workload that reports every operation on it. It is the first key that `load`
-/// does not sample, because nobody else may write those.
-pub(in crate::trial) fn single_key_load(load: &Workload) -> (u64, Workload) {
-    let key = u64::from(load.sample_keys);
-    let workload = Workload {
-        value: load.value.max(MIN_VALUE),
-        keys: Keys::Uniform { count: key + 1 },
-        sample_keys: load.sample_keys.saturating_add(1),
-        exactly_once: load.exactly_once,
-        ..Workload::default()
-    };
-    (key, workload)
+    /// A few small writes a second beside the load, to a key that it does not use. They follow the leader as the load does.
+    RareWrites,
+    /// A few reads a second of that key.
+    RareReads,
 }
 
 pub(super) struct ProbeClient {
@@ -70,10 +62,16 @@ impl ProbeClient {
         let (target, load) = (setup.cell.target.target(), &setup.cell.workload);
         let node = setup.cluster.clients().next();
         let node = node.ok_or_else(|| TrialError::Load("the cluster has no client node".into()))?;
-        let (key, single) = single_key_load(load);
-        let (write, value, rest) = match requests {
-            Requests::WritesAndReads => (0.5, single.value, Span::millis(25)),
-            Requests::Writes => (1.0, MIN_VALUE, Span::millis(5)),
+        // Nobody else may write the sampled keys.
+        let (unsampled, unused) = (load.sample_keys, u32::try_from(load.keys.count()));
+        let unused = unused.unwrap_or(u32::MAX).min(u32::MAX - 1);
+        let (key, write, value, rest) = match requests {
+            Requests::WritesAndReads => {
+                (unsampled, 0.5, load.value.max(MIN_VALUE), Span::millis(25))
+            }
+            Requests::Writes => (unsampled, 1.0, MIN_VALUE, Span::millis(5)),
+            Requests::RareWrites => (unused, 1.0, MIN_VALUE, Span::millis(200)),
+            Requests::RareReads => (unused, 0.0, MIN_VALUE, Span::millis(200)),
         };
         let workload = Workload {
             clients: NonZeroU32::MIN,
@@ -81,13 +79,23 @@ impl ProbeClient {
             write: Share::from_fraction(write).expect("it is from 0 to 1"),
             value,
             think: Some(Span::millis(1)),
-            ..single
+            keys: Keys::Uniform {
+                count: u64::from(key) + 1,
+            },
+            sample_keys: key.saturating_add(1),
+            exactly_once: load.exactly_once,
+            ..Workload::default()
         };
-        let lifetime = target.start_within().duration() + LIFETIME_MARGIN;
+        let lifetime = target.start_within().duration()
+            + setup.cell.phases.total().duration()
+            + LIFETIME_MARGIN;
         let job = LoadJob {
             settings: setup.deployment.driver_settings(),
             rest: Some(rest),
-            probe_key: Some(key),
+            probe_key: Some(key.into()),
+            to_leader: matches!(requests, Requests::RareWrites)
+                && target.endpoints() == Some(Endpoints::Leader),
+            leader_file: matches!(requests, Requests::RareWrites).then(|| leader_file(node)),
             ..LoadJob::new(
                 target.driver(),
                 servers,

@@ -48,32 +48,82 @@ pub(in crate::trial) struct Quorums<'a> {
     setup: Setup<'a>,
     /// The latency of a write with the slowest majority.
     usual: Duration,
+    /// Whether writes wait for a majority. Otherwise a group that serves them says nothing about its followers.
+    pub(in crate::trial) need_majority: bool,
 }
 
 impl<'a> Setup<'a> {
+    /// Whether the trial must show that its followers have caught up, and can do so.
+    pub(in crate::trial) fn tests_followers(self, roles: &Roles) -> bool {
+        self.cell.must_catch_up
+            && !self.cell.faults.is_empty()
+            && self.has_writes()
+            && ProbeClient::is_possible(self)
+            // With shards, one key says nothing about the others.
+            && roles.claimants().len() <= 1
+    }
+
     /// Tries each majority of the healthy group. Returns `None` if the test is not wanted, or does not suit the system.
     pub(in crate::trial) async fn rehearse_quorums(
         self,
         roles: &mut Roles,
     ) -> Result<Option<Quorums<'a>>, TrialError> {
-        let is_wanted =
-            self.cell.must_catch_up && !self.cell.faults.is_empty() && self.has_writes();
-        // With shards, one key says nothing about the others.
-        if !is_wanted || !ProbeClient::is_possible(self) || roles.claimants().len() > 1 {
+        if !self.tests_followers(roles) {
             return Ok(None);
         }
         let rehearsal = async {
             let (mut client, minorities) = self.writer(roles).await?;
-            let usual = self.slowest_majority(&mut client, minorities).await;
+            let found = async {
+                let Some(usual) = self.slowest_majority(&mut client, &minorities).await? else {
+                    return Ok(None);
+                };
+                let need_majority = self.need_majority(&mut client, roles).await?;
+                Ok(Some(Quorums {
+                    setup: self,
+                    usual,
+                    need_majority,
+                }))
+            };
+            let found = found.await;
             client.stop().await;
-            usual
+            found
         };
-        let usual = match rehearsal.await {
+        let quorums = match rehearsal.await {
             Err(TrialError::Load(_) | TrialError::Fault { .. }) => None,
-            usual => usual?,
+            quorums => quorums?,
         };
         self.deployment.until_settled(roles).await?;
-        Ok(usual.map(|usual| Quorums { setup: self, usual }))
+        Ok(quorums)
+    }
+
+    /// A claim of `durability: fsync` has been proven before. Any other system must stall each time that it lacks a majority.
+    async fn need_majority(
+        self,
+        client: &mut ProbeClient,
+        roles: &Roles,
+    ) -> Result<bool, TrialError> {
+        if self.cell.target.target().guarantee() == WriteGuarantee::Fsync {
+            return Ok(true);
+        }
+        let members = self.leader_first(roles);
+        let pause = Pause::of(self, members[members.len() / 2..].iter().copied()).await?;
+        for _ in 0..STALLS {
+            if serves(client, STREAK, MAX_PAUSE, SETTLING).await?.is_none()
+                || pause
+                    .during(serves(client, 1, MAX_PAUSE, MAX_PAUSE))
+                    .await?
+                    .is_some()
+            {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    fn leader_first(self, roles: &Roles) -> Vec<&'a Member> {
+        let mut members = Vec::from_iter(&self.deployment.members);
+        members.sort_by_key(|member| Some(member.node().name()) != roles.leader());
+        members
     }
 
     /// Starts a client at the leader, or else at the first member. Also returns the sets of other members to pause.
@@ -81,8 +131,7 @@ impl<'a> Setup<'a> {
         self,
         roles: &Roles,
     ) -> Result<(ProbeClient, Vec<Vec<&'a Member>>), TrialError> {
-        let mut members = Vec::from_iter(&self.deployment.members);
-        members.sort_by_key(|member| Some(member.node().name()) != roles.leader());
+        let members = self.leader_first(roles);
         // Some drivers use their servers in turn, and would wait for one that is paused.
         let client = ProbeClient::start(self, vec![members[0].address], Requests::Writes).await?;
         Ok((client, minorities(&members[1..])))
@@ -91,11 +140,11 @@ impl<'a> Setup<'a> {
     async fn slowest_majority(
         self,
         client: &mut ProbeClient,
-        minorities: Vec<Vec<&Member>>,
+        minorities: &[Vec<&Member>],
     ) -> Result<Option<Duration>, TrialError> {
         let mut slowest = None;
         'minorities: for minority in minorities {
-            let pause = Pause::of(self, minority).await?;
+            let pause = Pause::of(self, minority.iter().copied()).await?;
             for _ in 0..REHEARSALS {
                 if serves(client, STREAK, MAX_PAUSE, SETTLING).await?.is_none() {
                     break;
@@ -115,7 +164,7 @@ impl<'a> Setup<'a> {
 }
 
 impl Quorums<'_> {
-    /// Tries each majority again. In a system that claims none, only a stall means anything.
+    /// Tries each majority again. If writes need none, only a stall means anything.
     pub(in crate::trial) async fn test(
         self,
         roles: &Roles,
@@ -134,8 +183,10 @@ impl Quorums<'_> {
             }
             outcome => outcome?,
         };
-        let claims_majority = self.setup.cell.target.target().guarantee() == WriteGuarantee::Fsync;
-        Ok((claims_majority || matches!(outcome, QuorumTest::Stalled { .. })).then_some(outcome))
+        Ok(
+            (self.need_majority || matches!(outcome, QuorumTest::Stalled { .. }))
+                .then_some(outcome),
+        )
     }
 
     async fn first_stall(

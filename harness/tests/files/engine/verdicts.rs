@@ -3,15 +3,17 @@
 use std::fmt;
 use std::time::Duration;
 
-use depbench_model::{Gauge, Harm, Machine, Simulation, Store, replayed_seed, seeds};
-use evidence::{Metric, Ratio};
+use model::fixture::allowing;
+use model::{Gauge, Harm, Machine, Simulation, Store, analyse, fixture, replayed_seed, seeds};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use rand_distr::StandardNormal;
-use verdict::{BoundVerdict, Expectation, Judgement, Limit};
+use results::stats::{BoundVerdict, CellEvidence, Metric, Ratio};
+use results::{Judgement, Limit};
+use vocab::ids::Phase;
 use vocab::units::{Rate, Span};
 
-use crate::measure::{Method, judged, measure, paired_trial};
+use super::measure::{Method, measure, run};
 
 /// The truth is itself computed from a finite number of requests, and is good to this factor.
 const TRUTH_ERROR: f64 = 1.01;
@@ -20,16 +22,6 @@ fn simulation(seed: u64, harm: Harm, machine: Machine) -> (Simulation, Metric) {
     let mut random = StdRng::seed_from_u64(seed);
     let (store, metric) = harm.draw(&mut random);
     (Simulation::new(store, machine, random), metric)
-}
-
-/// The expectation that allows a metric to get worse by this factor, or this share of failures.
-pub(crate) fn allowing(metric: &Metric, harm: f64) -> Expectation {
-    let bound = match metric {
-        Metric::Throughput => format!(r#""at_least": "{:.4}x""#, 1.0 / harm),
-        Metric::Errors => format!(r#""at_most": "{:.4}%""#, 100.0 * harm),
-        _ => format!(r#""at_most": "{harm:.4}x""#),
-    };
-    serde_json::from_str(&format!(r#"{{"of": "{metric}", {bound}}}"#)).unwrap()
 }
 
 fn covers(ratio: Option<Ratio>, truth: [f64; 2]) -> bool {
@@ -238,13 +230,15 @@ fn a_figure_whose_claims_just_hold_is_rarely_contradicted() {
     const COMPARISONS: usize = 20;
     let compare = |seed| {
         let (mut simulation, _) = simulation(seed, Harm::Steady, Machine::Shared);
-        simulation.rule.until = records::Goal::Claims;
         let truth = simulation.truth(&Metric::Throughput)[0].1[0];
-        let found = measure(
+        let expected = allowing(&Metric::Throughput, 1.0 / truth);
+        let mut cell = run(
             &mut simulation,
-            &allowing(&Metric::Throughput, 1.0 / truth),
-            Method::Plain,
+            &expected,
+            "measure: {until: claims, longest: 3m}",
+            |_| {},
         );
+        let found = cell.expectations.remove(0).judgement;
         let widened = found
             .ratio
             .and_then(|ratio| ratio.among(COMPARISONS).interval);
@@ -531,16 +525,15 @@ fn intervals_of_few_trials_cover_the_differences_between_starts() {
         let typical = simulation.store.slowdown;
         // This bound is broken at the first look, which keeps the trials short.
         let expected = allowing(&Metric::P50, 0.5);
-        let trial = |_| {
+        let trial = |number| {
             simulation.store.slowdown =
                 typical * (0.05 * simulation.random.sample::<f64, _>(StandardNormal)).exp();
-            paired_trial(&mut simulation, &expected)
+            let trial = simulation.paired_trial(Duration::from_secs(10), &expected);
+            analyse(trial.contents(fixture::setup("model", number)))
         };
-        let trials = Vec::from_iter((0..2 + seed % 4).map(trial));
-        covers(
-            judged(trials, &expected).expectations[0].judgement.ratio,
-            [typical; 2],
-        )
+        let trials = Vec::from_iter((1..3 + *seed as u32 % 4).map(trial));
+        let cell = CellEvidence::new(&fixture::setup("model", 1), trials);
+        covers(cell.ratio(&Metric::P50, Phase::Fault), [typical; 2])
     };
     let coverage = 100.0 * (0..SEEDS).filter(is_covered).count() as f64 / SEEDS as f64;
     println!("coverage with two to five trials: {coverage:.1} %");

@@ -1,0 +1,104 @@
+//! What trials with a longer fault show about a ratio.
+
+use std::ops::Range;
+
+use vocab::ids::Phase;
+use vocab::numbers::MedianRange;
+use vocab::units::Span;
+
+use super::Contrast;
+use crate::metric::Metric;
+use crate::ratio::Ratio;
+use crate::rule::Rule;
+use crate::scale::{NEGLIGIBLE_FACTOR, NOTICEABLE_SPEED};
+use crate::timeline::{TimeSlot, seconds, served, typical};
+use crate::trial::TrialAnalysis;
+
+impl Contrast<'_> {
+    /// A system that is still improving as the controls end may go on improving in a trial that is longer than they are.
+    pub(super) fn further_drift(&self, trial: &TrialAnalysis) -> f64 {
+        let length = |trial: &TrialAnalysis| {
+            let phases = [Phase::Baseline, Phase::Fault].into_iter();
+            phases
+                .map(|phase| seconds(&trial.timeline.total.during(phase)))
+                .sum::<f64>()
+        };
+        let improves = || {
+            let at_end = self
+                .cell
+                .controls
+                .iter()
+                .filter_map(|control| self.worsening(control, 0..3));
+            MedianRange::of(at_end)
+                .is_some_and(|at_end| at_end.median * NEGLIGIBLE_FACTOR.sqrt() < 1.0)
+        };
+        let goes_on = Rule::WarmingUp.applies()
+            && self.outlasts_controls(trial)
+            && self.metric.harm(self.drift()) * NEGLIGIBLE_FACTOR.powi(2) < 1.0
+            && improves();
+        let control = self.cell.controls.first().filter(|_| goes_on);
+        control.map_or(1.0, |control| {
+            self.drift().powf(length(trial) / length(control) - 1.0)
+        })
+    }
+
+    /// Returns the range from a ratio to that of the trial whose fault lasted longer. `value` gives the ratio of a single trial.
+    pub(crate) fn if_fault_lasts(
+        &self,
+        ratio: &Ratio,
+        value: impl Fn(&TrialAnalysis) -> Option<f64>,
+    ) -> Option<(f64, f64)> {
+        let shortest = self
+            .cell
+            .shortest_fault()
+            .filter(|_| self.phase == Phase::Fault)?;
+        let mut trials = self.cell.valid_trials();
+        let longer = trials.find(|trial| trial.plain_length() > Some(shortest))?;
+        // A longer fault that hurts less cannot excuse the shorter ones.
+        let own = self
+            .metric
+            .worse(value(longer).unwrap_or(ratio.estimate), ratio.estimate);
+        // One trial is a poor measure of harm that the shorter faults have not shown, so its growth counts on top.
+        let growth = self.worsening(longer, 0..1);
+        let growth =
+            growth.filter(|growth| growth * NOTICEABLE_SPEED > 1.0 && Rule::LateHarm.applies());
+        let worst = if has_outage_after(longer, shortest) && Rule::LateOutage.applies() {
+            self.metric.worse(0.0, f64::INFINITY)
+        } else {
+            own * self.metric.harm(growth.unwrap_or(1.0))
+        };
+        Some((worst.min(ratio.estimate), worst.max(ratio.estimate)))
+    }
+
+    /// Returns the factor by which the last third of a fault was worse than some of its `thirds`. The tail of a second is too
+    /// noisy, because a few retransmissions decide it, so the median stands for every latency.
+    fn worsening(&self, trial: &TrialAnalysis, thirds: Range<usize>) -> Option<f64> {
+        let level = |slots: &[&TimeSlot]| match self.metric {
+            _ if self.metric.is_always_absolute() => None,
+            Metric::Throughput => Some(served(slots) / seconds(slots)),
+            _ => typical(slots, &Metric::P50),
+        };
+        let [from, to] = [thirds, 2..3].map(|thirds| self.thirds(trial, thirds));
+        let change = level(&to)? / (level(&from)? * self.conversion(&from, &to));
+        Some(self.metric.harm(change)).filter(|change| !change.is_nan())
+    }
+
+    /// Returns the slots that count in some thirds of a fault.
+    fn thirds<'t>(&self, trial: &'t TrialAnalysis, thirds: Range<usize>) -> Vec<&'t TimeSlot> {
+        let series = trial.timeline.of(self.ops);
+        let all = series.map_or_else(Vec::new, |series| series.during(Phase::Fault));
+        let part = all[all.len() * thirds.start / 3..all.len() * thirds.end / 3].iter();
+        part.copied().filter(|slot| self.counts(slot)).collect()
+    }
+}
+
+fn has_outage_after(trial: &TrialAnalysis, time: Span) -> bool {
+    let (slots, down) = (
+        trial.timeline.total.during(Phase::Fault),
+        trial.timeline.down(),
+    );
+    let mut later = slots
+        .iter()
+        .filter(|slot| slot.start >= slots[0].start.plus(time));
+    later.any(|slot| down.contains(&slot.start))
+}
