@@ -68,7 +68,10 @@ fn a_follower_is_not_blamed_for_a_member_that_was_always_needed() {
     let Some(lab) = Lab::as_root("needed") else {
         return;
     };
-    assert!(run(&lab, "--waits-for=last", 0).1.is_null());
+    // No write ever depends on the follower, so nothing clears it either.
+    let (answer, test) = run(&lab, "--waits-for=last", 2);
+    assert!(test.is_null());
+    assert!(!answer.contains("had not caught up"), "{answer}");
 }
 
 #[test]

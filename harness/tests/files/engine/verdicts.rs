@@ -232,12 +232,11 @@ fn a_figure_whose_claims_just_hold_is_rarely_contradicted() {
         let (mut simulation, _) = simulation(seed, Harm::Steady, Machine::Shared);
         let truth = simulation.truth(&Metric::Throughput)[0].1[0];
         let expected = allowing(&Metric::Throughput, 1.0 / truth);
-        let mut cell = run(
-            &mut simulation,
-            &expected,
-            "measure: {until: claims, longest: 3m}",
-            |_| {},
+        let claim = format!(
+            "measure: {{until: claims, longest: 3m}}
+figures: [{{name: f, panels: [{{draw: bars}}], published: {{source: x}}, claims: [{{says: x, at_least: {truth}x}}]}}]"
         );
+        let mut cell = run(&mut simulation, &expected, &claim, |_| {});
         let found = cell.expectations.remove(0).judgement;
         let widened = found
             .ratio
@@ -470,7 +469,7 @@ fn absolute_verdicts_match_the_truth() {
         return println!("{:?}", simulate(seed, Method::Plain, Asked::Absolute));
     }
     let outcomes =
-        Vec::from_iter(seeds(560).map(|seed| simulate(seed, Method::Plain, Asked::Absolute)));
+        Vec::from_iter(seeds(2240).map(|seed| simulate(seed, Method::Plain, Asked::Absolute)));
     for harm in Harm::ALL {
         println!(
             "{:<17} {}",
