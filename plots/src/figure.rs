@@ -32,6 +32,9 @@ pub(crate) use throughput::throughput;
 pub(crate) use timeline::timeline;
 pub(crate) use waits::{wait_graph, waits};
 
+use std::collections::BTreeSet;
+
+use results::Analysis;
 use results::stats::CellAnalysis;
 use vocab::ids::Phase;
 
@@ -67,6 +70,27 @@ fn cells_shown(first: usize, shown: usize, all: usize) -> String {
     let thousands = |number: usize| results::table::thousands(number as f64);
     let (from, to) = (thousands(first + 1), thousands(first + shown));
     format!(" Cells {from} to {to} of {}.", thousands(all))
+}
+
+/// A figure of more faults than this names only the first ones.
+const MAX_FAULTS_NAMED: usize = 4;
+
+/// Names the faults of these cells in a sentence, because a figure is often shown without its report. It is empty if they have none.
+pub(crate) fn faults_in_words(analysis: &Analysis, cells: &[CellAnalysis]) -> String {
+    let faulty = cells.iter().filter(|cell| cell.has_phase(Phase::Fault));
+    let words = faulty.filter_map(|cell| analysis.faults.get(&(cell.id.clone(), Phase::Fault)));
+    let mut seen = BTreeSet::new();
+    let mut all = Vec::from_iter(words.filter(|words| seen.insert(*words)).cloned());
+    let title = match all.len() {
+        0 => return String::new(),
+        1 => "Fault",
+        _ => "Faults, each in its own trials",
+    };
+    if all.len() > MAX_FAULTS_NAMED {
+        let more = all.split_off(MAX_FAULTS_NAMED - 1).len();
+        all.push(format!("and {more} more"));
+    }
+    format!("{title}: {}.", all.join("; "))
 }
 
 /// A number in the data of a figure; empty if there is none.

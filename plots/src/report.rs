@@ -74,7 +74,8 @@ pub fn report(run: &RunDir, analysis: &Analysis) -> Result<ReportFiles, PlotErro
     };
     let cells: Vec<_> = analysis.cells.iter().zip(&labels).zip(&names).collect();
     let drawn = try_map(&cells, |((cell, label), name)| {
-        trials.draw(cell, &label.line(), name)
+        let faults = figure::faults_in_words(analysis, std::slice::from_ref(cell));
+        trials.draw(cell, &label.line(), name, &faults)
     })?;
     let (distributions, relative, trials): (Vec<_>, Vec<_>, Vec<_>) = drawn.into_iter().collect();
     let trials: Vec<DrawnTrial> = trials.into_iter().flatten().collect();
@@ -84,8 +85,8 @@ pub fn report(run: &RunDir, analysis: &Analysis) -> Result<ReportFiles, PlotErro
     }
     let lineups = figure::Lineup::all_of(analysis, &labels);
     let mut pictures = Vec::new();
-    for figures in [
-        analysis.figures.iter().map(figure::described).collect(),
+    let faults = figure::faults_in_words(analysis, &analysis.cells);
+    let general = [
         figure::searches(analysis),
         figure::sweeps(analysis, &labels),
         figure::systems(analysis, &lineups, &distributions),
@@ -93,7 +94,15 @@ pub fn report(run: &RunDir, analysis: &Analysis) -> Result<ReportFiles, PlotErro
         figure::throughput(analysis, &labels),
         figure::latency_cdf(analysis, &lineups, &distributions),
         figure::latency_throughput(analysis, &labels),
-    ] {
+    ]
+    .map(|mut figures| {
+        for figure in &mut figures {
+            figure.scene.footnote(&faults);
+        }
+        figures
+    });
+    let described = analysis.figures.iter().map(figure::described).collect();
+    for figures in [described].into_iter().chain(general) {
         let mut written = try_map(&figures, |figure| WrittenFigure::write(&folder, figure))?;
         for picture in written.iter_mut().skip(FIGURES_SHOWN) {
             picture.svg = None;
@@ -144,6 +153,7 @@ impl TrialFiles<'_> {
         cell: &CellAnalysis,
         label: &str,
         name: &str,
+        faults: &str,
     ) -> Result<(LatencyDistribution, RelativeThroughput, Vec<DrawnTrial>), PlotError> {
         let mut pooled = PooledLatency::default();
         let mut relative = RelativeThroughput::default();
@@ -169,7 +179,10 @@ impl TrialFiles<'_> {
             let waits = waits.and_then(|graph| figure::waits(graph, named("waits"), &title));
             let opens = timeline.is_some() && self.opening == Some(&setup.id);
             let figures = timeline.into_iter().chain(waits);
-            let pictures = figures.map(|figure| WrittenFigure::write(self.folder, &figure));
+            let pictures = figures.map(|mut figure| {
+                figure.scene.footnote(faults);
+                WrittenFigure::write(self.folder, &figure)
+            });
             let pictures = pictures.collect::<Result<_, _>>()?;
             let mut trial = DrawnTrial::new(title, &data, analysis, pictures);
             trial.opening = opens.then(|| trial.pictures.remove(0));

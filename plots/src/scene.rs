@@ -5,6 +5,9 @@ mod theme_color;
 
 use results::sheet::Sheet;
 
+use crate::font;
+use crate::panel::SMALL;
+
 pub(crate) use item::{Anchor, Dash, Item, Point, Shape, Stroke, Style, TextDirection};
 pub(crate) use theme_color::ThemeColor;
 
@@ -84,10 +87,23 @@ impl Scene {
         self.hints.push((from, to, line_of(text)));
     }
 
+    /// Adds a few words below the figure, and makes room for them.
+    pub(crate) fn footnote(&mut self, text: &str) {
+        for line in font::wrap(text, SMALL, self.width - 16.0) {
+            let style = Style::new(SMALL, ThemeColor::Muted, Anchor::Start);
+            self.text(Point(8.0, self.height + 4.0), line, style);
+            self.height += 12.0;
+        }
+    }
+
     /// Adds a line that runs from left to right, keeping only the lowest and the highest point in each pixel column.
     pub(crate) fn time_series(&mut self, points: &[Point], stroke: Stroke) {
         let columns = points.chunk_by(|previous, next| previous.0.floor() == next.0.floor());
         let kept = columns.flat_map(|column| {
+            // The two corners of a step must keep their order.
+            if column.len() <= 2 {
+                return column.to_vec();
+            }
             let by_height = |a: &&Point, b: &&Point| a.1.total_cmp(&b.1);
             let mut ends = Vec::from_iter(
                 [

@@ -3,6 +3,7 @@
 mod candidates;
 mod caveats;
 mod change;
+mod definitions;
 mod digest;
 mod estimates;
 mod exits;
@@ -20,11 +21,12 @@ use verdict::{Analysis, Assertion, BoundVerdict, CellAnalysis, Search};
 
 pub use caveats::Caveats;
 pub use change::Change;
-pub use digest::{Digest, Note, NoteKind, Tone};
+pub use definitions::definitions;
+pub use digest::{Digest, Note, NoteKind, Tone, estimate_so_far};
 pub use estimates::EstimateTable;
 pub use names::{field_names, is_of_system, setting_in_words};
 pub use overview::Overview;
-pub(crate) use terminal::wrapped;
+pub use terminal::wrapped;
 
 pub use caveats::cell::{caveats, outages, repetitions, unreported};
 pub(crate) use finding::rank;
@@ -96,10 +98,7 @@ impl Answer {
             advice: finding::advice(&analysis.cells),
             caveats: Caveats::of(analysis, &names),
             has_conditions: !analysis.comparisons.is_empty()
-                || analysis
-                    .cells
-                    .iter()
-                    .any(|cell| !cell.verdicts().is_empty()),
+                || analysis.cells.iter().any(CellAnalysis::has_objective),
             overview: Overview::of(analysis, &assertions, &names, &findings),
             estimates: EstimateTable::all_of(analysis, &names),
             paragraphs: findings.iter().map(finding::Finding::paragraph).collect(),

@@ -217,7 +217,7 @@ pub trait Target: Validate {
 
     /// How long a trial usually takes besides its phases, for estimates.
     fn overhead(&self) -> Span {
-        Span::seconds(if self.is_traced() { 2 } else { 5 })
+        Span::seconds(2)
     }
 
     /// How long all phases of a trial may take together, and why, if there is such a limit.

@@ -99,19 +99,31 @@ impl Override {
                     && root
                         .get("cluster")
                         .is_some_and(|cluster| cluster.get("local").is_some());
+                let typed = path;
                 let path = shorthand::long_path(if grows { "cluster.local.servers" } else { path });
-                if values.contains(',') {
-                    let (axis, list) =
-                        option(name, &format!("sweep.{path}"), &format!("[{values}]"))?;
-                    if let Some(first) = list.child(0) {
-                        let span = axis.span;
-                        set(root, &MapKey { span, text: path }, first)?;
-                    }
-                    (axis, list)
+                // Only `--sweep` names its field.
+                let field = if *name == "--sweep" {
+                    format!("{typed}=")
                 } else {
-                    let (key, value) = option(name, &path, values)?;
-                    return set(root, &key, &value);
+                    String::new()
+                };
+                let start = source.add_option(&format!("{name} {field}{values}")) + name.len() + 1;
+                let span = match field.len() {
+                    0 => SourceSpan::of(name).shifted(start - name.len() - 1),
+                    _ => SourceSpan::of(typed).shifted(start),
+                };
+                let (key, start) = (MapKey { span, text: path }, start + field.len());
+                if !values.contains(',') {
+                    return set(root, &key, &value_at(values, start)?);
                 }
+                // The opening bracket was not typed, so it takes the place of the character before the values.
+                let mut list = value_at(&format!("[{values}]"), start - 1)?;
+                list.span = SourceSpan::of(values).shifted(start);
+                if let Some(first) = list.child(0) {
+                    set(root, &key, first)?;
+                }
+                let text = format!("sweep.{}", key.text);
+                (MapKey { span, text }, list)
             }
             Override::Set(text) => {
                 let start = source.add_option(&format!("--set {text}")) + "--set ".len();

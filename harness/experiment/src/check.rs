@@ -283,7 +283,11 @@ fn place(
                             problem,
                             format!("did you mean `{near}`?"),
                         ),
-                        None => problems.add(at.key("role"), problem),
+                        None => problems.add_with_help(
+                            at.key("role"),
+                            problem,
+                            format!("place the fault with `--on {0}`, or in a file with `on: {{role: {0}}}`", roles[0]),
+                        ),
                     }
                 }
             }

@@ -10,6 +10,7 @@ use super::cell::{Cell, CellNames};
 use super::changes::Override;
 use super::document::{MapEntry, Source, SourceSpan, YamlNode, YamlValue, parse};
 use super::load::{LoadOptions, LoadPurpose};
+use super::phases::too_short;
 use super::read::{self, read};
 use super::report::MAX_ERRORS;
 use super::secrets::{self, InlineSecrets};
@@ -76,7 +77,10 @@ pub(super) fn compile(
     let mut found = cells_of(&root, request.purpose, problems.clone());
     if found.is_err() {
         let length = request.changes.iter().find_map(|change| match change {
-            Override::Question(question) => question.length,
+            // A length that is too short has been reported with its option.
+            Override::Question(question) => question
+                .length
+                .filter(|length| too_short(*length).is_none()),
             _ => None,
         });
         if let Some(root) = method::with_default(&root, &unchecked_cells(&root), length) {

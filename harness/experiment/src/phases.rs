@@ -98,16 +98,17 @@ impl Phases {
     }
 }
 
+/// Says so if a phase of this length cannot be measured.
+pub(super) fn too_short(length: Span) -> Option<String> {
+    (length < MIN_PHASE_LENGTH)
+        .then(|| format!("{length} is too short to measure, expected at least {MIN_PHASE_LENGTH}"))
+}
+
 impl Validate for Phases {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         for (phase, length) in self.list() {
-            if length < MIN_PHASE_LENGTH {
-                problems.add(
-                    at.key(&phase.to_string()),
-                    format!(
-                        "{length} is too short to measure, expected at least {MIN_PHASE_LENGTH}"
-                    ),
-                );
+            if let Some(problem) = too_short(length) {
+                problems.add(at.key(&phase.to_string()), problem);
             }
         }
         if let Some(paired) = &self.paired {

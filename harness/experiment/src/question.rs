@@ -5,6 +5,7 @@ use std::path::Path;
 use serde_json::json;
 use vocab::units::Span;
 
+use super::phases::too_short;
 use crate::changes::{unsweep, value_at};
 use crate::diagnostic::Diagnostic;
 use crate::document::{MapEntry, Source, SourceSpan, YamlNode, decode, parse};
@@ -125,12 +126,21 @@ impl Question {
             }
             root.insert("expect", expectations);
         }
-        if let Some((length, phases)) = self.length.zip(root.get_mut("phases")) {
+        if let Some(length) = self.length {
             let text = format!("--for {length}");
-            let length = YamlNode::from_json(
-                SourceSpan::of(&text).shifted(source.add_option(&text)),
-                &json!(length),
-            );
+            let span = SourceSpan::of(&text).shifted(source.add_option(&text));
+            let is_paired = root
+                .get("phases")
+                .is_some_and(|phases| phases.get("paired").is_some());
+            if let Some(problem) = too_short(length).filter(|_| !is_paired) {
+                return Err(Diagnostic::new(span, problem));
+            }
+            let (length, Some(phases)) = (
+                YamlNode::from_json(span, &json!(length)),
+                root.get_mut("phases"),
+            ) else {
+                return Ok(());
+            };
             // Without either field, the length goes to the method that is chosen later.
             if let Some(paired) = phases.get_mut("paired") {
                 paired.insert("hold", length);

@@ -2,10 +2,12 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::Args;
+use clusters::spec::ClusterSpec;
 use experiment::{Cell, Experiment, LoadPurpose};
 use faults::FaultSpec;
 use faults::spec::Schedule;
-use trials::plan;
+use trials::plan::{self, LikelyTime};
+use trials::preflight::unfelt_limit;
 use trials::run::setup_in_words;
 use vocab::ids::Phase;
 use vocab::units::Span;
@@ -30,6 +32,12 @@ pub(super) struct PlanArgs {
 impl PlanArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         let experiment = self.question.load(self.changes, LoadPurpose::Show)?;
+        let mut cells = experiment.cells.iter();
+        if let Some(obstacle) = cells.find_map(unfelt_limit)
+            && !experiment.spec.skip_impossible
+        {
+            return Err(CliError::Refused(obstacle));
+        }
         output::print(&describe(&experiment))?;
         Ok(Exit::Pass)
     }
@@ -68,12 +76,43 @@ fn describe(experiment: &Experiment) -> String {
             .map(|bound| bound.to_string())
             .or(entry.absence().map(|never| never.to_string()))
     });
-    let asked: String = loads
+    let samples = experiment
+        .cells
         .iter()
-        .map(|load| format!("load: {load}\n"))
+        .any(|cell| cell.workload.sample_keys > 0);
+    let objectives = objectives.chain(samples.then(|| "linearizable".to_owned()));
+    let asked: String = machines(experiment)
+        .into_iter()
+        .chain(loads.iter().map(|load| format!("load: {load}\n")))
         .chain(objectives.map(|words| format!("expect: {words}\n")))
         .collect();
     format!("{summary}{asked}\n{}", output::table(&rows))
+}
+
+/// Returns a line that names the machines to which a run logs in, if there are any.
+fn machines(experiment: &Experiment) -> Option<String> {
+    let clusters = experiment
+        .cells
+        .iter()
+        .filter_map(|cell| match &cell.cluster {
+            ClusterSpec::Ssh(ssh) => Some(ssh),
+            ClusterSpec::Local(_) => None,
+        });
+    let logins = clusters.flat_map(|ssh| {
+        ssh.nodes.iter().map(|node| {
+            let user = node.login.user.as_ref().or(ssh.login.user.as_ref());
+            let user = user.map(|user| format!("{user}@")).unwrap_or_default();
+            let port = node.login.port.or(ssh.login.port);
+            let port = port
+                .map(|port| format!(", port {port}"))
+                .unwrap_or_default();
+            let host = node.host.as_deref().unwrap_or(node.name.as_str());
+            format!("{} ({user}{host}{port})", node.name)
+        })
+    });
+    let mut seen = BTreeSet::new();
+    let logins = Vec::from_iter(logins.filter(|login| seen.insert(login.clone())));
+    (!logins.is_empty()).then(|| format!("logs in to: {}\n", logins.join(", ")))
 }
 
 /// Summarises an experiment in a few lines.
@@ -84,14 +123,16 @@ pub(super) fn summary(experiment: &Experiment) -> String {
         _ => format!("{count} {noun}s"),
     };
     let longest = plan::Plan::longest(experiment);
-    let head = format!(
-        "{}: {}{} of {}, about {}",
-        experiment.spec.name,
-        if longest.is_some() { "at least " } else { "" },
-        count(plan.trials.len(), "trial"),
-        count(experiment.cells.len(), "cell"),
-        clock(plan.estimate()),
-    );
+    let (name, cells) = (&experiment.spec.name, count(experiment.cells.len(), "cell"));
+    let head = match LikelyTime::of(experiment) {
+        Some(likely) => format!("{name}: {cells}; {}", likely.in_words(clock)),
+        None => format!(
+            "{name}: {}{} of {cells}, about {}",
+            if longest.is_some() { "at least " } else { "" },
+            count(plan.trials.len(), "trial"),
+            clock(plan.estimate()),
+        ),
+    };
     let lines: Vec<String> = [head]
         .into_iter()
         .chain(longest.map(|longest| {

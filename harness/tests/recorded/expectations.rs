@@ -182,7 +182,7 @@ fn too_few_clients_excuse_only_the_bounds_that_more_of_them_could_keep() {
         let records = Records::of("too-few-clients").with("expect", &format!("[{objective}]"));
         let said = records.depbench(&["report", "."], 0);
         assert!(said.contains(verdict), "{objective}: {said}");
-        assert!(said.contains("the 8 clients could send"), "{said}");
+        assert!(said.contains("he 8 clients could send"), "{said}");
         assert!(said.contains("experiment.yaml --clients "), "{said}");
     }
 }

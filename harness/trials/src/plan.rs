@@ -4,6 +4,7 @@
 //! changes of the environment (heat, neighbours, a filling disk) affect all cells alike. A run that ends early has nearly the
 //! same number of trials for each cell. The two sides of a comparison stay together, and a coin decides their order.
 
+mod likely;
 mod shuffle;
 
 use std::collections::HashSet;
@@ -16,6 +17,7 @@ use vocab::ids::TrialId;
 use workloads::Workload;
 
 use crate::search::{MAX_POINTS, SearchPlan};
+pub use likely::LikelyTime;
 pub use shuffle::ShuffleRng;
 
 /// A rough estimate of the time that a point of a search takes besides its phases.
@@ -112,28 +114,8 @@ impl Plan {
             let longest = rule.map_or(Duration::ZERO, |rule| rule.longest.duration());
             longest.max(once * experiment.spec.trials.get())
         });
-        let least = Plan::until_first_look(experiment);
+        let least = likely::until_look(experiment, Blocks::LOOKS[0]).time;
         Some(limited(groups.sum(), least, experiment.spec.measure?))
-    }
-
-    /// Estimates the duration of the trials and controls that `measure` needs before it first looks at the result.
-    fn until_first_look(experiment: &Experiment) -> Duration {
-        let planned = experiment.spec.trials.get();
-        let first_look = planned.max(Blocks::LOOKS[0]);
-        let adds_trials = |cell: &Cell| experiment.adds_trials(cell).is_some();
-        let trials = experiment.cells.iter().map(|cell| {
-            let count = if adds_trials(cell) {
-                first_look
-            } else {
-                planned
-            };
-            trial_duration(cell) * count
-        });
-        let controls = experiment.controls().into_iter().map(|(control, users)| {
-            let sharing = users.into_iter().filter(|cell| adds_trials(cell)).count();
-            trial_duration(&control) * Blocks::controls(first_look, sharing)
-        });
-        trials.chain(controls).sum()
     }
 
     /// Estimates the maximum duration of the trials, if `measure` may add windows to any.
@@ -248,8 +230,8 @@ mod tests {
             );
             Plan::longest(&from_text("x.yaml", text).unwrap()).unwrap()
         };
-        // Three trials and a control take 15 s each, and 5 s to start and stop.
-        assert_eq!(longest("30s"), Duration::from_secs(4 * 20));
+        // Three trials and a control take 15 s each, and 2 s to start and stop.
+        assert_eq!(longest("30s"), Duration::from_secs(4 * 17));
         assert_eq!(longest("5m"), Duration::from_secs(300));
     }
 
@@ -295,7 +277,7 @@ mod tests {
     #[test]
     fn the_estimate_adds_up() {
         let plan = plan("trials: 2\nphases: {warmup: 1s, baseline: 2s}");
-        // Two trials of each target, which take 2 s and 5 s to start and stop.
-        assert_eq!(plan.estimate().as_secs(), 2 * (3 + 2) + 2 * (3 + 5));
+        // Two trials of each target, which take 2 s to start and stop.
+        assert_eq!(plan.estimate().as_secs(), 4 * (3 + 2));
     }
 }

@@ -9,9 +9,10 @@ use clusters::agent::wire::Layer;
 use clusters::spec::ClusterSpec;
 use clusters::{Cluster, ClusterMode, Node, NodeError};
 use experiment::Cell;
-use faults::{Availability, LatencyNeeds, available};
+use faults::{Availability, FaultType, LatencyNeeds, available};
 use node::facts::Facts;
 use vocab::ids::CellId;
+use vocab::units::Cpus;
 
 use programs::Programs;
 pub use programs::{TargetProperty, Versions, by_name};
@@ -20,6 +21,31 @@ pub use programs::{TargetProperty, Versions, by_name};
 pub fn layer_for<'a>(cells: impl Iterator<Item = &'a Cell>) -> Layer {
     let faults = cells.flat_map(|cell| &cell.faults);
     LatencyNeeds::of(faults.map(|fault| &fault.kind)).map_or(Layer::None, Layer::Latency)
+}
+
+/// Says why a fault of the cell would limit nothing, if the planned servers have no more than it leaves them.
+pub fn unfelt_limit(cell: &Cell) -> Option<String> {
+    let (cpus, memory) = match &cell.cluster {
+        ClusterSpec::Local(spec) => (Some(spec.most_cpus_of_server()), spec.machine.memory),
+        ClusterSpec::Ssh(spec) => (spec.machine.cpu.map(Cpus::get), spec.machine.memory),
+    };
+    cell.faults.iter().find_map(|fault| {
+        let (own, remedy) = match &fault.kind {
+            FaultType::CpuQuota(quota) => {
+                let cpus = cpus.filter(|cpus| quota.cpus.is_some_and(|limit| limit.get() >= *cpus))?;
+                (format!("{cpus:.2} CPUs"), "cpu.quota=50%,of=usage")
+            }
+            FaultType::MemoryLimit(limit) => {
+                let memory = memory.filter(|memory| limit.bytes >= Some(*memory))?;
+                (format!("{memory} of memory"), "memory.limit=50%")
+            }
+            _ => return None,
+        };
+        Some(format!(
+            "the fault `{}` would limit nothing, because each server has only {own}; choose a lower limit, or a share such as `{remedy}`",
+            fault.kind
+        ))
+    })
 }
 
 /// The result of the checks.
@@ -68,6 +94,9 @@ impl Preflight {
         for cell in cells {
             // This comes first, because installing a program does not help if the machine is too small for it.
             found.cpus(cell);
+            if let Some(obstacle) = unfelt_limit(cell) {
+                found.add(cell, obstacle);
+            }
             // A load program runs on the first client node, and adapters run on all.
             let clients = cell.workload.command.as_ref().map_or(usize::MAX, |_| 1);
             for client in cluster.clients().take(clients) {

@@ -19,9 +19,12 @@ const GAP: f64 = 20.0;
 const LINE: f64 = 11.0;
 const MAX_POINTS: usize = 80;
 
-/// For each valid trial of a cell with a fault phase: seconds, and throughput as a multiple of its baseline.
+/// A stretch of seconds, and its throughput as a multiple of the baseline.
+type Step = ([f64; 2], f64);
+
+/// The number and the steps of each valid trial of a cell with a fault phase.
 #[derive(Default)]
-pub(crate) struct RelativeThroughput(Vec<(u32, Vec<(f64, f64)>)>);
+pub(crate) struct RelativeThroughput(Vec<(u32, Vec<Step>)>);
 
 impl RelativeThroughput {
     pub(crate) fn add(&mut self, trial: &TrialData, analysis: &TrialAnalysis) {
@@ -32,14 +35,15 @@ impl RelativeThroughput {
         };
         let points = trial
             .slots()
-            .chunks(trial.slots().len().div_ceil(MAX_POINTS).max(1))
+            .chunk_by(|previous, next| previous.phase == next.phase)
+            .flat_map(|phase| phase.chunks(trial.slots().len().div_ceil(MAX_POINTS).max(1)))
             .map(|slots| {
                 let (from, to) = (
                     slots[0].start.seconds(),
                     slots[slots.len() - 1].end().seconds(),
                 );
                 (
-                    from.midpoint(to),
+                    [from, to],
                     slots.iter().map(|slot| slot.ok as f64).sum::<f64>()
                         / (to - from)
                         / baseline.rps,
@@ -84,8 +88,8 @@ pub(crate) fn multiples(
         .iter()
         .flat_map(|cell| &cell.0)
         .flat_map(|(_, points)| points);
-    let (end, highest) = points.fold((1.0, 1.0), |(end, highest), (at, ratio)| {
-        ((at + 0.5).max(end), ratio.max(highest))
+    let (end, highest) = points.fold((1.0, 1.0), |(end, highest), ([_, to], ratio)| {
+        (to.max(end), ratio.max(highest))
     });
     let heading = cells
         .iter()
@@ -112,7 +116,7 @@ pub(crate) fn multiples(
                 panel.x_title(&mut scene, "time (s)");
             }
             if is_first {
-                panel.y_title(&mut scene, 14.0, "× baseline");
+                panel.y_title(&mut scene, 14.0, "rel. throughput");
             }
             for (line, (text, size, color)) in lines.iter().rev().enumerate() {
                 scene.text(Point(left, top - 5.0 - line as f64 * LINE), text, Style::new(*size, *color, Anchor::Start));
@@ -138,13 +142,13 @@ fn draw_trials(
     for (number, points) in &series.0 {
         let line = points
             .iter()
-            .map(|(at, ratio)| Point(x.at(*at), y.at(*ratio)));
+            .flat_map(|(ends, ratio)| ends.map(|at| Point(x.at(at), y.at(*ratio))));
         scene.line(line.collect(), Stroke::solid(color, 1.1));
-        for (at, ratio) in points {
+        for ([from, to], ratio) in points {
             scene.data.push([
                 cell.id.to_string(),
                 number.to_string(),
-                field(*at),
+                field(from.midpoint(*to)),
                 field(*ratio),
             ]);
         }

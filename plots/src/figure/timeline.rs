@@ -246,7 +246,7 @@ fn draw_throughput(
         .copied()
         .zip(once(Stroke::solid(ThemeColor::Text, 1.4)).chain(repeat(IN_TURNS)))
     {
-        let rps = slots.iter().map(|slot| (middle(slot), Some(slot.rps())));
+        let rps = slots.iter().map(|slot| (*slot, Some(slot.rps())));
         broken_line(scene, stroke, rps, time, &scale);
     }
     panel.y_title(scene, 14.0, "operations/s");
@@ -276,9 +276,9 @@ fn draw_latency(scene: &mut Scene, panel: &Panel, time: &Scale, lines: Lines<'_>
             .copied()
             .zip(once((P50, P99)).chain(repeat((IN_TURNS, P99_IN_TURNS))))
         {
-            let p99 = slots.iter().map(|slot| (middle(slot), slot.p99_ms));
+            let p99 = slots.iter().map(|slot| (*slot, slot.p99_ms));
             broken_line(scene, strokes.1, p99, time, &scale);
-            let p50 = slots.iter().map(|slot| (middle(slot), typical(slot)));
+            let p50 = slots.iter().map(|slot| (*slot, typical(slot)));
             broken_line(scene, strokes.0, p50, time, &scale);
         }
     }
@@ -301,23 +301,25 @@ fn draw_failed(scene: &mut Scene, panel: &Panel, time: &Scale, slots: &[TimeSlot
     }
 }
 
-/// A line with gaps where there is no number.
-fn broken_line(
+/// A line with a step for each interval, and gaps where there is no number. A slope would seem to begin before its cause.
+fn broken_line<'a>(
     scene: &mut Scene,
     stroke: Stroke,
-    values: impl Iterator<Item = (f64, Option<f64>)>,
+    values: impl Iterator<Item = (&'a TimeSlot, Option<f64>)>,
     time: &Scale,
     scale: &Scale,
 ) {
     let mut piece: Vec<Point> = Vec::new();
     for value in values.map(Some).chain([None]) {
-        if let Some((at, Some(value))) = value {
-            piece.push(Point(time.at(at), scale.at(value)));
+        if let Some((slot, Some(value))) = value {
+            piece.extend(
+                [slot.start, slot.end()].map(|at| Point(time.at(at.seconds()), scale.at(value))),
+            );
             continue;
         }
-        if let [alone] = piece[..] {
-            // A single second between two gaps would be invisible as a line.
-            piece = vec![Point(alone.0 - 1.0, alone.1), Point(alone.0 + 1.0, alone.1)];
+        if let [from, to] = &mut piece[..] {
+            // In a long trial, a single second between two gaps would be invisible.
+            to.0 = to.0.max(from.0 + 2.0);
         }
         if !piece.is_empty() {
             scene.time_series(&std::mem::take(&mut piece), stroke);

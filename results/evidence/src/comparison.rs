@@ -18,6 +18,7 @@ mod quiet;
 mod selection;
 
 pub(crate) use contrast::Contrast;
+pub use contrast::Correction;
 pub use selection::Selection;
 pub(crate) use selection::value;
 
@@ -320,6 +321,16 @@ impl CellEvidence {
     /// Returns a ratio of [`CellEvidence::comparison`] for all operations together.
     pub fn ratio(&self, metric: &Metric, phase: Phase) -> Option<Ratio> {
         self.comparison(phase).ratio(metric, Ops::All)
+    }
+
+    /// Returns the corrections that went into the ratio of a phase to the baseline.
+    pub fn corrections(&self, metric: &Metric, ops: Ops, phase: Phase) -> Vec<Correction> {
+        if self.comparison(phase).windows().is_some() {
+            return vec![Correction::Holds];
+        }
+        Contrast::of(self, phase, metric, ops)
+            .corrections()
+            .collect()
     }
 
     /// Divides a metric by that of `reference` in the same phase. Returns `None` if a trial crashed or could not be compared,

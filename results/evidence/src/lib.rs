@@ -81,7 +81,7 @@ mod check;
 pub use bystander::{BystanderPairs, BystanderWindow};
 pub use cell::{CellEvidence, CellPhase};
 pub use client_shortage::ClientShortage;
-pub use comparison::{Comparison, Selection};
+pub use comparison::{Comparison, Correction, Selection};
 pub use cpu_usage::BaselineCpu;
 pub use crashes::Crashes;
 pub use diagnosis::{Cause, DeadComparison, Diagnosis, LateService, MemoryGain, Sighting, Symptom};

@@ -15,7 +15,7 @@ pub(crate) use noise::{MIN_REPORTED_SHARE, heavier_by, max_noise_harm};
 pub(crate) use pairs::{Average, Pair};
 pub(crate) use {
     few::{limited, reach},
-    trials::TrialPair,
+    trials::{SINGLE_TRIAL_ERROR_FACTOR, TrialPair},
 };
 
 /// A measured ratio, such as that of a phase to its baseline, and its uncertainty.

@@ -67,6 +67,8 @@ string_enum! {
         FiveTrials = "Five trials",
         /// Trials that differ widely are followed by longer ones.
         ErraticTrials = "Erratic trials",
+        /// Harm in a shorter trial still rules out a pass if no longer one has met the like.
+        UnrepeatedHarm = "Unrepeated harm",
     }
 }
 

@@ -192,6 +192,15 @@ pub(super) fn with_size(ratio: Ratio) -> String {
     }
 }
 
+/// Describes a change with at most one number, which is left out if the interval leaves even its direction open.
+pub(super) fn in_brief(ratio: Ratio) -> String {
+    match change(ratio) {
+        Some(_) if ratio.range.1 == 0.0 => Change::FellTo(0.0).to_string(),
+        Some(Change::FellTo(_) | Change::RoseTo(_)) => in_words(None, ratio),
+        change => in_words(change, ratio),
+    }
+}
+
 pub(super) fn with_numbers(ratio: Ratio) -> String {
     let value = number(ratio.estimate);
     match change(ratio).zip(spread(ratio)) {

@@ -4,15 +4,18 @@ mod claims;
 mod contrast;
 mod entries;
 mod grid;
+mod harm;
 mod headline;
 mod next;
 mod notes;
 mod render;
+mod subject;
 mod table;
 
 use sheet::Sheet;
 use verdict::{Analysis, BoundVerdict};
 
+pub use self::headline::estimate_so_far;
 use super::Answer;
 use super::finding;
 use super::names;
@@ -28,8 +31,10 @@ pub struct Digest {
     pub setup: Option<String>,
     /// The metrics of a single cell, or a row for each of several.
     pub table: Sheet,
+    /// Why some ratios of the table differ from the measured ones.
+    pub footnote: Option<String>,
     /// The table for a terminal that has no room for all columns or rows.
-    narrow_table: Sheet,
+    narrow_table: table::Table,
     /// The notes, the most important first.
     pub notes: Vec<Note>,
     /// The command to run next.
@@ -67,6 +72,8 @@ pub enum NoteKind {
     Found,
     /// Cells that this cluster cannot run.
     Skipped,
+    /// A setting that removes a loss which is not the system's own.
+    Remedy,
     /// Something without which the numbers would be misread.
     Warning,
     /// An expectation that holds.
@@ -97,18 +104,20 @@ impl Digest {
         });
         let tone = if answer.has_conditions || !is_sound {
             Tone::Judged(answer.verdict)
-        } else if analysis.cells.iter().any(headline::is_harmed) {
+        } else if analysis.cells.iter().any(harm::is_harmed) {
             Tone::Harmful
         } else {
             Tone::Neutral
         };
 
+        let table = table::of(analysis, answer, &findings, &names, false);
         Digest {
             tone,
             headline: headline::of(analysis, &findings),
             notes: notes::of(analysis, answer, &findings, &names),
             setup: headline::setup(analysis),
-            table: table::of(analysis, answer, &findings, &names, false),
+            table: table.sheet,
+            footnote: table.footnote,
             narrow_table: table::of(analysis, answer, &findings, &names, true),
             next: next::command(analysis, dir),
             cells: analysis.cells.len(),
@@ -139,6 +148,7 @@ impl NoteKind {
             NoteKind::Why => "why",
             NoteKind::Found => "found",
             NoteKind::Skipped => "skipped",
+            NoteKind::Remedy => "remedy",
             NoteKind::Holds => "holds",
             NoteKind::Warning => "beware",
             NoteKind::Cause => "cause",

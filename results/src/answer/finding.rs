@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use evidence::{CellPhase, Metric, Ratio, Symptom, TrialAnalysis};
-use records::HistoryVerdict;
 use sheet::{about, thousands};
 use verdict::{Analysis, BoundVerdict, CellAnalysis, CellDiagnosis};
 use vocab::ids::Phase;
@@ -187,8 +186,7 @@ pub(crate) fn rank(cell: &CellAnalysis) -> impl Ord + use<> {
 }
 
 pub(super) fn has_violation(cell: &CellAnalysis) -> bool {
-    cell.doubtful_histories()
-        .any(|(_, found)| matches!(found, HistoryVerdict::Violated { .. }))
+    cell.history_verdict() == Some(BoundVerdict::Outside)
 }
 
 fn numbers(cell: &CellAnalysis) -> String {

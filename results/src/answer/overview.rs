@@ -56,7 +56,7 @@ impl Overview {
                 .filter(|assertion| assertion.cell == cell.id.as_str());
             let verdict = outcome(
                 BoundVerdict::of_all(own.map(|assertion| assertion.verdict)),
-                !cell.verdicts().is_empty(),
+                cell.has_objective(),
             );
             let mut row = vec![names[index].clone(), verdict.to_owned()];
             row.extend(fields);

@@ -105,7 +105,7 @@ fn passed(analysis: &Analysis) -> String {
         2 => "both trials are valid".to_owned(),
         count => format!("all {count} trials are valid"),
     };
-    sentence(&match cells().any(|cell| !cell.verdicts().is_empty()) {
+    sentence(&match cells().any(CellAnalysis::has_objective) {
         true => format!("every expectation holds, and {trials}"),
         false if !analysis.comparisons.is_empty() => format!("no candidate is worse, and {trials}"),
         false
@@ -226,7 +226,21 @@ fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict
             Some(Reason::SingleValue) => String::new(),
             _ => judged.remark(),
         };
-        let longer = analysis.cells[finding.cell].more_time_needed();
+        let cell = &analysis.cells[finding.cell];
+        let is_saturated = verdict == BoundVerdict::Undecided
+            && expectation.of == Metric::Recovery
+            && judged
+                .ratio
+                .is_some_and(|ratio| ratio.estimate.is_infinite())
+            && !cell.valid_trials().any(|trial| trial.record.fixed_rate);
+        let remark = if is_saturated {
+            format!(
+                "{remark}. A system at full load can also slow down by itself, so try a fixed rate"
+            )
+        } else {
+            remark
+        };
+        let longer = cell.more_time_needed();
         let longer = longer
             .filter(|_| verdict == BoundVerdict::Undecided && judged.reason.is_none())
             .map(|more| {
@@ -300,12 +314,7 @@ pub(super) fn found(judged: &ExpectationResult) -> String {
     };
     let found = match spread(ratio) {
         _ if ratio.estimate.is_infinite() && judged.expectation.of == Metric::Recovery => {
-            let advice = if judged.verdict == BoundVerdict::Undecided {
-                ", but a system at full load can also slow down by itself, so try a fixed rate"
-            } else {
-                ""
-            };
-            format!("the service was not normal again when the load ended{advice}")
+            "the service was not normal again when the load ended".to_owned()
         }
         _ if ratio.estimate.is_infinite() && judged.expectation.of == Metric::Max => {
             "a request was not served".to_owned()

@@ -53,7 +53,7 @@ impl Answer {
 }
 
 /// Breaks a paragraph between words, but not between a number and `%` or `ms`. Further lines are indented.
-pub(crate) fn wrapped(paragraph: &str, columns: usize) -> String {
+pub fn wrapped(paragraph: &str, columns: usize) -> String {
     let indent = paragraph.len() - paragraph.trim_start_matches(' ').len();
     hanging(&" ".repeat(indent), paragraph, indent + 2, columns)
 }

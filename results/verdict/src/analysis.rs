@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use evidence::{LateService, Symptom, TrialAnalysis};
-use records::{ResultsError, RunDir, Topic, TrialRecord};
+use records::{ResultsError, RunDir, Topic, TrialDir, TrialRecord};
 use vocab::ids::{CellId, Phase};
 use vocab::units::Span;
 
@@ -45,6 +45,8 @@ pub struct Analysis {
     pub differences: BTreeMap<CellId, Vec<String>>,
     /// The cells whose clients use all members, although they could be told to use only the leader.
     pub spread_clients: BTreeSet<CellId>,
+    /// The cells in which a fault stops a member or cuts it off.
+    pub stopped: BTreeSet<CellId>,
     /// The longest delay that the faults of each cell add, if they add a fixed one.
     pub delays: BTreeMap<CellId, Span>,
     /// A sentence about the cluster and the load, if all cells share them.
@@ -67,6 +69,18 @@ impl Analysis {
     /// # Errors
     /// Fails if a file cannot be read.
     pub fn continued(run: &RunDir, earlier: Option<Analysis>) -> Result<Analysis, ResultsError> {
+        Analysis::of_stored(run, run.trials()?, earlier)
+    }
+
+    /// Like [`Analysis::continued`], but analyses only these trials of the run.
+    ///
+    /// # Errors
+    /// Fails if a file cannot be read.
+    pub fn of_stored(
+        run: &RunDir,
+        stored: Vec<TrialDir>,
+        earlier: Option<Analysis>,
+    ) -> Result<Analysis, ResultsError> {
         let earlier = earlier.into_iter().flat_map(|earlier| {
             let of_cells = earlier
                 .cells
@@ -80,7 +94,7 @@ impl Analysis {
             .map(|trial| (key(&trial.record), trial))
             .collect();
         let mut trials = Vec::new();
-        for dir in run.trials()? {
+        for dir in stored {
             trials.push(match known.remove(&key(dir.record())) {
                 Some(trial) => trial,
                 None => TrialAnalysis::load(&dir, run.environment())?,

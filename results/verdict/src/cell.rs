@@ -3,7 +3,7 @@
 use std::ops::{Deref, DerefMut};
 
 use evidence::{CellEvidence, Starvation, TrialAnalysis};
-use records::TrialSetup;
+use records::{HistoryVerdict, TrialSetup};
 
 use crate::bound::BoundVerdict;
 use crate::expect::{AbsenceResult, ExpectationResult};
@@ -37,6 +37,25 @@ impl CellAnalysis {
             .map(|result| result.verdict)
             .chain(absences)
             .collect()
+    }
+
+    /// Returns whether the histories of all trials are linearizable, or `None` if none was recorded.
+    pub fn history_verdict(&self) -> Option<BoundVerdict> {
+        let histories = self
+            .trials
+            .iter()
+            .filter_map(|trial| trial.record.history.as_ref());
+        let verdicts = histories.map(|history| match history {
+            HistoryVerdict::Linearizable { .. } => BoundVerdict::Inside,
+            HistoryVerdict::Unknown { .. } => BoundVerdict::Undecided,
+            HistoryVerdict::Violated { .. } => BoundVerdict::Outside,
+        });
+        verdicts.max()
+    }
+
+    /// Whether the experiment sets a condition that this cell could fail.
+    pub fn has_objective(&self) -> bool {
+        !self.verdicts().is_empty() || self.history_verdict().is_some()
     }
 
     /// Returns the CPUs that the servers had, if the run has stored them.

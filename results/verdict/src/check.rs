@@ -93,7 +93,7 @@ impl fmt::Display for Check {
             }
             Check::EnoughClients => "requests waited inside depbench for a free client, so deciding it takes more clients",
             Check::FeltFault => "the fault took almost nothing, so deciding it takes a more severe fault or a higher load",
-            Check::SettledHarm => "the harm grew in the one trial with a longer fault, so deciding it takes longer faults",
+            Check::SettledHarm => "the harm grew in the trial with a longer fault, or one trial was far worse than the others, so deciding it takes more long faults",
             Check::ShortControls => "the system got worse even without a fault, and the control trials were too short to show how much, so deciding it takes longer faults in all trials",
         })
     }

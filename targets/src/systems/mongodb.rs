@@ -65,6 +65,10 @@ impl Target for Mongodb {
         "mongodb"
     }
 
+    fn overhead(&self) -> Span {
+        Span::seconds(6)
+    }
+
     fn about(&self) -> &'static str {
         "a MongoDB replica set: majority writes, no chained replication"
     }

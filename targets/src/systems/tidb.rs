@@ -129,6 +129,10 @@ impl Target for Tidb {
         "tidb"
     }
 
+    fn overhead(&self) -> Span {
+        Span::seconds(6)
+    }
+
     fn about(&self) -> &'static str {
         "TiDB, with the leaders of all regions on one server; tested only against mock servers"
     }

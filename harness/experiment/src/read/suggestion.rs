@@ -59,6 +59,11 @@ fn units_of_limit(metric: &Metric, number: f64) -> &'static [&'static str] {
     }
 }
 
+/// Other tools write a share as a fraction of 1.
+fn as_percent(number: f64) -> Option<String> {
+    (number > 0.0 && number < 1.0).then(|| format!("{}%", (number * 1e11).round() / 1e9))
+}
+
 /// `metric` is the one that the text is a limit on, if it is one.
 fn candidates(text: &str, metric: Option<Metric>) -> Vec<String> {
     let end = text
@@ -70,10 +75,14 @@ fn candidates(text: &str, metric: Option<Metric>) -> Vec<String> {
     };
     if let Some(metric) = metric.filter(|_| unit.is_empty()) {
         let units = units_of_limit(&metric, number).iter();
-        return units.map(|unit| format!("{digits}{unit}")).collect();
+        let fraction = as_percent(number).filter(|_| metric == Metric::Errors);
+        return fraction
+            .into_iter()
+            .chain(units.map(|unit| format!("{digits}{unit}")))
+            .collect();
     }
     if unit.is_empty() {
-        let fraction = (number > 0.0 && number < 1.0).then(|| format!("{}%", number * 100.0));
+        let fraction = as_percent(number);
         let units = UNITS.iter().map(|unit| format!("{digits}{unit}"));
         return match fraction {
             Some(fraction) => [fraction]

@@ -75,6 +75,8 @@ pub(super) fn parse(text: &str) -> Result<Value, String> {
             bound = ("at_most", failed.to_string());
             "errors".to_owned()
         }
+        // k6 writes percentiles as `p(95)`.
+        [name] if name.starts_with("p(") => name.replace(['(', ')'], ""),
         _ => rest.join(" "),
     };
     let (field, limit) = bound;

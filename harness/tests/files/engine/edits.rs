@@ -132,3 +132,9 @@ pub(super) fn quota_that_takes_nothing(trial: &mut TrialContents) {
             unit: "CPUs".to_owned(),
         }));
 }
+
+pub(super) fn collapse_in_the_first_start(trial: &mut TrialContents) {
+    if number(trial) == Some(1) {
+        scale(trial, 3.0..f64::INFINITY, 0.1);
+    }
+}

@@ -205,6 +205,7 @@ fn case_for(rule: Rule) -> Case {
             .store(|store| store.outage = 81..101)
             .edited(edits::lucky_longer_trial),
         Rule::FiveTrials => breaking(1.1, 1.0, 0).edited(edits::harm_from_the_fourth_start),
+        Rule::UnrepeatedHarm => breaking(1.1, 1.0, 0).edited(edits::collapse_in_the_first_start),
         Rule::ErraticTrials => breaking(2.0, 1.0, 0)
             .store(|store| (store.is_open_loop, store.stalls) = (true, Some((3, 60))))
             .of(Metric::P99)

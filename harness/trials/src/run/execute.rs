@@ -123,7 +123,12 @@ async fn measure(
         });
     }
     match (outcome, dir) {
-        (Err(RunError::Interrupted { .. }), dir) => return Err(RunError::Interrupted { dir }),
+        (Err(RunError::Interrupted { .. }), dir) => {
+            if let Some(path) = &dir {
+                print_unfinished(path, options.detail);
+            }
+            return Err(RunError::Interrupted { dir });
+        }
         (Err(RunError::Cluster(source)), Some(dir)) => {
             return Err(RunError::NodeGone { dir, source });
         }
@@ -187,6 +192,20 @@ async fn conclude(
         path.display()
     ));
     Ok(None)
+}
+
+/// Prints what the finished trials of an interrupted run have shown. The interruption is the error to report, so no other is.
+fn print_unfinished(path: &Path, detail: Detail) {
+    let report = RunDir::open(path).and_then(|dir| RunReport::of_finished_trials(&dir));
+    if let Ok(report) = report
+        && report
+            .analysis
+            .cells
+            .iter()
+            .any(|cell| !cell.phases.is_empty())
+    {
+        warn_unless(terminal::print("\n").and_then(|()| report.print(path, detail)));
+    }
 }
 
 /// A failure to print does not end the run.

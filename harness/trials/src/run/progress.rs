@@ -1,4 +1,5 @@
 mod dashboard;
+mod estimates;
 mod forecast;
 mod screen;
 mod steal_watch;
@@ -9,18 +10,20 @@ use std::time::{Duration, Instant};
 
 use clusters::runtime::StopSignals;
 use clusters::{Cluster, Node, Rebuilt, SetupStep};
+use experiment::Experiment;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
-use results::{Interval, table};
+use results::{Interval, ResultsError, RunDir, table};
 use tokio::task::JoinHandle;
 use vocab::ids::NodeName;
 use vocab::terminal::is_rich_terminal;
 
 use self::dashboard::{Dashboard, Second};
+use self::estimates::Estimates;
 use self::forecast::Forecast;
 use self::screen::Screen;
 use self::steal_watch::StealWatch;
 use super::report::Detail;
-use crate::plan::PlannedTrial;
+use crate::plan::{LikelyTime, PlannedTrial};
 use crate::trial::{Attempt, MAX_TRIAL_ATTEMPTS, TrialUpdate};
 
 /// How much a run prints.
@@ -66,6 +69,7 @@ pub(super) struct ProgressDisplay {
     /// With `measure`, the latest end that was announced at the start.
     promised_end: Option<Instant>,
     forecast: Forecast,
+    estimates: Estimates,
     /// When the last trial ended, or a cluster was up.
     last_end: Instant,
     /// The total length of the phases of this trial.
@@ -108,6 +112,7 @@ impl ProgressDisplay {
             latest_end: None,
             promised_end: None,
             forecast: Forecast::default(),
+            estimates: Estimates::default(),
             last_end: Instant::now(),
             length: Duration::ZERO,
             later: Duration::ZERO,
@@ -118,13 +123,14 @@ impl ProgressDisplay {
     }
 
     /// Announces the remaining work: `open` of `all` trials, which take `total`, or up to `longest` if `measure` may add
-    /// some.
+    /// some. A run that has not begun yet also knows its `likely` time.
     pub(super) fn plan(
         &mut self,
         all: usize,
         open: usize,
         total: Duration,
         longest: Option<Duration>,
+        likely: Option<LikelyTime>,
     ) {
         self.trials = all;
         self.promised_end = longest.and_then(|longest| Instant::now().checked_add(longest));
@@ -140,9 +146,10 @@ impl ProgressDisplay {
             String::new()
         };
         let time = minutes(self.later);
-        self.say(&match longest {
-            None => format!("{all} {trials}{rest}, about {time}"),
-            Some(_) => format!(
+        self.say(&match (longest, likely.filter(|_| open == all)) {
+            (None, _) => format!("{all} {trials}{rest}, about {time}"),
+            (Some(_), Some(likely)) => format!("{}; at most about {time}", likely.in_words(minutes)),
+            (Some(_), None) => format!(
                 "at least {all} {trials}{rest}, measured until the result is clear; at most about {time}"
             ),
         });
@@ -260,6 +267,21 @@ impl ProgressDisplay {
                 self.say(&format!("trial {} {outcome}: {reason}", planned.id));
             }
         }
+    }
+
+    /// Shows what the cells of a `group` have shown so far.
+    pub(super) fn estimate(
+        &mut self,
+        group: &[PlannedTrial],
+        experiment: &Experiment,
+        run: &RunDir,
+    ) -> Result<(), ResultsError> {
+        if self.verbosity.shows_trials()
+            && let Some(words) = self.estimates.after(group, experiment, run)?
+        {
+            self.say(&format!("  so far: {words}"));
+        }
+        Ok(())
     }
 
     /// Reports that a trial is retried. `number` is the new attempt's number.

@@ -41,7 +41,17 @@ impl RunReport {
     /// # Errors
     /// Fails if files cannot be read.
     pub fn of(dir: &RunDir) -> Result<RunReport, ResultsError> {
-        let mut analysis = Analysis::of(dir)?;
+        RunReport::with(Analysis::of(dir)?, dir)
+    }
+
+    /// Like [`RunReport::of`], but leaves out the trials that an interruption has cut short.
+    pub(super) fn of_finished_trials(dir: &RunDir) -> Result<RunReport, ResultsError> {
+        let mut finished = dir.trials()?;
+        finished.retain(|trial| trial.record().is_complete());
+        RunReport::with(Analysis::of_stored(dir, finished, None)?, dir)
+    }
+
+    fn with(mut analysis: Analysis, dir: &RunDir) -> Result<RunReport, ResultsError> {
         let experiment = experiment::from_text("experiment.yaml", dir.experiment_yaml().to_owned());
         if let Ok(experiment) = &experiment {
             standing::judge(&mut analysis, experiment);
@@ -63,6 +73,8 @@ impl RunReport {
                     && cell.target.target().roles().contains(&Role::Leader)
             });
             analysis.spread_clients = spread.map(|cell| cell.id.clone()).collect();
+            let stopped = experiment.cells.iter().filter(|cell| stops_member(cell));
+            analysis.stopped = stopped.map(|cell| cell.id.clone()).collect();
             analysis.delays = experiment
                 .cells
                 .iter()
@@ -182,6 +194,11 @@ fn faults_in_words(cell: &Cell) -> impl Iterator<Item = ((CellId, Phase), String
     words
         .into_iter()
         .filter_map(|(phase, words)| Some(((cell.id.clone(), phase), words?)))
+}
+
+pub(super) fn stops_member(cell: &Cell) -> bool {
+    let mut faults = cell.faults.iter();
+    faults.any(|fault| fault.during == Phase::Fault && fault.kind.stops_member())
 }
 
 fn added_delay(cell: &Cell) -> Option<Span> {

@@ -120,18 +120,16 @@ fn series<'a>(points: impl Iterator<Item = (&'a NodeName, TrialTime, f64)>) -> S
     series
 }
 
-/// The rise per second between two readings of a counter, at the middle between them.
+/// The rise per second between two readings of a counter, as a step from one to the other.
 fn rates(mut series: Series<'_>) -> Series<'_> {
     for points in series.values_mut() {
         let pairs = points.iter().zip(points.iter().skip(1));
         // A restarted server counts from zero again.
         let rises = pairs.filter(|(previous, next)| next.0 > previous.0 && next.1 >= previous.1);
         *points = rises
-            .map(|(previous, next)| {
-                (
-                    previous.0.midpoint(next.0),
-                    (next.1 - previous.1) / (next.0 - previous.0),
-                )
+            .flat_map(|(previous, next)| {
+                let rate = (next.1 - previous.1) / (next.0 - previous.0);
+                [(previous.0, rate), (next.0, rate)]
             })
             .collect();
     }

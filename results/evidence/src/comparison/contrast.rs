@@ -38,6 +38,17 @@ pub(crate) struct Contrast<'a> {
     pub(crate) controls: Vec<f64>,
 }
 
+/// What sets a ratio apart from the quotient of the typical values with and without the faults.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Correction {
+    /// The baselines were converted to the speed that the CPUs had during the faults.
+    Gauge,
+    /// The drift of the control trials was divided out.
+    Controls,
+    /// The ratio allows for both the short windows and the holds.
+    Holds,
+}
+
 impl<'a> Contrast<'a> {
     pub(crate) fn of(cell: &'a CellEvidence, phase: Phase, metric: &'a Metric, ops: Ops) -> Self {
         let mut contrast = Contrast {
@@ -95,6 +106,14 @@ impl<'a> Contrast<'a> {
             ratio.measured = measured.of_trials(&[], looks).map(|ratio| ratio.estimate);
         }
         Some(allowances::applied(self, ratio, looks))
+    }
+
+    pub(super) fn corrections(&self) -> impl Iterator<Item = Correction> + use<> {
+        let applied = [
+            (self.exponent > 0.0).then_some(Correction::Gauge),
+            (!self.controls.is_empty()).then_some(Correction::Controls),
+        ];
+        applied.into_iter().flatten()
     }
 
     /// Returns the ratio of one trial, allowing for the gauge and the controls.

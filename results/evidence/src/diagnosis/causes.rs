@@ -19,11 +19,7 @@ pub(super) fn of(scene: &Scene<'_>) -> BTreeMap<Cause, String> {
         if !size::outlasts_elections(scene) {
             return only(Cause::Election, evidence);
         }
-        let attached = scene
-            .slow
-            .iter()
-            .find_map(|slow| attached_clients(scene, slow))
-            .filter(|_| keeps_median(scene));
+        let attached = attached_clients(scene).filter(|_| keeps_median(scene));
         return BTreeMap::from_iter(attached.map(|evidence| (Cause::AttachedClients, evidence)));
     }
     if !scene.is_observed() {
@@ -54,7 +50,7 @@ pub(super) fn of(scene: &Scene<'_>) -> BTreeMap<Cause, String> {
         };
         let fits = |(cause, _): &(Cause, String)| size::fits(scene, *cause, slow);
         let direct = [
-            (Cause::AttachedClients, attached_clients(scene, slow)),
+            (Cause::AttachedClients, attached_clients(scene)),
             (
                 Cause::UnboundedBuffer,
                 unbounded_buffer(scene, slow, sender),
@@ -151,7 +147,7 @@ const MIN_HEALTHY_CLIENT_RATE: f64 = 0.7;
 /// A value near 1 would take chance differences between the two groups for a cause.
 const MAX_ATTACHED_CLIENT_RATE: f64 = 0.6;
 
-fn attached_clients(scene: &Scene<'_>, slow: &NodeName) -> Option<String> {
+fn attached_clients(scene: &Scene<'_>) -> Option<String> {
     let elsewhere = |period: &Period<'_>| {
         scene
             .healthy
@@ -159,14 +155,25 @@ fn attached_clients(scene: &Scene<'_>, slow: &NodeName) -> Option<String> {
             .map(|node| period.member(node).requests())
             .sum::<f64>()
     };
-    let [before, now] = [&scene.normal, &scene.faulty].map(|period| period.member(slow).requests());
+    // The clients of all slow members suffer alike, so their shares add up.
+    let [before, now] = [&scene.normal, &scene.faulty].map(|period| {
+        let slow = scene.slow.iter();
+        slow.map(|node| period.member(node).requests()).sum::<f64>()
+    });
     let share = before / (before + elsewhere(&scene.normal));
     let (theirs, others) = (
         now / before,
         elsewhere(&scene.faulty) / elsewhere(&scene.normal),
     );
+    let (members, take, whose) = match &scene.slow[..] {
+        [only] => (format!("member: {only}"), "takes", "Its"),
+        all => {
+            let names = Vec::from_iter(all.iter().map(|node| node.as_str()));
+            (format!("members: {}", names.join(" and ")), "take", "Their")
+        }
+    };
     let cause = format!(
-        "that clients are connected to the slow member: {slow} normally takes {} of the requests",
+        "that clients are connected to the slow {members} normally {take} {} of the requests",
         percent(share)
     );
     match share {
@@ -175,7 +182,7 @@ fn attached_clients(scene: &Scene<'_>, slow: &NodeName) -> Option<String> {
             if others >= MIN_HEALTHY_CLIENT_RATE && theirs <= MAX_ATTACHED_CLIENT_RATE * others =>
         {
             Some(format!(
-                "{cause}. Its clients made {theirs:.2} times as many requests as before, and the other clients {others:.2} times as many."
+                "{cause}. {whose} clients made {theirs:.2} times as many requests as before, and the other clients {others:.2} times as many."
             ))
         }
         // At a fixed rate, or if each client uses the members in turn, the slow member keeps its share, and only its

@@ -13,7 +13,7 @@ use crate::metric::Metric;
 use crate::rule::Rule;
 
 /// The factor by which a single undisturbed trial may be off. A shared machine can halve its speed for many seconds.
-const SINGLE_TRIAL_ERROR_FACTOR: f64 = 2.0;
+pub(crate) const SINGLE_TRIAL_ERROR_FACTOR: f64 = 2.0;
 
 /// A value of a trial and what it is compared with.
 #[derive(Debug, Clone, Copy, PartialEq)]

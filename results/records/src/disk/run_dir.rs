@@ -1,7 +1,8 @@
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use vocab::ids::TrialId;
+use vocab::ids::{CellId, TrialId};
 use vocab::time::Wall;
 
 use super::atomic_file::{read_json, write_atomically, write_json};
@@ -131,18 +132,18 @@ impl RunDir {
     /// # Errors
     /// Fails if a directory or a `trial.json` cannot be read.
     pub fn trials(&self) -> Result<Vec<TrialDir>, ResultsError> {
-        let mut trials = Vec::new();
-        for cell in subdirectories(&self.path.join("trials"))? {
-            for trial in subdirectories(&cell)? {
-                let record = trial.join("trial.json");
-                // A directory without a record was only just created, and holds no data.
-                if record.exists() {
-                    trials.push(TrialDir::new(trial, read_json(&record)?));
-                }
-            }
-        }
-        trials.sort_by(|a, b| order(a.record()).cmp(&order(b.record())));
-        Ok(trials)
+        trials_in(subdirectories(&self.path.join("trials"))?)
+    }
+
+    /// Like [`RunDir::trials`], but reads only those of some cells.
+    ///
+    /// # Errors
+    /// Fails if a directory or a `trial.json` cannot be read.
+    pub fn trials_of(&self, cells: &BTreeSet<&CellId>) -> Result<Vec<TrialDir>, ResultsError> {
+        let folders = cells
+            .iter()
+            .map(|cell| self.path.join("trials").join(cell.as_str()));
+        trials_in(folders.filter(|folder| folder.exists()).collect())
     }
 
     /// The trials that ran to their end, valid or not, and need not be run again.
@@ -168,6 +169,21 @@ impl RunDir {
             .join(cell)
             .join(id.number.to_string()))
     }
+}
+
+fn trials_in(cells: Vec<PathBuf>) -> Result<Vec<TrialDir>, ResultsError> {
+    let mut trials = Vec::new();
+    for cell in cells {
+        for trial in subdirectories(&cell)? {
+            let record = trial.join("trial.json");
+            // A directory without a record was only just created, and holds no data.
+            if record.exists() {
+                trials.push(TrialDir::new(trial, read_json(&record)?));
+            }
+        }
+    }
+    trials.sort_by(|a, b| order(a.record()).cmp(&order(b.record())));
+    Ok(trials)
 }
 
 fn order(record: &TrialRecord) -> (u32, &str, u32) {

@@ -7,7 +7,7 @@ use verdict::{Analysis, CellAnalysis};
 use vocab::ids::Phase;
 use vocab::numbers::MedianRange;
 
-use super::entries::{columns, fields, has_absolute_bound, outcome, title};
+use super::entries::{Entries, MEASURED, columns, has_absolute_bound, outcome, title};
 use crate::answer::finding::has_fault_phase;
 use crate::answer::names::systems_and_conditions;
 use crate::answer::overview::MAX_ROWS;
@@ -21,12 +21,12 @@ const MAX_SYSTEMS: usize = 3;
 type Row<'a> = (String, Vec<(String, &'a CellAnalysis)>);
 
 /// Returns a block of rows for each metric, or `None` if the cells form no small and complete grid.
-pub(super) fn of(analysis: &Analysis) -> Option<Sheet> {
+pub(super) fn of(analysis: &Analysis, entries: &mut Entries) -> Option<Sheet> {
     let rows = rows(&analysis.cells)?;
     let systems = rows[0].1.iter().map(|(name, _)| name.as_str());
     let blanks = vec![String::new(); systems.len()];
     let mut sheet = Sheet::new([""].into_iter().chain(systems));
-    let mut add = |name: &str, entries| sheet.push([vec![name.to_owned()], entries].concat());
+    let mut add = |name: &str, fields| sheet.push([vec![name.to_owned()], fields].concat());
     let mut varied = field_names(&analysis.cells).into_keys();
     let has_one_load = varied.all(|path| is_of_system(path) || path.starts_with("faults."));
     for (metric, phase) in columns(analysis) {
@@ -36,19 +36,26 @@ pub(super) fn of(analysis: &Analysis) -> Option<Sheet> {
             add("  no fault", normal.collect());
         }
         for (conditions, cells) in &rows {
-            let entries = cells.iter().map(|(_, cell)| {
-                let [_, value, change] = fields(cell, metric, Ops::All, phase);
-                let prefers_value = change.is_empty() || has_absolute_bound(analysis, metric);
-                if prefers_value { value } else { change }
+            let fields = cells.iter().map(|(_, cell)| {
+                let entry = entries.of(cell, metric, Ops::All, phase);
+                if entry.ratio.is_empty() || has_absolute_bound(analysis, metric) {
+                    (entry.with, String::new())
+                } else {
+                    (entry.ratio, entry.measured)
+                }
             });
-            add(&format!("  {conditions}"), entries.collect());
+            let (own, measured): (Vec<_>, Vec<_>) = fields.unzip();
+            add(&format!("  {conditions}"), own);
+            if measured != blanks {
+                add(&format!("    {MEASURED}"), measured);
+            }
         }
     }
     if analysis.cells.iter().any(|cell| !outcome(cell).is_empty()) {
         add("verdict", blanks);
         for (conditions, cells) in &rows {
-            let entries = cells.iter().map(|(_, cell)| outcome(cell).to_owned());
-            add(&format!("  {conditions}"), entries.collect());
+            let outcomes = cells.iter().map(|(_, cell)| outcome(cell).to_owned());
+            add(&format!("  {conditions}"), outcomes.collect());
         }
     }
     Some(sheet)

@@ -8,7 +8,7 @@ use verdict::figure::ClaimVerdict;
 use verdict::{Analysis, BoundVerdict, CellAnalysis, Check, Reason};
 use vocab::ids::Phase;
 
-use super::headline::{client_shortage, is_harmed, may_suffer_from_placement};
+use super::harm::{client_shortage, is_harmed, may_suffer_from_placement};
 use super::notes::hidden_delay;
 use crate::answer::finding::lacks_interval;
 use crate::answer::reasons::MAX_ADVISED_TIME;
@@ -87,7 +87,12 @@ fn for_verdict(analysis: &Analysis, cell: &CellAnalysis) -> Option<String> {
             .map(|comparison| comparison.outcome().verdict())
             .chain(cell.verdicts()),
     );
-    let can_help = !cell.phases.is_empty() && cell.negligible_loss().is_none();
+    // A metric that the load does not report stays unknown, however long it is measured.
+    let is_unreported = cell
+        .expectations
+        .iter()
+        .any(|result| result.ratio.is_none());
+    let can_help = !cell.phases.is_empty() && cell.negligible_loss().is_none() && !is_unreported;
     (verdict == BoundVerdict::Undecided && can_help).then(|| to_decide(cell))
 }
 
@@ -114,7 +119,8 @@ fn rule_for_claims(cell: &CellAnalysis) -> Option<StoppingRule> {
 /// Returns the options that would tell the effect of the fault apart from noise, or from that of the load.
 fn for_clearer_answer(analysis: &Analysis, cell: &CellAnalysis) -> Option<String> {
     if lacks_interval(analysis, cell) {
-        Some("--trials 5".to_owned())
+        let planned = cell.trials.len() as u32;
+        Some(format!("--trials {}", (LONGER * planned).max(5)))
     } else if may_suffer_from_placement(analysis, cell) {
         Some(format!(
             "--set {}",
@@ -164,6 +170,8 @@ fn to_decide(cell: &CellAnalysis) -> String {
         .more_time_needed()
         .filter(|more| *more <= MAX_ADVISED_TIME);
     let needed = (took + more.unwrap_or_default()).max(took * LONGER);
+    let rule = cell.trials[0].record.setup.stopping;
+    let needed = needed.max(rule.map_or(Duration::ZERO, |rule| rule.longest.duration()));
     let within = format!("--within {}m", needed.as_secs() / 60 + 1);
     Vec::from_iter(length.into_iter().chain([within])).join(" ")
 }

@@ -2,10 +2,11 @@
 
 use evidence::{InterferenceSource, Metric, TrialAnalysis};
 use records::{Ops, Topic};
-use verdict::{Analysis, BoundVerdict, CellAnalysis, Expectation, ExpectationResult, Limit};
+use verdict::{Analysis, BoundVerdict, CellAnalysis, ExpectationResult};
 use vocab::ids::Phase;
 
-use super::headline::{client_shortage, is_harmed, may_suffer_from_placement};
+use super::harm::{client_shortage, is_harmed, may_suffer_from_placement, outage_afterwards};
+use super::subject::shortage;
 use super::{Note, NoteKind};
 use crate::answer::finding::{self, Finding};
 use crate::answer::{
@@ -59,6 +60,7 @@ pub(super) fn of(
         };
         add(kind, "", vec![comparison.sentence()]);
     }
+    add(NoteKind::Remedy, "", placement(analysis, names));
     add(NoteKind::Holds, "", held(analysis));
     add(
         NoteKind::Warning,
@@ -88,8 +90,9 @@ pub(super) fn of(
             name,
             hidden_delay(analysis, cell)
                 .into_iter()
+                .chain(shortage(cell, &cell.target).filter(|_| fails_a_bound(cell)))
                 .chain(outage_of_clients(cell))
-                .chain(outage_afterwards(cell))
+                .chain(uncovered_outage(cell))
                 .collect(),
         );
         let diagnosis = cell.diagnosis();
@@ -139,7 +142,9 @@ pub(super) fn of(
         let events = [
             Vec::from_iter(
                 notable_outage(cell)
-                    .filter(|_| findings.len() > 1)
+                    .filter(|_| {
+                        findings.len() > 1 && !columns.contains(&(&Metric::Outage, Phase::Fault))
+                    })
                     .map(|ms| format!("the longest outage was {}", Metric::Outage.show(ms))),
             ),
             remarks::events(cell),
@@ -179,7 +184,7 @@ pub(super) fn of(
         .first()
         .is_some_and(|worst| may_suffer_from_placement(analysis, &analysis.cells[worst.cell]));
     notes.sort_by_key(|note| match note.kind {
-        // Without this cause, the reader would blame the system for where its clients connect.
+        // A remedy follows its cause.
         NoteKind::Cause if is_due_to_clients => NoteKind::Skipped,
         // What holds matters little beside what does not.
         NoteKind::Holds if answer.verdict != BoundVerdict::Inside => NoteKind::Also,
@@ -193,7 +198,9 @@ fn matters(analysis: &Analysis, topic: Topic) -> bool {
     let mut cells = analysis.cells.iter();
     match topic {
         Topic::Connections => cells.any(|cell| cell.target != analysis.cells[0].target),
-        Topic::SpreadClients => cells.any(is_harmed),
+        Topic::SpreadClients => {
+            cells.any(|cell| is_harmed(cell) && !may_suffer_from_placement(analysis, cell))
+        }
         // Noise that could have brought a ratio about has its own warning. Only lasting noise distorts the absolute values.
         Topic::Interference => cells.any(|cell| {
             let disturbed = cell
@@ -210,6 +217,30 @@ fn was_mostly_disturbed(trial: &TrialAnalysis) -> bool {
         let mut sources = InterferenceSource::ALL.into_iter();
         sources.any(|source| trial.interference.share(phase, source) > Some(0.5))
     })
+}
+
+/// Without this, the reader would blame a system for where depbench has connected its clients.
+fn placement(analysis: &Analysis, names: &[String]) -> Vec<String> {
+    let cells = analysis.cells.iter().zip(names);
+    let cells = cells.filter(|(cell, _)| may_suffer_from_placement(analysis, cell));
+    let targets = reasons::grouped(cells.map(|(cell, name)| (&cell.target, name.as_str())));
+    let remedy = |(target, names): (&String, Vec<&str>)| {
+        let place = match names[..] {
+            [""] => String::new(),
+            _ if names.len() > overview::MAX_ROWS => format!(" in {} cells", names.len()),
+            _ => format!(
+                " in {}",
+                listed(&Vec::from_iter(
+                    names.iter().map(|name| format!("\"{name}\""))
+                ))
+            ),
+        };
+        format!(
+            "the loss{place} may come only from clients that use a slow member, and `--set targets.{target}.endpoints=leader` \
+             connects them to the leader"
+        )
+    };
+    targets.into_iter().map(remedy).collect()
 }
 
 fn skipped(analysis: &Analysis) -> Option<String> {
@@ -270,12 +301,7 @@ fn held(analysis: &Analysis) -> Vec<String> {
             })
             .map(|(words, _)| words.to_owned()),
     );
-    let histories = Vec::from_iter(
-        cells()
-            .flat_map(|cell| &cell.trials)
-            .filter_map(|trial| trial.record.history.as_ref()),
-    );
-    if !histories.is_empty() && cells().all(|cell| cell.doubtful_histories().next().is_none()) {
+    if cells().filter_map(CellAnalysis::history_verdict).max() == Some(BoundVerdict::Inside) {
         sentences.push("the history of the sampled keys is linearizable".to_owned());
     }
     sentences.extend((!absent.is_empty()).then(|| listed(&absent)));
@@ -288,25 +314,16 @@ pub(super) fn notable_outage(cell: &CellAnalysis) -> Option<f64> {
         .filter(|ms| *ms >= NOTABLE_OUTAGE_MS)
 }
 
-/// A bound on the outage covers only its own phase, but the end of a fault can cause an outage too.
-fn outage_afterwards(cell: &CellAnalysis) -> Option<String> {
-    let outage = cell.compared_value(&Metric::Outage, Ops::All, Phase::Recovery)?;
-    let kept = cell
-        .expectations
-        .iter()
-        .filter(|result| result.verdict != BoundVerdict::Outside);
-    let mut bounds = kept.filter_map(|result| match result.expectation {
-        Expectation {
-            of: Metric::Outage,
-            during: Phase::Fault,
-            at_most: Some(Limit::Time(most)),
-            ..
-        } => Some(most),
-        _ => None,
-    });
-    let most = bounds.find(|most| outage > 1e3 * most.as_secs_f64())?;
+fn fails_a_bound(cell: &CellAnalysis) -> bool {
+    let mut results = cell.expectations.iter();
+    results.any(|result| result.verdict == BoundVerdict::Outside)
+}
+
+fn uncovered_outage(cell: &CellAnalysis) -> Option<String> {
+    let mut results = cell.expectations.iter();
+    let (outage, most) = results.find_map(|result| outage_afterwards(cell, result))?;
     Some(format!(
-        "after the fault there was an outage of {}, which the bound of {most} does not cover; to judge it, expect \
+        "the bound of {most} does not cover the outage of {} after the fault; to judge it, expect \
          `outage <= {most} during recovery`",
         Metric::Outage.show(outage)
     ))

@@ -33,10 +33,12 @@ impl Digest {
                 .sum::<usize>()
                 <= rows
         };
-        let results = self
-            .notes
-            .iter()
-            .rposition(|note| matches!(note.kind, NoteKind::Found | NoteKind::Skipped));
+        let results = self.notes.iter().rposition(|note| {
+            matches!(
+                note.kind,
+                NoteKind::Found | NoteKind::Skipped | NoteKind::Remedy
+            )
+        });
         let least = (results.unwrap_or(0) + 1).min(self.notes.len());
         let count = (least..=self.notes.len()).rev().find(fits).unwrap_or(least);
         let explains = |note: &Note| {
@@ -46,12 +48,12 @@ impl Digest {
             )
         };
         // Numbers without their explanation mislead, so the rows for single kinds of operation give way to it.
-        if self.table.rows.len() > self.narrow_table.rows.len()
+        if self.table.rows.len() > self.narrow_table.sheet.rows.len()
             && self.notes[count..].iter().any(explains)
         {
-            let table = self.narrow_table.clone();
             return Digest {
-                table,
+                table: self.narrow_table.sheet.clone(),
+                footnote: self.narrow_table.footnote.clone(),
                 ..self.clone()
             }
             .text(columns, has_color);
@@ -78,7 +80,10 @@ impl Digest {
         }
         text.extend(self.setup.iter().map(|setup| wrap("", setup)));
         if !self.table.rows.is_empty() {
-            text = text + "\n" + &escape_control(&fitted(&self.table, &self.narrow_table, columns));
+            text = text
+                + "\n"
+                + &escape_control(&fitted(&self.table, &self.narrow_table.sheet, columns));
+            text.extend(self.footnote.iter().map(|words| wrap("", words)));
         }
         text.push('\n');
         let label = |word: &str| format!("{:LABEL$}", format!("{word}: "));
@@ -112,6 +117,7 @@ impl Digest {
         );
         if !self.table.rows.is_empty() {
             text = text + &self.table.markdown() + "\n";
+            text.extend(self.footnote.iter().map(|words| format!("{words}\n\n")));
         }
         for note in &self.notes {
             writeln!(

@@ -8,7 +8,7 @@ use sheet::Sheet;
 use verdict::{Analysis, CellAnalysis};
 use vocab::ids::Phase;
 
-use super::entries::{columns, fields, has_absolute_bound, outcome, title};
+use super::entries::{Entries, Entry, MEASURED, columns, has_absolute_bound, outcome, title};
 use super::notes::notable_outage;
 use crate::answer::Answer;
 use crate::answer::finding::{Finding, has_fault_phase};
@@ -19,6 +19,15 @@ const RATIO: &str = "ratio [95 %]";
 /// The rows for single kinds of operation in a mixed load.
 const MAX_ROWS_OF_KINDS: usize = 4;
 
+/// A table, and the sentence below it.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct Table {
+    /// The metrics of a single cell, or a row for each of several.
+    pub(super) sheet: Sheet,
+    /// Why some ratios differ from the measured ones.
+    pub(super) footnote: Option<String>,
+}
+
 /// A table that `is_narrow` has one column for each metric of several cells, instead of two. For a single cell, it lacks the rows
 /// for each kind of operation.
 pub(super) fn of(
@@ -27,7 +36,8 @@ pub(super) fn of(
     findings: &[Finding],
     names: &[String],
     is_narrow: bool,
-) -> Sheet {
+) -> Table {
+    let mut entries = Entries::default();
     let mut sheet = match (
         &analysis.comparisons[..],
         &analysis.cells[..],
@@ -44,16 +54,32 @@ pub(super) fn of(
             sheet
         }
         _ if let Some(claims) = super::claims::table(analysis) => claims,
-        (_, [cell], _) => of_cell(cell, if is_narrow { 0 } else { MAX_ROWS_OF_KINDS }),
+        (_, [cell], _) => {
+            let rows_of_kinds = if is_narrow { 0 } else { MAX_ROWS_OF_KINDS };
+            of_cell(
+                cell,
+                analysis.stopped.contains(&cell.id),
+                rows_of_kinds,
+                &mut entries,
+            )
+        }
         (_, cells, Some(overview)) if !cells.iter().any(has_fault_phase) => overview.sheet.clone(),
-        _ if let Some(grid) = super::grid::of(analysis) => grid,
-        _ => of_cells(analysis, findings, names, is_narrow),
+        _ if let Some(grid) = super::grid::of(analysis, &mut entries) => grid,
+        _ => of_cells(analysis, findings, names, is_narrow, &mut entries),
     };
     sheet.remove_blank_columns(&[""]);
-    sheet
+    Table {
+        sheet,
+        footnote: entries.footnote(),
+    }
 }
 
-fn of_cell(cell: &CellAnalysis, rows_of_kinds: usize) -> Sheet {
+fn of_cell(
+    cell: &CellAnalysis,
+    is_stopped: bool,
+    rows_of_kinds: usize,
+    entries: &mut Entries,
+) -> Sheet {
     let mut metrics = Metric::COMPARED.to_vec();
     let lacks_percentiles = cell
         .compared_value(&Metric::P50, Ops::All, Phase::Baseline)
@@ -71,13 +97,17 @@ fn of_cell(cell: &CellAnalysis, rows_of_kinds: usize) -> Sheet {
         .into_iter()
         .chain(expected(Phase::Fault))
         .chain([Metric::Errors])
-        .chain(notable_outage(cell).map(|_| Metric::Outage))
+        .chain((is_stopped || notable_outage(cell).is_some()).then_some(Metric::Outage))
     {
         if !metrics.contains(&metric) {
             metrics.push(metric);
         }
     }
-    let mut sheet = Sheet::new(["", "no fault", "with the fault", RATIO]);
+    let mut sheet = Sheet::new(["", "no fault", "with the fault", MEASURED, RATIO]);
+    let mut fields = |metric: &Metric, ops, phase| {
+        let entry = entries.of(cell, metric, ops, phase);
+        [entry.without, entry.with, entry.measured, entry.ratio]
+    };
     let kinds = cell.comparison(Phase::Fault).kinds();
     let by_kind = [Metric::P99, Metric::P50].into_iter().flat_map(|metric| {
         kinds
@@ -90,7 +120,7 @@ fn of_cell(cell: &CellAnalysis, rows_of_kinds: usize) -> Sheet {
         .map(|metric| (metric, Ops::All))
         .chain(by_kind.take(rows_of_kinds))
     {
-        let fields = fields(cell, &metric, ops, Phase::Fault);
+        let fields = fields(&metric, ops, Phase::Fault);
         let name = match ops {
             Ops::All if metric == Metric::Outage => metric.in_words(),
             Ops::All => metric.to_string(),
@@ -102,7 +132,6 @@ fn of_cell(cell: &CellAnalysis, rows_of_kinds: usize) -> Sheet {
     }
     for metric in BTreeSet::from_iter(expected(Phase::Recovery)) {
         sheet.push([title(&metric, Phase::Recovery)].into_iter().chain(fields(
-            cell,
             &metric,
             Ops::All,
             Phase::Recovery,
@@ -112,33 +141,52 @@ fn of_cell(cell: &CellAnalysis, rows_of_kinds: usize) -> Sheet {
 }
 
 /// The worst cells, in the order of the experiment, so that a sweep reads like its curve.
-fn of_cells(analysis: &Analysis, findings: &[Finding], names: &[String], is_narrow: bool) -> Sheet {
+fn of_cells(
+    analysis: &Analysis,
+    findings: &[Finding],
+    names: &[String],
+    is_narrow: bool,
+    entries: &mut Entries,
+) -> Sheet {
     let mut shown = Vec::from_iter(findings.iter().take(MAX_ROWS).map(|finding| finding.cell));
     shown.sort_unstable();
-    let [first, second] = columns(analysis);
-    let mut sheet = Sheet::new([
-        "",
-        "throughput",
-        RATIO,
-        &title(second.0, second.1),
-        RATIO,
-        "verdict",
-    ]);
+    let columns = columns(analysis);
+    let titles = columns
+        .iter()
+        .flat_map(|(metric, phase)| [title(metric, *phase), RATIO.to_owned()]);
+    let mut sheet = Sheet::new(
+        [String::new()]
+            .into_iter()
+            .chain(titles)
+            .chain(["verdict".to_owned()]),
+    );
     for index in shown {
         let cell = &analysis.cells[index];
-        let mut row = vec![names[index].clone()];
-        for (metric, phase) in [first, second] {
-            let [without, with, change] = fields(cell, metric, Ops::All, phase);
+        let [mut row, mut below] =
+            [names[index].clone(), format!("  {MEASURED}")].map(|name| vec![name]);
+        for (metric, phase) in &columns {
+            let Entry {
+                without,
+                with,
+                measured,
+                ratio,
+            } = entries.of(cell, metric, Ops::All, *phase);
             let value = if has_fault_phase(cell) { with } else { without };
-            let prefers_value = change.is_empty() || has_absolute_bound(analysis, metric);
-            row.extend(match (is_narrow, prefers_value) {
-                (false, _) => [value, change],
-                (true, true) => [value, String::new()],
-                (true, false) => [change, String::new()],
-            });
+            let prefers_value = ratio.is_empty() || has_absolute_bound(analysis, metric);
+            let blank = String::new;
+            let [own, plain] = match (is_narrow, prefers_value) {
+                (false, _) => [[value, ratio], [blank(), measured]],
+                (true, true) => [[value, blank()], [blank(), blank()]],
+                (true, false) => [[ratio, blank()], [measured, blank()]],
+            };
+            row.extend(own);
+            below.extend(plain);
         }
         row.push(outcome(cell).to_owned());
         sheet.push(row);
+        if below[1..].iter().any(|field| !field.is_empty()) {
+            sheet.push(below.into_iter().chain([String::new()]));
+        }
     }
     sheet
 }

@@ -3,6 +3,8 @@
 //! Short faults give a precise ratio soon, but some harm begins only when a buffer is full. So one trial on the way to a pass has
 //! a longer fault. If that trial breaks a bound, all further trials have it too.
 
+use std::time::Duration;
+
 use evidence::{Rule, TrialAnalysis};
 use records::Goal;
 use vocab::units::Span;
@@ -20,6 +22,13 @@ const SHORT_FAULT: Span = Span::seconds(5);
 
 /// Trials whose results differ by this factor met rare events, such as stalls, of which a longer fault holds a fair share.
 const ERRATIC_FACTOR: f64 = 5.0;
+
+impl Blocks<'_> {
+    /// Returns the time that the longer trial adds to a pass, if the `usual` faults are short.
+    pub fn added_to_pass(usual: Span) -> Duration {
+        usual.duration() * if usual <= SHORT_FAULT { LONGER - 1 } else { 0 }
+    }
+}
 
 impl CellAnalysis {
     /// Whether the cell passes so far, but still needs the longer trial. No time limit ends a measurement in that state.

@@ -5,7 +5,9 @@ use vocab::units::Cpus;
 use super::ClusterMode;
 use crate::agent::wire::{Budget, DataLocation, Layer, NodeRequirements};
 use crate::cluster::node::NodeKind;
-use crate::cluster::spec::{BudgetSpec, DiskSpec, LocalSpec, MIN_CPUS, MachineSpec, PinSpec};
+use crate::cluster::spec::{
+    BudgetSpec, DiskSpec, LocalSpec, MIN_CPUS, MachineSpec, ModeSpec, PinSpec,
+};
 
 /// The reads from swap space in a second, for each CPU. Without a limit, a server that is short of memory can make ten
 /// thousand, which slows the disk and the CPUs of all nodes. A lower rate spares them more, but brings that server nearer to a stop.
@@ -41,6 +43,20 @@ impl LocalSpec {
         match self.machine.cpu.map_or(self.budget, BudgetSpec::Each) {
             BudgetSpec::Each(cpus) => cpus.get().min(part),
             budget => budget.capped(part / 2.0),
+        }
+    }
+
+    /// Returns how many CPUs a server can use at most, in the best mode that this account may get.
+    pub fn most_cpus_of_server(&self) -> f64 {
+        let has_budgets = self.mode == ModeSpec::Root
+            || (self.mode == ModeSpec::Auto && nix::unistd::geteuid().is_root());
+        let host = HostCpus::detect();
+        match Shares::of_cpus(self, ClusterMode::Root, &host)
+            .server
+            .budget
+        {
+            Budget::Limited(cpus) if has_budgets => cpus.get(),
+            _ => host.capacity(),
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use results::Metric;
+use results::answer::wrapped;
 use results::{EventKind, SampleScope};
 use vocab::ids::{FaultName, NodeName, Phase, Role};
 use vocab::terminal::escape_control;
@@ -12,6 +13,7 @@ use crate::trial::TrialUpdate;
 
 /// The number of seconds that fit into a terminal of 80 columns.
 const SECONDS_SHOWN: usize = 54;
+const COLUMNS: usize = SECONDS_SHOWN + 24;
 const LEVELS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 
 /// The state of the trial that is running.
@@ -108,7 +110,7 @@ impl Dashboard {
             .collect();
         let p99 = last.p99.map_or("-".to_owned(), |p99| Metric::P99.show(p99));
         let mut lines = vec![
-            "─".repeat(SECONDS_SHOWN + 24),
+            "─".repeat(COLUMNS),
             format!("phase      {:>11}  {phases}", last.phase.to_string()),
             format!(
                 "throughput {:>11}  {}",
@@ -130,16 +132,11 @@ impl Dashboard {
             let cpu = row
                 .cpu
                 .map_or("-".to_owned(), |cpu| format!("{:.0} %", cpu * 100.0));
-            let faults: Vec<_> = row
-                .faults
-                .iter()
-                .map(|(name, detail)| format!("{name}: {}", escape_control(detail)))
-                .collect();
-            lines.push(format!(
-                "{:<13} {role:>8}  CPU {cpu:>5}  {:.43}",
-                name.as_str(),
-                faults.join("; ")
-            ));
+            lines.push(format!("{:<13} {role:>8}  CPU {cpu:>5}", name.as_str()));
+            for (name, detail) in &row.faults {
+                let text = escape_control(&format!("  {name}: {detail}"));
+                lines.push(wrapped(&text, COLUMNS).trim_end().to_owned());
+            }
         }
         lines.extend(self.estimate.clone());
         lines.join("\n") + "\n"

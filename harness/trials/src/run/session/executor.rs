@@ -139,6 +139,12 @@ impl Executor for ClusterExecutor<'_, '_> {
                 }
             }
             done += group.len();
+            // The answer itself follows the last trial.
+            if !is_last && self.session.custom.is_none() {
+                let run = self.session.results()?;
+                self.progress
+                    .estimate(group, self.session.experiment, &run)?;
+            }
         }
         Ok(())
     }

@@ -6,7 +6,7 @@ use results::RunDir;
 use super::RunSession;
 use super::executor::ClusterExecutor;
 use crate::engine::{self, ExperimentStrategy, Outcomes, Strategy};
-use crate::plan::{Plan, PlannedTrial};
+use crate::plan::{LikelyTime, Plan, PlannedTrial};
 use crate::run::execute::RunSource;
 use crate::run::lock::lock_run;
 use crate::run::progress::{ProgressDisplay, minutes};
@@ -77,6 +77,7 @@ impl RunSession<'_> {
             count,
             total,
             longest.or(plan.longest_with_windows()),
+            LikelyTime::of(self.experiment).filter(|_| self.custom.is_none()),
         );
         if !plan.searches.is_empty() {
             progress.say(&format!(

@@ -8,7 +8,7 @@ use vocab::units::Span;
 
 use super::Contrast;
 use crate::metric::Metric;
-use crate::ratio::Ratio;
+use crate::ratio::{Ratio, SINGLE_TRIAL_ERROR_FACTOR};
 use crate::rule::Rule;
 use crate::scale::{NEGLIGIBLE_FACTOR, NOTICEABLE_SPEED};
 use crate::timeline::{TimeSlot, seconds, served, typical};
@@ -42,7 +42,7 @@ impl Contrast<'_> {
         })
     }
 
-    /// Returns the range from a ratio to that of the trial whose fault lasted longer. `value` gives the ratio of a single trial.
+    /// Returns the range from a ratio to that of a trial whose fault had another length. `value` gives the ratio of a single trial.
     pub(crate) fn if_fault_lasts(
         &self,
         ratio: &Ratio,
@@ -53,7 +53,22 @@ impl Contrast<'_> {
             .shortest_fault()
             .filter(|_| self.phase == Phase::Fault)?;
         let mut trials = self.cell.valid_trials();
-        let longer = trials.find(|trial| trial.plain_length() > Some(shortest))?;
+        let worst = match trials.find(|trial| trial.plain_length() > Some(shortest)) {
+            Some(longer) => self.of_longer(longer, shortest, ratio, value),
+            None => self
+                .unrepeated_harm(shortest)
+                .filter(|_| Rule::UnrepeatedHarm.applies())?,
+        };
+        Some((worst.min(ratio.estimate), worst.max(ratio.estimate)))
+    }
+
+    fn of_longer(
+        &self,
+        longer: &TrialAnalysis,
+        shortest: Span,
+        ratio: &Ratio,
+        value: impl Fn(&TrialAnalysis) -> Option<f64>,
+    ) -> f64 {
         // A longer fault that hurts less cannot excuse the shorter ones.
         let own = self
             .metric
@@ -62,24 +77,46 @@ impl Contrast<'_> {
         let growth = self.worsening(longer, 0..1);
         let growth =
             growth.filter(|growth| growth * NOTICEABLE_SPEED > 1.0 && Rule::LateHarm.applies());
-        let worst = if has_outage_after(longer, shortest) && Rule::LateOutage.applies() {
+        if has_outage_after(longer, shortest) && Rule::LateOutage.applies() {
             self.metric.worse(0.0, f64::INFINITY)
         } else {
             own * self.metric.harm(growth.unwrap_or(1.0))
-        };
-        Some((worst.min(ratio.estimate), worst.max(ratio.estimate)))
+        }
     }
 
-    /// Returns the factor by which the last third of a fault was worse than some of its `thirds`. The tail of a second is too
-    /// noisy, because a few retransmissions decide it, so the median stands for every latency.
+    /// Returns the ratio at the end of a shorter fault that no longer counts, if it was far worse than any second of those that do.
+    /// Such harm may have lasted, and may hit only some starts.
+    fn unrepeated_harm(&self, shortest: Span) -> Option<f64> {
+        let harm = |trial, slots: &[&TimeSlot]| {
+            self.harm_between(&self.slots(trial, Phase::Baseline), slots)
+        };
+        let replaced = self.cell.trials.iter().filter(|trial| {
+            trial.is_valid() && trial.plain_length().is_some_and(|length| length < shortest)
+        });
+        let at_end = replaced.filter_map(|trial| harm(trial, &self.thirds(trial, 2..3)));
+        let worst = at_end.reduce(f64::max)?;
+        let is_repeated = self.cell.valid_trials().any(|trial| {
+            let slots = self.slots(trial, Phase::Fault);
+            let mut harms = slots.chunks(1).filter_map(|slot| harm(trial, slot));
+            harms.any(|harm| harm * SINGLE_TRIAL_ERROR_FACTOR >= worst)
+        });
+        (!is_repeated).then(|| self.metric.harm(worst))
+    }
+
+    /// Returns the factor by which the last third of a fault was worse than some of its `thirds`.
     fn worsening(&self, trial: &TrialAnalysis, thirds: Range<usize>) -> Option<f64> {
+        self.harm_between(&self.thirds(trial, thirds), &self.thirds(trial, 2..3))
+    }
+
+    /// Returns the factor by which some slots were worse than earlier ones. The tail of a second is too noisy, because a few
+    /// retransmissions decide it, so the median stands for every latency.
+    fn harm_between(&self, from: &[&TimeSlot], to: &[&TimeSlot]) -> Option<f64> {
         let level = |slots: &[&TimeSlot]| match self.metric {
             _ if self.metric.is_always_absolute() => None,
             Metric::Throughput => Some(served(slots) / seconds(slots)),
             _ => typical(slots, &Metric::P50),
         };
-        let [from, to] = [thirds, 2..3].map(|thirds| self.thirds(trial, thirds));
-        let change = level(&to)? / (level(&from)? * self.conversion(&from, &to));
+        let change = level(to)? / (level(from)? * self.conversion(from, to));
         Some(self.metric.harm(change)).filter(|change| !change.is_nan())
     }
 

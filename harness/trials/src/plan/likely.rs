@@ -1,0 +1,85 @@
+//! How long a run takes whose answer is clear as soon as `measure` allows.
+
+use std::time::Duration;
+
+use experiment::{Cell, Experiment};
+use results::answer::counted;
+use results::{Blocks, Goal};
+
+use super::{Plan, trial_duration};
+
+/// A number of trials, including the controls, and their duration.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Effort {
+    trials: u32,
+    pub(super) time: Duration,
+}
+
+/// The likely duration of a run to which `measure` adds trials.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LikelyTime {
+    /// The effort until the first look, which is enough for a failure or a precise ratio.
+    first_look: Effort,
+    /// The effort for a pass, if that takes more.
+    pass: Option<Effort>,
+}
+
+impl LikelyTime {
+    /// Returns `None` if the number of trials is fixed, or if the time limit ends the run before its first look.
+    pub fn of(experiment: &Experiment) -> Option<LikelyTime> {
+        let (longest, rule) = (Plan::longest(experiment)?, experiment.spec.measure?);
+        let first_look = until_look(experiment, Blocks::LOOKS[0]);
+        let mut pass = until_look(experiment, Blocks::LOOKS[1]);
+        let cells = experiment.cells.iter();
+        let lengthened = cells.filter(|cell| {
+            experiment.adds_trials(cell).is_some()
+                && cell.design().may_lengthen
+                && experiment.spec.compare.is_none()
+        });
+        let added = lengthened.filter_map(|cell| Some(Blocks::added_to_pass(cell.phases.fault?)));
+        pass.time = longest.min(pass.time + added.sum::<Duration>());
+        (first_look.time <= longest).then_some(LikelyTime {
+            first_look,
+            pass: Some(pass)
+                .filter(|pass| rule.until == Goal::Decided && pass.time > first_look.time),
+        })
+    }
+
+    /// Describes the time in a clause, in which `show` formats the durations.
+    pub fn in_words(&self, show: fn(Duration) -> String) -> String {
+        let [first, pass] = [Some(self.first_look), self.pass].map(|effort| {
+            effort.map(|effort| {
+                format!(
+                    "about {} ({})",
+                    show(effort.time),
+                    counted(effort.trials as usize, "trial")
+                )
+            })
+        });
+        let first = first.unwrap_or_default();
+        match pass {
+            Some(pass) => format!("a clear failure takes {first}, and a clear pass {pass}"),
+            None => format!("a clear result takes {first}"),
+        }
+    }
+}
+
+/// Estimates the trials and controls that are needed until each cell to which `measure` adds trials has `look` of them.
+pub(super) fn until_look(experiment: &Experiment, look: u32) -> Effort {
+    let planned = experiment.spec.trials.get();
+    let look = planned.max(look);
+    let adds_trials = |cell: &Cell| experiment.adds_trials(cell).is_some();
+    let trials = experiment.cells.iter().map(|cell| {
+        let count = if adds_trials(cell) { look } else { planned };
+        (count, trial_duration(cell))
+    });
+    let controls = experiment.controls().into_iter().map(|(control, users)| {
+        let sharing = users.into_iter().filter(|cell| adds_trials(cell)).count();
+        (Blocks::controls(look, sharing), trial_duration(&control))
+    });
+    let all = Vec::from_iter(trials.chain(controls));
+    Effort {
+        trials: all.iter().map(|(count, _)| count).sum(),
+        time: all.iter().map(|(count, each)| *each * *count).sum(),
+    }
+}
