@@ -13,7 +13,7 @@ ROOT = Path(__file__).resolve().parent.parent
 
 PARTS = {
     "audits-headline": audits.headline,
-    "definitions": lambda: (ROOT / "results/src/answer/definitions.md").read_text("utf-8").rstrip(),
+    "definitions": lambda: (ROOT / "results/src/answer/definitions.txt").read_text("utf-8").rstrip(),
     "fields": lambda: fields.reference(json.loads((ROOT / "experiments/depbench.schema.json").read_text("utf-8"))),
     "papers": papers.overview,
     "papers-claims": papers.claims,

@@ -65,9 +65,12 @@ pub(super) fn compile(
     }
     inventory::expand(&mut root, request.purpose, &mut problems)?;
     shorthand::roles_for_absent_nodes(&mut root);
-    shorthand::arrange_history(&mut root);
+    let expects_linearizable = shorthand::take_history(&mut root);
     // A text that depbench has stored keeps its meaning.
     let is_new = matches!(inline, InlineSecrets::Extract);
+    if is_new && expects_linearizable {
+        shorthand::arrange_history(&mut root);
+    }
     if is_new {
         shorthand::ambiguous_rates(&mut root, &mut problems);
     }
@@ -102,7 +105,11 @@ pub(super) fn compile(
     figures::expect_claims(&spec, &mut cells);
     super::dead_reference::add(&spec, &mut cells, &mut names);
     super::control::assign(&spec, &mut cells, &mut names);
-    let experiment = Experiment { spec, cells };
+    let experiment = Experiment {
+        spec,
+        cells,
+        expects_linearizable,
+    };
     let mut found = Problems::default();
     experiment.check_sides(&mut found);
     limit_trials(&experiment, &mut found);

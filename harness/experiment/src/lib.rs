@@ -39,6 +39,8 @@ mod sweep;
 mod systems;
 mod ycsb;
 
+use serde_json::json;
+
 pub use cases::Case;
 pub use cell::{Cell, Setting};
 pub use changes::Override;
@@ -65,6 +67,8 @@ pub struct Experiment {
     pub spec: Spec,
     /// Every target at every point of the sweep, in the order of the file; never empty.
     pub cells: Vec<Cell>,
+    /// Whether `linearizable` is an objective. A load may also record its history just as a safeguard.
+    pub expects_linearizable: bool,
 }
 
 impl Experiment {
@@ -73,7 +77,15 @@ impl Experiment {
     /// # Panics
     /// Never: every part of a [`Spec`] can be written as YAML.
     pub fn resolved(&self) -> String {
-        serde_yaml::to_string(&self.spec_with_real_keys())
-            .expect("a spec holds nothing that YAML cannot say")
+        const WRITABLE: &str = "a spec holds nothing that YAML cannot say";
+        let mut spec = self.spec_with_real_keys();
+        let mut objectives = String::new();
+        // A spec has no entry for this objective, so the whole list is written after it.
+        if self.expects_linearizable {
+            let entries = spec.expect.drain(..).map(|entry| json!(entry));
+            let entries = Vec::from_iter(entries.chain([json!("linearizable")]));
+            objectives = serde_yaml::to_string(&json!({"expect": entries})).expect(WRITABLE);
+        }
+        serde_yaml::to_string(&spec).expect(WRITABLE) + &objectives
     }
 }

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use vocab::ids::Role;
 
 pub(super) use self::ambiguous::ambiguous_rates;
-pub(super) use self::history::arrange_history;
+pub(super) use self::history::{arrange_history, take_history};
 pub(super) use self::place::roles_for_absent_nodes;
 use crate::diagnostic::Diagnostic;
 use crate::document::{Meaning, Quoting, YamlNode, YamlValue};

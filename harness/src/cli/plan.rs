@@ -76,11 +76,10 @@ fn describe(experiment: &Experiment) -> String {
             .map(|bound| bound.to_string())
             .or(entry.absence().map(|never| never.to_string()))
     });
-    let samples = experiment
-        .cells
-        .iter()
-        .any(|cell| cell.workload.sample_keys > 0);
-    let objectives = objectives.chain(samples.then(|| "linearizable".to_owned()));
+    let history = experiment
+        .expects_linearizable
+        .then(|| "linearizable".to_owned());
+    let objectives = objectives.chain(history);
     let asked: String = machines(experiment)
         .into_iter()
         .chain(loads.iter().map(|load| format!("load: {load}\n")))
@@ -107,7 +106,10 @@ fn machines(experiment: &Experiment) -> Option<String> {
                 .map(|port| format!(", port {port}"))
                 .unwrap_or_default();
             let host = node.host.as_deref().unwrap_or(node.name.as_str());
-            format!("{} ({user}{host}{port})", node.name)
+            match format!("{user}{host}{port}") {
+                login if login == node.name.as_str() => login,
+                login => format!("{} ({login})", node.name),
+            }
         })
     });
     let mut seen = BTreeSet::new();

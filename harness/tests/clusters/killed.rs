@@ -185,6 +185,20 @@ fn an_interrupted_run_undoes_everything_and_can_be_resumed() {
     lab.assert_sound(&ended, 1);
 }
 
+#[test]
+fn an_interrupted_run_answers_from_its_finished_trials() {
+    let lab = Lab::new("partial");
+    let mut run = lab.start(&experiment(2).replace("fault: 7s", "fault: 3s"));
+    run.until("so far: the ", 1);
+    let ended = run.interrupt();
+    ended.expect(130).says(&[
+        "Only 1 of 2 planned trials",
+        "with the fault",
+        "run --resume",
+    ]);
+    lab.assert_clean();
+}
+
 /// The interruption arrives while the nodes are only partly created.
 #[test]
 fn a_run_that_is_interrupted_at_once_leaves_nothing() {

@@ -35,7 +35,7 @@ def screen(width, media="screen", scheme="light"):
 
 def fits_every_screen():
     too_wide = "return [...document.querySelectorAll('html, .scroll')].filter((one) => one.scrollWidth > one.clientWidth).length"
-    for width in 360, 1280:
+    for width in 360, 390, 1280, 1920:
         screen(width)
         expect(lambda: browser.execute_script(too_wide), 0)
 

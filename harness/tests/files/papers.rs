@@ -204,7 +204,7 @@ fn writes_an_experiment_for_an_inventory_or_a_cluster() {
     }
     assert_has(
         &printed(dir.path(), "plan cluster.yaml --set replicas=3", 0),
-        &["28 trials of 14 cells"],
+        &["14 cells"],
     );
     write("small", "cluster: {local: {servers: 3}}");
     assert_has(

@@ -5,11 +5,14 @@ use std::fs;
 use experiment::{Experiment, LoadOptions, Override, Question, from_bytes_as};
 use results::Goal;
 
-use crate::{assert_has, experiment, names, printed};
+use crate::{assert_has, experiment, names, printed, right};
 
 fn asked(body: &str) -> Experiment {
-    experiment(&format!(
-        "name: q\ncluster: {{local: {{servers: 5}}}}\n{body}"
+    let text = format!("name: q\ncluster: {{local: {{servers: 5}}}}\n{body}");
+    right(from_bytes_as(
+        "x.yaml",
+        text.into_bytes(),
+        &LoadOptions::default(),
     ))
 }
 
@@ -148,15 +151,15 @@ fn options_make_an_experiment_or_change_a_file() {
     for (line, parts) in [
         (
             "places.yaml --fault net.delay=7ms",
-            &["of 2 cells", "on s5"][..],
+            &["2 cells", "on s5"][..],
         ),
         (
             "--target etcd,depfast-raft --fault net.delay=1ms,9ms --on leader,s2 --rate 100,200/s",
-            &["of 16 cells", "etcd,delay=9ms"],
+            &["16 cells", "etcd,delay=9ms"],
         ),
         (
             "--target etcd --fault net.loss=1% --fault disk.latency=5ms --for 60s",
-            &["of 2 cells", "one follower", "fault 1m"],
+            &["2 cells", "one follower", "fault 1m"],
         ),
         (
             "--target own.yaml --cluster five.yaml --fault process.pause --on s5 --within 10m",
@@ -164,7 +167,7 @@ fn options_make_an_experiment_or_change_a_file() {
         ),
         (
             "five.yaml --fault net.delay=7ms --for 30s",
-            &["of 1 cell", "7ms", "on one leader", "fault 30s"],
+            &["1 cell", "7ms", "on one leader", "fault 30s"],
         ),
         ("--target five.yaml --fault net.loss=1% --on s5", &["on s5"]),
         (
@@ -173,12 +176,12 @@ fn options_make_an_experiment_or_change_a_file() {
         ),
         (
             "--target etcd --fault net.loss=1% --on follower->leader --sweep targets.etcd.election_timeout=1s,2s",
-            &["of 2 cells", "towards the leader"],
+            &["2 cells", "towards the leader"],
         ),
         (
             "--target etcd --servers 5 --fault process.pause=1s,period=5s+net.delay=7ms --on leader+follower",
             &[
-                "of 1 cell",
+                "1 cell",
                 "1s every 5s on one leader",
                 "7ms on one follower",
             ],
@@ -229,6 +232,19 @@ fn a_wrong_question_names_its_mistake() {
         (
             "--fault net.loss=1% --expect max<=2x",
             "a time, such as `2s`",
+        ),
+        (
+            "--fault net.loss=1% --expect p(95)<50",
+            "did you mean `50ms`?",
+        ),
+        (
+            "--fault net.loss=1% --expect errors<0.01",
+            "did you mean `1%` or",
+        ),
+        ("--fault net.loss=1% --for 500ms", "| --for 500ms"),
+        (
+            "--fault kill --sweep heartbeat=50ms,1s",
+            "| --sweep heartbeat=50ms,1s",
         ),
         ("--fault net.loss=1% --expect fast", "is not an expectation"),
         ("--target absent.yaml", "cannot read absent.yaml"),
@@ -303,6 +319,8 @@ fn a_rate_in_a_file_gets_the_clients_that_it_needs() {
 
 #[test]
 fn a_question_about_lost_writes_checks_a_history_that_has_reads() {
+    let stored = asked("targets: [etcd]\nexpect: [linearizable]").resolved();
+    assert!(experiment(&stored).expects_linearizable);
     let spec = |body| asked(&format!("targets: [etcd]\nfaults: [net.loss=1%]\n{body}")).spec;
     let long = spec("workload: {sample_keys: 16, write: 50%, sticky: true}");
     for short in [
@@ -396,9 +414,9 @@ fn a_question_about_several_systems_connects_their_clients_alike() {
 }
 
 #[test]
-fn a_file_keeps_its_clients() {
+fn a_stored_file_keeps_its_clients() {
     let file =
-        asked("targets: [etcd, depfast-raft]\nworkload: {rate: 1000/s}\nfaults: [net.loss=1%]");
+        experiment("name: q\ncluster: {local: {servers: 3}}\ntargets: [etcd, depfast-raft]\nworkload: {rate: 1000/s}\nfaults: [net.loss=1%]");
     assert_has(&file.resolved(), &["endpoints: all", "clients: 64"]);
 }
 
@@ -410,4 +428,54 @@ faults: [process.pause]
 phases: {baseline: 3s}",
     );
     assert_eq!(found.spec.phases.length(vocab::ids::Phase::Recovery), None);
+}
+
+#[test]
+fn the_plan_counts_the_controls_and_the_longer_trial() {
+    let dir = tempfile::tempdir().unwrap();
+    let plan = |options| {
+        printed(
+            dir.path(),
+            &format!("plan --target etcd --fault net.delay=40ms{options}"),
+            0,
+        )
+    };
+    // A trial has phases of 9 s, and 2 s for its start. The longer one has 15 s more.
+    assert_has(&plan(""), &["a clear result takes about 0:44 (4 trials)"]);
+    assert_has(
+        &plan(" --expect p99<=2x --expect linearizable"),
+        &[
+            "failure takes about 0:44 (4 trials)",
+            "pass about 1:43 (8 trials)",
+            "expect: linearizable",
+        ],
+    );
+}
+
+#[test]
+fn the_plan_names_the_machines_and_refuses_a_limit_that_they_cannot_feel() {
+    let dir = tempfile::tempdir().unwrap();
+    let text = "name: x
+cluster:
+  ssh:
+    login: {user: bench}
+    machine: {cpu: 0.5cpu, memory: 1GB}
+    nodes: [{name: s1, host: a.invalid, roles: [server], login: {port: 2222}}, {name: c1, roles: [client]}]
+targets: [redis]";
+    fs::write(dir.path().join("x.yaml"), text).unwrap();
+    let plan = |fault, code| {
+        printed(
+            dir.path(),
+            &format!("plan x.yaml --on leader --fault {fault}"),
+            code,
+        )
+    };
+    assert_has(
+        &plan("cpu.quota=0.4cpu", 0),
+        &["logs in to: s1 (bench@a.invalid, port 2222), c1 (bench@c1)"],
+    );
+    assert_has(&plan("cpu.quota=0.5cpu", 3), &["has only 0.50 CPUs"]);
+    assert_has(&plan("memory.limit=2GB", 3), &["has only 1GB of memory"]);
+    let local = "plan --target redis --on leader --fault cpu.quota=4096cpu";
+    assert_has(&printed(dir.path(), local, 3), &["would limit nothing"]);
 }

@@ -129,7 +129,7 @@ fn a_hint_never_weakens_an_objective() {
 fn swept_texts_stay_as_they_are_written() {
     let (code, output) = plan(r#"--sweep|targets.etcd.path="a,b",c"#);
     assert_eq!(code, Some(0), "{output}");
-    assert_has(&output, &["of 2 cells"]);
+    assert_has(&output, &["2 cells"]);
     let first = experiment(
         "name: x\ncluster: {local: {servers: 3}}\ntargets: [etcd]\nsweep: {targets.etcd.path: [3.1, 3.10]}",
     );

@@ -84,7 +84,7 @@ fn an_outage_just_after_the_fault_stands_in_the_answer() {
     assert!(outage > Some(1000.0));
     let answer = run.records.depbench(&["report", "."], 0);
     assert!(
-        answer.contains("After the fault there was an outage of"),
+        answer.contains("0.00 s during the fault, but 4.35 s afterwards"),
         "{answer}"
     );
     run.assert_snapshots();
@@ -102,4 +102,21 @@ fn one_trial_shows_that_a_system_never_recovers_at_a_fixed_rate() {
 #[test]
 fn random_retransmissions_are_no_growing_harm() {
     assert_eq!(Run::judge("steady-loss").bounds(), [Inside]);
+}
+
+/// etcd's leader is paused for the last 3 s of the fault. In the first trial, 61 of the 1,000 requests time out 7 s after they were sent.
+#[test]
+fn a_request_that_times_out_after_the_fault_counts_for_it() {
+    let run = Run::judge("late-timeouts");
+    assert_ne!(run.bounds(), [Inside]);
+    let first = run.cell().trials[0].phase(Phase::Fault, Ops::All).unwrap();
+    assert_eq!(first.not_served, 61);
+}
+
+/// The same pause ends the load here, and the third of the requests that went to the leader is never answered.
+#[test]
+fn requests_that_are_stuck_when_the_load_ends_are_not_served() {
+    let run = Run::judge("stuck-at-the-end");
+    assert_ne!(run.bounds(), [Inside]);
+    assert_within(run.ratio(0), 0.03..0.2);
 }

@@ -101,7 +101,7 @@ pub use paired::{
 pub use ratio::{Doubts, Looks, Ratio, student};
 pub use resource_loss::{LimitedResource, ResourceLoss};
 pub use rule::Rule;
-pub use scale::{NOTICEABLE_SPEED, SEVERE_THROUGHPUT};
+pub use scale::{MIN_DUE_REQUESTS, NOTICEABLE_SPEED, SEVERE_THROUGHPUT};
 pub use starvation::Starvation;
 pub use stored::{
     CellMetrics, FailureSamples, MetricSamples, WindowsRatio, qualified_name, tolerated_harm,

@@ -56,6 +56,7 @@ pub(crate) fn summarise(trial: &TrialData, counted: &BTreeSet<TrialTime>) -> Vec
             let failed = errors.unwrap_or(0) + dropped.unwrap_or(0);
             let missed = unanswered(n, covered.saturating_sub(downtime), at_end);
             let missed = missed * u64::from(Rule::Unanswered.applies());
+            let failed = failed + late_timeouts(trial, phase, counts);
             let not_served = failed.max(missed).max(u64::from(n == 0));
             let is_known = n == 0 || (errors.is_some() && !latency.is_empty());
             let served = Quantiles::of(&latency);
@@ -103,6 +104,24 @@ pub(crate) fn summarise(trial: &TrialData, counted: &BTreeSet<TrialTime>) -> Vec
         }
     }
     summaries
+}
+
+/// Counts the requests of some kinds that began under the fault, and timed out only after it.
+fn late_timeouts(trial: &TrialData, phase: Phase, counts: impl Fn(Ops) -> bool) -> u64 {
+    let span = trial
+        .planned(Phase::Fault)
+        .filter(|_| phase == Phase::Fault && Rule::LateAnswers.applies());
+    let Some(until) = span
+        .zip(trial.record.timeout)
+        .map(|(span, timeout)| span.end().plus(timeout))
+    else {
+        return 0;
+    };
+    let rows = trial.intervals.iter().filter(|row| {
+        row.phase == Phase::Recovery && row.start.plus(row.length) <= until && counts(row.op)
+    });
+    rows.filter_map(|row| row.errors.get(&ErrorKind::Timeout))
+        .sum()
 }
 
 /// Returns the mean latency of several intervals, or `None` if an interval with successes has no mean.

@@ -16,7 +16,7 @@ pub(crate) const SLOW_LATENCY: f64 = 3.0;
 pub(crate) const SEVERE_LATENCY: f64 = 10.0;
 
 /// If this many requests are due, the chance that none is made is below 1 in 20,000.
-pub(crate) const MIN_DUE_REQUESTS: f64 = 10.0;
+pub const MIN_DUE_REQUESTS: f64 = 10.0;
 
 /// Levels within this factor agree, however quiet the machine is. Stores drift by about as much while their data grows.
 pub(crate) const NEGLIGIBLE_FACTOR: f64 = 1.05;

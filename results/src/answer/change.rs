@@ -196,8 +196,8 @@ pub(super) fn with_size(ratio: Ratio) -> String {
 pub(super) fn in_brief(ratio: Ratio) -> String {
     match change(ratio) {
         Some(_) if ratio.range.1 == 0.0 => Change::FellTo(0.0).to_string(),
-        Some(Change::FellTo(_) | Change::RoseTo(_)) => in_words(None, ratio),
-        change => in_words(change, ratio),
+        change @ Some(Change::Unclear | Change::Within(_)) => in_words(change, ratio),
+        _ => in_words(None, ratio),
     }
 }
 

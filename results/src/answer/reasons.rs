@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use evidence::Metric;
+use evidence::{MIN_DUE_REQUESTS, Metric};
 use records::HistoryVerdict;
 use records::Ops;
 use sheet::about;
@@ -233,7 +233,12 @@ fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict
                 .ratio
                 .is_some_and(|ratio| ratio.estimate.is_infinite())
             && !cell.valid_trials().any(|trial| trial.record.fixed_rate);
-        let remark = if is_saturated {
+        let rate = rate_for_outage(cell, judged);
+        let remark = if rate.is_some() {
+            format!(
+                "{remark}. The rate is too low to tell an outage of that length from a gap between requests"
+            )
+        } else if is_saturated {
             format!(
                 "{remark}. A system at full load can also slow down by itself, so try a fixed rate"
             )
@@ -242,7 +247,9 @@ fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict
         };
         let longer = cell.more_time_needed();
         let longer = longer
-            .filter(|_| verdict == BoundVerdict::Undecided && judged.reason.is_none())
+            .filter(|_| {
+                verdict == BoundVerdict::Undecided && judged.reason.is_none() && rate.is_none()
+            })
             .map(|more| {
                 if more > MAX_ADVISED_TIME {
                     ". The value is too close to its bound for the noise of this machine".to_owned()
@@ -261,6 +268,20 @@ fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict
         )
     };
     grouped(judged).into_iter().map(reason).collect()
+}
+
+/// Returns the rate that would decide a bound on the outage, if too few requests are due within it. More time would not help then.
+pub(super) fn rate_for_outage(cell: &CellAnalysis, judged: &ExpectationResult) -> Option<f64> {
+    let (Metric::Outage, Some(Limit::Time(most))) =
+        (&judged.expectation.of, judged.expectation.at_most)
+    else {
+        return None;
+    };
+    let needed = MIN_DUE_REQUESTS / most.as_secs_f64();
+    let is_too_low = judged.verdict == BoundVerdict::Undecided
+        && cell.valid_trials().any(|trial| trial.record.fixed_rate)
+        && cell.phase(Phase::Baseline)?.rps.median < needed;
+    is_too_low.then(|| (2.0 * needed).ceil())
 }
 
 /// Returns one reason for each `never` expectation with this verdict. The evidence is in the cell's finding.

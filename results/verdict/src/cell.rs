@@ -17,6 +17,8 @@ pub struct CellAnalysis {
     pub expectations: Vec<ExpectationResult>,
     /// The results of the `never` expectations.
     pub absences: Vec<AbsenceResult>,
+    /// Whether a linearizable history is an objective. Otherwise only a violation gives a verdict.
+    pub expects_linearizable: bool,
 }
 
 impl CellAnalysis {
@@ -26,6 +28,7 @@ impl CellAnalysis {
             evidence: CellEvidence::new(setup, trials),
             expectations: Vec::new(),
             absences: Vec::new(),
+            expects_linearizable: false,
         }
     }
 
@@ -53,9 +56,15 @@ impl CellAnalysis {
         verdicts.max()
     }
 
+    /// Like [`CellAnalysis::history_verdict`], but a history that nobody asked about earns no pass.
+    pub fn history_objective(&self) -> Option<BoundVerdict> {
+        self.history_verdict()
+            .filter(|verdict| self.expects_linearizable || *verdict != BoundVerdict::Inside)
+    }
+
     /// Whether the experiment sets a condition that this cell could fail.
     pub fn has_objective(&self) -> bool {
-        !self.verdicts().is_empty() || self.history_verdict().is_some()
+        !self.verdicts().is_empty() || self.history_objective().is_some()
     }
 
     /// Returns the CPUs that the servers had, if the run has stored them.

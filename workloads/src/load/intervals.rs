@@ -13,6 +13,11 @@ use super::requests::InFlight;
 use crate::job::{LoadJob, PhaseSegment, TICK, patience};
 use crate::report::LoadReport;
 
+/// Nobody learns how a request ends that outlasts the load. It counts as unserved if it has waited this long, and [`OVERTAKEN_FACTOR`]
+/// times as long as any that succeeded in the last phase.
+const MIN_FINAL_WAIT: Duration = Duration::from_secs(1);
+const OVERTAKEN_FACTOR: f64 = 2.0;
+
 /// The consecutive reporting intervals of a load, for each kind of operation.
 ///
 /// An operation counts in the interval in which it ended. A client that still waits when a phase ends would count in none
@@ -29,6 +34,8 @@ pub(super) struct Intervals {
     unreported: Vec<EndedInterval>,
     /// A request that was sent before this time and is still unanswered has already been counted as unserved.
     counted_before: Monotonic,
+    /// The highest latency of the current phase so far, in milliseconds.
+    slowest_ms: Option<f64>,
     /// The shortest window, if the fault phase has windows.
     windows: Option<Span>,
     early_end: Option<EarlyEnd>,
@@ -77,6 +84,7 @@ impl Intervals {
             current,
             unreported: Vec::new(),
             counted_before: start,
+            slowest_ms: None,
             windows: job.windows,
             early_end: EarlyEnd::of(job),
             reporter,
@@ -121,7 +129,16 @@ impl Intervals {
             if let Some(next) = self.current {
                 self.end = self.start + next.end();
             }
+            let served = self.open.iter().filter_map(|open| open.latency.max_ms());
+            let slowest = served.chain(self.slowest_ms).reduce(f64::max);
+            self.slowest_ms =
+                slowest.filter(|_| self.current.is_some_and(|next| next.phase == over.phase));
+            let overtaken = slowest.filter(|_| self.current.is_none()).map(|ms| {
+                let wait = Duration::from_secs_f64(OVERTAKEN_FACTOR * ms / 1e3);
+                over.end().saturating_sub(wait.max(MIN_FINAL_WAIT))
+            });
             let overdue = over.overdue.map(|(from, to)| {
+                let to = to.max(overtaken.filter(|_| from.is_none()).unwrap_or_default());
                 // A client may have waited for its connection since before the start.
                 from.map_or(Monotonic::from_nanos(0), |from| self.start + from)..self.start + to
             });

@@ -41,18 +41,22 @@ pub(super) fn record(root: &mut YamlNode) {
     }
 }
 
-/// Removes the objective once the faults are known. If they can depose a leader that keeps running, some clients stay with it, and a
-/// partition lets them reach it. What the user has set is kept.
-pub(crate) fn arrange_history(root: &mut YamlNode) {
+/// Removes the objective, which is no entry of `expect` in the long form. Returns whether it was there.
+pub(crate) fn take_history(root: &mut YamlNode) -> bool {
     let Some(expected) = root.get_mut("expect") else {
-        return;
+        return false;
     };
     let (asked, others): (Vec<_>, Vec<_>) =
         expected.elements().iter().cloned().partition(is_asked_by);
-    if asked.is_empty() {
-        return;
+    if !asked.is_empty() {
+        *expected = YamlNode::list(expected.span, others);
     }
-    *expected = YamlNode::list(expected.span, others);
+    !asked.is_empty()
+}
+
+/// If the faults can depose a leader that keeps running, some clients stay with it, and a partition lets them reach it. What the user
+/// has set is kept.
+pub(crate) fn arrange_history(root: &mut YamlNode) {
     let faults = root.get("faults").map(|faults| faults.elements().to_vec());
     let mut is_on_network = false;
     for (index, fault) in faults.iter().flatten().enumerate() {

@@ -126,6 +126,16 @@ impl Standing {
     }
 }
 
+/// Judges the objectives of an experiment in each cell.
+pub(crate) fn expect(analysis: &mut Analysis, experiment: &Experiment) {
+    analysis.expect(&Vec::from_iter(experiment.spec.expected_ratios()));
+    let entries = experiment.spec.expect.iter();
+    analysis.expect_absences(&Vec::from_iter(entries.filter_map(ExpectEntry::absence)));
+    for cell in &mut analysis.cells {
+        cell.expects_linearizable = experiment.expects_linearizable;
+    }
+}
+
 /// Judges an analysis by its experiment.
 pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standing {
     let mut references = BTreeSet::new();
@@ -135,14 +145,7 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
             references.insert(dead);
         }
     }
-    analysis.expect(&Vec::from_iter(experiment.spec.expected_ratios()));
-    analysis.expect_absences(&Vec::from_iter(
-        experiment
-            .spec
-            .expect
-            .iter()
-            .filter_map(ExpectEntry::absence),
-    ));
+    expect(analysis, experiment);
     // The file's expectations apply to its own faults, not to the added reference cells.
     for cell in analysis
         .cells
@@ -151,6 +154,7 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
     {
         cell.expectations.clear();
         cell.absences.clear();
+        cell.expects_linearizable = false;
     }
     let by_id: BTreeMap<&CellId, &CellAnalysis> =
         analysis.cells.iter().map(|cell| (&cell.id, cell)).collect();

@@ -20,7 +20,9 @@ pub(super) struct Effort {
 pub struct LikelyTime {
     /// The effort until the first look, which is enough for a failure or a precise ratio.
     first_look: Effort,
-    /// The effort for a pass, if that takes more.
+    /// Whether a pass takes more than that.
+    passes_later: bool,
+    /// The effort for a pass, if that fits into the time limit.
     pass: Option<Effort>,
 }
 
@@ -37,11 +39,11 @@ impl LikelyTime {
                 && experiment.spec.compare.is_none()
         });
         let added = lengthened.filter_map(|cell| Some(Blocks::added_to_pass(cell.phases.fault?)));
-        pass.time = longest.min(pass.time + added.sum::<Duration>());
+        pass.time += added.sum::<Duration>();
         (first_look.time <= longest).then_some(LikelyTime {
             first_look,
-            pass: Some(pass)
-                .filter(|pass| rule.until == Goal::Decided && pass.time > first_look.time),
+            passes_later: rule.until == Goal::Decided && pass.time > first_look.time,
+            pass: Some(pass).filter(|pass| pass.time <= longest),
         })
     }
 
@@ -58,8 +60,9 @@ impl LikelyTime {
         });
         let first = first.unwrap_or_default();
         match pass {
+            _ if !self.passes_later => format!("a clear result takes {first}"),
             Some(pass) => format!("a clear failure takes {first}, and a clear pass {pass}"),
-            None => format!("a clear result takes {first}"),
+            None => format!("a clear failure takes {first}, and a pass all of the time"),
         }
     }
 }

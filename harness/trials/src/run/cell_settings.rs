@@ -32,6 +32,7 @@ const CONNECTION_FIELDS: [&str; 6] = [
 /// The experiment with this cell only.
 pub(super) fn alone(experiment: &Experiment, cell: &Cell) -> Experiment {
     Experiment {
+        expects_linearizable: false,
         spec: Spec {
             cluster: cell.cluster.clone(),
             targets: vec![cell.target.clone()],

@@ -4,7 +4,6 @@
 //! depbench's, and must not pass for the system's outage. The checks have the load's keys and operations, so that they fail where
 //! it does.
 
-use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::num::NonZeroU32;
 
@@ -35,9 +34,9 @@ const CLIENTS: NonZeroU32 = NonZeroU32::new(5).expect("5 is not zero");
 /// The checks are stopped with the load, whose preload may take this long.
 const MAX_PRELOAD: Span = Span::seconds(3600);
 
-/// A success counts only if this many later checks succeed too. A system that serves only its cached keys stops every client of
+/// A success counts only as one of this many in a row. A system that serves only its cached keys stops every client of
 /// the load, although some checks succeed.
-const STREAK: usize = 10;
+const STREAK: usize = 11;
 
 /// The checks insert the keys of this worker, which lie far beyond those of the load.
 const WORKER: WorkerIndex = WorkerIndex {
@@ -133,21 +132,15 @@ impl HealthChecks {
     }
 }
 
-/// Returns the successes after which the same member went on serving that kind of operation, in the order of time.
+/// Returns the successes in a row that one member kept up for one kind of operation, in the order of time. The last row may be short.
 fn in_streaks(mut checks: Vec<HealthCheck>) -> Vec<(TrialTime, OpKind)> {
-    checks.sort_by_key(|check| check.sent);
-    let (mut until_failure, mut served) = (BTreeMap::new(), Vec::new());
-    for check in checks.iter().rev() {
-        let later = until_failure
-            .entry((check.kind, check.server))
-            .or_insert(STREAK);
-        served.extend(
-            check
-                .served
-                .filter(|_| *later >= STREAK)
-                .map(|at| (at, check.kind)),
-        );
-        *later = check.served.map_or(0, |_| *later + 1);
+    checks.sort_by_key(|check| (check.kind, check.server, check.sent));
+    let mut served = Vec::new();
+    for own in checks.chunk_by(|a, b| (a.kind, a.server) == (b.kind, b.server)) {
+        let rows = own.rsplit(|check| check.served.is_none()).enumerate();
+        let streaks = rows.filter(|(place, row)| *place == 0 || row.len() >= STREAK);
+        let checks = streaks.flat_map(|(_, row)| row);
+        served.extend(checks.filter_map(|check| Some((check.served?, check.kind))));
     }
     served.sort_unstable();
     served
@@ -193,7 +186,8 @@ mod tests {
     #[test]
     fn only_successes_that_the_same_member_keeps_up_count() {
         assert_eq!(counted("..aa.aaa.aaaaaaaaaa."), [0; 0]);
-        assert_eq!(counted("..aaaaaaaaaaaa."), [2, 3]);
+        // A later outage does not reach back.
+        assert_eq!(counted("..aaaaaaaaaaa."), Vec::from_iter(2..13));
         assert_eq!(counted("..a.aa"), [4, 5]);
         assert_eq!(counted("..b.b."), [2, 4]);
     }

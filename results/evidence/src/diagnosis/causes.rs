@@ -95,7 +95,7 @@ fn election(scene: &Scene<'_>) -> Option<String> {
     };
     let after = first.at.seconds() - scene.faults.start;
     Some(format!(
-        "an election: {} {won} {after:.0} s after the fault began{again}.",
+        "an election: {} {won} within {after:.0} s of the fault's start{again}.",
         first.node.as_ref()?
     ))
 }

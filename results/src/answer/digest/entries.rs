@@ -45,14 +45,7 @@ impl Entries {
             .comparison(later)
             .ratio(metric, ops)
             .filter(|found| !metric.is_always_absolute() && found.estimate.is_finite());
-        let quotient = values[1]
-            .zip(values[0])
-            .map(|(with, without)| with / without);
-        let measured = quotient.zip(change).filter(|(quotient, change)| {
-            quotient.is_finite()
-                && (quotient / change.estimate).ln().abs() > VISIBLE_FACTOR.ln()
-                && number(*quotient) != number(change.estimate)
-        });
+        let measured = change.and_then(|change| measured(values, change.estimate, VISIBLE_FACTOR));
         if measured.is_some() {
             let corrections = cell.corrections(metric, ops, later);
             self.0.get_or_insert_default().extend(corrections);
@@ -61,9 +54,7 @@ impl Entries {
         Entry {
             without: without.unwrap_or_default(),
             with: with.unwrap_or_default(),
-            measured: measured.map_or_else(String::new, |(quotient, _)| {
-                format!("{}x", number(quotient))
-            }),
+            measured: measured.map(|number| number + "x").unwrap_or_default(),
             ratio: change.map(ratio).unwrap_or_default(),
         }
     }
@@ -81,6 +72,17 @@ impl Entries {
             ref words => format!("The ratio corrects the measured one for {}.", listed(words)),
         })
     }
+}
+
+/// Formats the quotient of the values without and with the faults, if it differs from the `ratio` by more than this `factor`.
+pub(super) fn measured(
+    [without, with]: [Option<f64>; 2],
+    ratio: f64,
+    factor: f64,
+) -> Option<String> {
+    let quotient = Some(with? / without?).filter(|quotient| quotient.is_finite())?;
+    Some(number(quotient))
+        .filter(|shown| (quotient / ratio).ln().abs() > factor.ln() && *shown != number(ratio))
 }
 
 pub(super) fn title(metric: &Metric, phase: Phase) -> String {

@@ -48,19 +48,22 @@ pub(super) fn of(analysis: &Analysis, findings: &[Finding]) -> String {
         };
         let system = system(analysis, finding, findings.len() == 1);
         let words = subject.describe(cell(finding), &system, detail);
-        text += &match place {
-            0 => format!("{}, {words}", finding.condition),
-            _ if finding.condition != shown[0].condition => {
-                format!(". {}, {words}", finding.condition)
-            }
-            1 => format!(", while {words}"),
-            _ => format!(", and {words}"),
+        let opening = match place {
+            0 => format!("{}, ", finding.condition),
+            _ if finding.condition != shown[0].condition => format!(". {}, ", finding.condition),
+            1 => ", while ".to_owned(),
+            _ => ", and ".to_owned(),
         };
+        text.extend([opening, words]);
     }
     let objective = subject
         .objective()
         .map(|words| format!(". The objective is {words}"));
-    sentence(&(text + &objective.unwrap_or_default()))
+    let others = subject
+        .others(&analysis.cells)
+        .map(|words| format!(". {words}"));
+    text.extend(objective.into_iter().chain(others));
+    sentence(&text)
 }
 
 /// Says what the trials of a cell have shown so far. It `is_stopped` if a fault stops one of its members.

@@ -11,7 +11,7 @@ use vocab::ids::Phase;
 use super::harm::{client_shortage, is_harmed, may_suffer_from_placement};
 use super::notes::hidden_delay;
 use crate::answer::finding::lacks_interval;
-use crate::answer::reasons::MAX_ADVISED_TIME;
+use crate::answer::reasons::{MAX_ADVISED_TIME, rate_for_outage};
 use crate::answer::remarks::is_vague;
 
 /// A further attempt is at least this many times as long.
@@ -77,6 +77,10 @@ fn for_verdict(analysis: &Analysis, cell: &CellAnalysis) -> Option<String> {
         .any(|trial| trial.record.invalid_cause() == Some(InvalidCause::Unhealthy))
     {
         return Some(longer(cell, Phase::Warmup));
+    }
+    let mut results = cell.expectations.iter();
+    if let Some(rate) = results.find_map(|result| rate_for_outage(cell, result)) {
+        return Some(format!("--rate {rate}/s"));
     }
     let comparisons = analysis
         .comparisons

@@ -91,7 +91,13 @@ impl Digest {
             .notes
             .iter()
             .position(|note| note.kind == NoteKind::Fault);
-        let shown = Vec::from_iter((0..count).chain(first_loss.filter(|place| *place >= count)));
+        // No objective goes unanswered.
+        let is_shown = |place: &usize| {
+            *place < count
+                || Some(*place) == first_loss
+                || self.notes[*place].kind == NoteKind::Holds
+        };
+        let shown = Vec::from_iter((0..self.notes.len()).filter(is_shown));
         text.extend(
             shown
                 .iter()

@@ -8,6 +8,7 @@ use records::Ops;
 use verdict::{Absence, BoundVerdict, CellAnalysis, Expectation, ExpectationResult};
 use vocab::ids::Phase;
 
+use super::entries::measured;
 use super::harm::{client_shortage, failures, has_suffered, outage_afterwards};
 use crate::answer::change::{in_brief, number, with_size};
 use crate::answer::finding::{has_fault_phase, has_violation};
@@ -19,7 +20,10 @@ const BRIEF_OUTAGE_MS: f64 = 250.0;
 /// A single trial must show a latency this many times as high before it is the finding, because percentiles are noisy.
 const TELLING_LATENCY_FACTOR: f64 = 2.0;
 
-#[derive(Debug, Clone, Copy)]
+/// A ratio that was corrected by more than this factor is not quoted without the measured one.
+const LARGE_CORRECTION_FACTOR: f64 = 1.25;
+
+#[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Subject<'a> {
     Bound(&'a Expectation),
     Absence(&'a Absence),
@@ -37,18 +41,32 @@ pub(super) enum Detail {
 }
 
 impl<'a> Subject<'a> {
-    /// Of several objectives, the first one with the worst verdict is chosen.
-    pub(super) fn of(cell: &'a CellAnalysis, is_stopped: bool) -> Subject<'a> {
+    fn objectives(cell: &'a CellAnalysis) -> impl Iterator<Item = (BoundVerdict, Subject<'a>)> {
         let bounds = cell.expectations.iter();
         let bounds = bounds.map(|result| (result.verdict, Subject::Bound(&result.expectation)));
         let absences = cell.absences.iter();
         let absences =
             absences.map(|result| (result.verdict, Subject::Absence(&result.expectation)));
         let history = cell
-            .history_verdict()
+            .history_objective()
             .map(|verdict| (verdict, Subject::History));
-        let objectives = bounds.chain(absences).chain(history);
-        match objectives.min_by_key(|(verdict, _)| Reverse(*verdict)) {
+        bounds.chain(absences).chain(history)
+    }
+
+    /// Says how the other objectives have fared in these cells, if there are any.
+    pub(super) fn others(self, cells: &'a [CellAnalysis]) -> Option<&'static str> {
+        let all = cells.iter().flat_map(Subject::objectives);
+        let others = all.filter(|(_, other)| *other != self);
+        Some(match others.map(|(verdict, _)| verdict).max()? {
+            BoundVerdict::Inside => "Every other objective holds",
+            BoundVerdict::Undecided => "Another objective is undecided",
+            BoundVerdict::Outside => "Another objective is broken too",
+        })
+    }
+
+    /// Of several objectives, the first one with the worst verdict is chosen.
+    pub(super) fn of(cell: &'a CellAnalysis, is_stopped: bool) -> Subject<'a> {
+        match Subject::objectives(cell).min_by_key(|(verdict, _)| Reverse(*verdict)) {
             _ if has_violation(cell) => Subject::History,
             Some((_, objective)) => objective,
             None if is_stopped && outage(cell).is_some() => Subject::Outage,
@@ -237,6 +255,7 @@ fn value(
         Some((low, high)) if is_open && high.is_finite() => {
             format!("between {} and {}", show(low), show(high))
         }
+        Some((low, _)) if is_open => format!("at least {}", show(low)),
         _ => show(ratio.estimate),
     };
     let subject = named(&bound.of, system, detail);
@@ -247,8 +266,12 @@ fn value(
             show(later)
         ));
     }
+    let plain = match bound.is_absolute() {
+        true => String::new(),
+        false => as_measured(cell, (&bound.of, result.ops, bound.during), ratio, detail),
+    };
     Some(format!(
-        "{subject}{} was {found}{base}{afterwards}",
+        "{subject}{} was {found}{base}{afterwards}{plain}",
         result.for_kind()
     ))
 }
@@ -278,6 +301,21 @@ fn percent(share: Ratio) -> String {
     Metric::Errors.show(share.estimate)
 }
 
+/// Returns a suffix with the measured ratio, which is empty unless the correction is large. Only the first cell has room for it.
+fn as_measured(
+    cell: &CellAnalysis,
+    (metric, ops, phase): (&Metric, Ops, Phase),
+    ratio: Ratio,
+    detail: Detail,
+) -> String {
+    let values = [Phase::Baseline, phase].map(|phase| cell.compared_value(metric, ops, phase));
+    let measured = measured(values, ratio.estimate, LARGE_CORRECTION_FACTOR)
+        .filter(|_| detail != Detail::Later);
+    measured.map_or_else(String::new, |number| {
+        format!(", or {number} times before corrections")
+    })
+}
+
 /// Stands in for a percentile that is unknown, too.
 fn unserved(cell: &CellAnalysis, system: &str, phase: Phase) -> String {
     let share = cell
@@ -292,12 +330,13 @@ fn unserved(cell: &CellAnalysis, system: &str, phase: Phase) -> String {
 fn change(cell: &CellAnalysis, metric: &Metric, system: &str, detail: Detail) -> Option<String> {
     let ratio = cell.ratio(metric, Phase::Fault)?;
     let subject = named(metric, system, detail);
+    let plain = as_measured(cell, (metric, Ops::All, Phase::Fault), ratio, detail);
     Some(match detail {
         _ if *metric == Metric::Errors || ratio.estimate.is_infinite() => {
             unserved(cell, system, Phase::Fault)
         }
-        Detail::Only => format!("{subject} {}", with_size(ratio)),
-        _ => format!("{subject} {}", in_brief(ratio)),
+        Detail::Only => format!("{subject} {}{plain}", with_size(ratio)),
+        _ => format!("{subject} {}{plain}", in_brief(ratio)),
     })
 }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use experiment::Experiment;
 use results::answer::estimate_so_far;
-use results::{Analysis, ExpectEntry, ResultsError, RunDir};
+use results::{Analysis, CandidateComparison, ResultsError, RunDir};
 use vocab::ids::CellId;
 
 use crate::engine::standing;
@@ -39,15 +39,9 @@ impl Estimates {
             analysis
                 .comparisons
                 .first()
-                .map(|comparison| comparison.sentence())
+                .map(CandidateComparison::sentence)
         } else {
-            analysis.expect(&Vec::from_iter(experiment.spec.expected_ratios()));
-            let absences = experiment
-                .spec
-                .expect
-                .iter()
-                .filter_map(ExpectEntry::absence);
-            analysis.expect_absences(&Vec::from_iter(absences));
+            standing::expect(&mut analysis, experiment);
             let measured = analysis.cells.iter().find(|cell| !cell.phases.is_empty());
             measured.map(|cell| estimate_so_far(cell, stops_member(&first.cell)))
         };
