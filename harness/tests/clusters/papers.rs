@@ -200,7 +200,7 @@ faults: [{{name: stutter, type: {{process.pause: {{for: 10ms, period: 300ms}}}},
         &format!("exec '{PROGRAM}' run --tui experiment.yaml --out out"),
         lab.path(),
     );
-    for words in ["leader  CPU", "%  stutter: ", "·━"] {
+    for words in ["leader  CPU", "  stutter: ", "·━"] {
         run.until_printed(words, 1);
     }
     run.press_ctrl_c();

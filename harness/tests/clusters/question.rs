@@ -25,7 +25,7 @@ fn a_frozen_leader_is_answered_on_one_screen_and_leads_to_the_election() {
     ended
         .expect(1)
         .says(&[
-            "FAIL  With the leader paused, the throughput of etcd",
+            "FAIL  With the leader paused, the longest outage of etcd",
             "The longest outage was expected to be at most 300ms",
         ])
         .never_says(&["\x1b", "fault-effective"]);

@@ -180,11 +180,7 @@ fn options_make_an_experiment_or_change_a_file() {
         ),
         (
             "--target etcd --servers 5 --fault process.pause=1s,period=5s+net.delay=7ms --on leader+follower",
-            &[
-                "1 cell",
-                "1s every 5s on one leader",
-                "7ms on one follower",
-            ],
+            &["1 cell", "1s every 5s on one leader", "7ms on one follower"],
         ),
         (
             "--target etcd --servers 3,5 --clients 1,8 --write 50%",
@@ -415,8 +411,9 @@ fn a_question_about_several_systems_connects_their_clients_alike() {
 
 #[test]
 fn a_stored_file_keeps_its_clients() {
-    let file =
-        experiment("name: q\ncluster: {local: {servers: 3}}\ntargets: [etcd, depfast-raft]\nworkload: {rate: 1000/s}\nfaults: [net.loss=1%]");
+    let file = experiment(
+        "name: q\ncluster: {local: {servers: 3}}\ntargets: [etcd, depfast-raft]\nworkload: {rate: 1000/s}\nfaults: [net.loss=1%]",
+    );
     assert_has(&file.resolved(), &["endpoints: all", "clients: 64"]);
 }
 

@@ -266,9 +266,10 @@ fn value(
             show(later)
         ));
     }
-    let plain = match bound.is_absolute() {
-        true => String::new(),
-        false => as_measured(cell, (&bound.of, result.ops, bound.during), ratio, detail),
+    let plain = if bound.is_absolute() {
+        String::new()
+    } else {
+        as_measured(cell, (&bound.of, result.ops, bound.during), ratio, detail)
     };
     Some(format!(
         "{subject}{} was {found}{base}{afterwards}{plain}",
