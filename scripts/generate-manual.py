@@ -38,6 +38,8 @@ def main() -> int:
     problems = []
     for page in [ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md"))]:
         old = page.read_text("utf-8")
+        # A page may link to a long table instead of showing it.
+        unused.difference_update([name for name in unused if f"](data/{name}.json)" in old])
         try:
             new = markdown.fill(old, generate)
         except (OSError, ValueError) as error:

@@ -20,7 +20,6 @@ from performance.runner import NotMeasured, Runner
 SECTIONS = {
     "speed": tables.speed,
     "slow-member": tables.slow_member,
-    "systems": tables.systems,
     "faults": accuracy.measure,
     "servers": tables.servers,
     "generators": generators.measure,
@@ -48,7 +47,6 @@ def parse_options() -> argparse.Namespace:
     add("--commit", required=True, help="the commit that it was built from")
     add("--old", type=program, help="an earlier release build to compare it with")
     add("--old-commit", help="the commit of that earlier build")
-    add("--reference-copilot", type=absolute, metavar="DIR", help="the folder with its `master` and `server`")
     add("--only", nargs="+", choices=SECTIONS, default=list(SECTIONS), help="the tables to measure (default: all)")
     add("--effort", type=float, default=1.0, help="multiplies the numbers of runs, trials and windows (default: 1)")
     add("--resume", action="store_true", help="continue this build's runs, and repeat their invalid trials")
@@ -67,8 +65,6 @@ def command_line(options: argparse.Namespace, section: str) -> str:
     command = "scripts/measure-performance.py DEPBENCH --commit COMMIT"
     if section in COMPARISONS:
         command += f" --old OLD --old-commit {options.old_commit}"
-    if section == "systems" and options.reference_copilot:
-        command += " --reference-copilot DIR"
     if options.effort != 1:
         command += f" --effort {options.effort:g}"
     return f"{command} --only {section}"
@@ -76,7 +72,7 @@ def command_line(options: argparse.Namespace, section: str) -> str:
 
 def main() -> int:
     options = parse_options()
-    runner = Runner(options.depbench, options.old, options.reference_copilot, options.out, options.effort, options.resume)
+    runner = Runner(options.depbench, options.old, options.out, options.effort, options.resume)
     print(f"The runs and their logs are in {runner.directory}.", flush=True)
     version = origin.version(runner.call("--version").stdout.split()[1], options.commit)
     problems: list[str] = []

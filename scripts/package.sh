@@ -8,8 +8,11 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 source scripts/manual/copy.sh
 
-cargo build --release --locked
-program=$(cargo build --release --locked --message-format=json 2>/dev/null |
+# The release profile leaves many crates unoptimised to build sooner, and any other profile would inherit that. The compiler's last
+# flag wins, so this one optimises them all. A folder of its own keeps the two builds from replacing each other.
+build=(cargo build --release --locked --target-dir "${CARGO_TARGET_DIR:-target}/dist" --config 'build.rustflags=["-C", "opt-level=3"]')
+"${build[@]}"
+program=$("${build[@]}" --message-format=json 2>/dev/null |
     sed -n 's/.*"executable":"\([^"]*\/depbench\)".*/\1/p' | tail -1)
 version=$("$program" --version | cut -d' ' -f2)
 arch=$(uname -m)

@@ -56,7 +56,6 @@ class Run:
 class Runner:
     program: Path
     old_program: Path | None
-    reference_copilot: Path | None
     out: Path
     effort: float
     resume: bool

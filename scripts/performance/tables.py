@@ -66,17 +66,6 @@ def slow_member(runner: Runner) -> Table:
     return table
 
 
-def systems(runner: Runner) -> Table:
-    run = runner.run("systems", {"targets.reference-copilot.path": runner.reference_copilot})
-    table = Table("system", "slow member", "writes per second before the fault (one trial)", "throughput", "p99", "new leader")
-    for cell, labels in run.cells().items():
-        table.row(labels["system"], labels[ROLE])
-        with table.columns(4):
-            table.add(number(float(run.rows("summary.csv", cell, phase="baseline", operation="all")[0]["rps_median"])))
-            add_effect(table, run, cell, run.rows("tolerance.csv", cell)[0])
-    return table
-
-
 def servers(runner: Runner) -> Table:
     targets = ("depfast-raft", "depfast-copilot")
     run = runner.run("servers", {f"compare.reference.targets.{target}.path": runner.old_program for target in targets})

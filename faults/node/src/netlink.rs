@@ -1,4 +1,9 @@
 //! The framing that all netlink protocols share.
+//!
+//! No library covers links, socket diagnostics and packet queues. neli 0.7 adds ten crates, and neither it nor
+//! netlink-packet-netfilter 0.4 has the messages of packet queues. nfq 0.2 has them, but lacks the batch verdicts and the pollable
+//! descriptor that the delay line uses. netlink-packet-route and netlink-packet-sock-diag would add three crates to replace about
+//! 120 lines, and the queues would still need an encoder.
 
 use std::net::IpAddr;
 

@@ -74,7 +74,8 @@ pub struct Sizes {
     pub group_bytes: usize,
     /// The size of one reply to a replica that catches up.
     pub piece_bytes: usize,
-    /// How many entries a takeover or a new view recovers at the same time.
+    /// How many entries a takeover or a new view recovers at the same time. The limit lets a pilot that is far behind fetch a
+    /// snapshot meanwhile.
     pub recoveries: u64,
 }
 

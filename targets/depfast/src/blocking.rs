@@ -30,6 +30,9 @@ impl Env {
     /// When the node ends, the calls that wait for a thread are dropped. The others are neither interrupted nor waited
     /// for, and their results are dropped.
     ///
+    /// A call whose event is dropped, or whose wait times out, still runs and keeps its thread until it returns. The wait is
+    /// traced as `local`, so [`WaitDetector`](crate::detect::WaitDetector) reports it only if its label has a limit.
+    ///
     /// A simulation runs `call` on its only thread and gives it a [virtual duration](crate::sim::Sim::set_blocking_time).
     /// There, `call` must not wait for a coroutine or another call, and a run is only as deterministic as `call` is.
     pub fn blocking<T: Send + 'static>(

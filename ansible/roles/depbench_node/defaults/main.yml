@@ -1,7 +1,8 @@
 ---
 # Packages that faults need: network faults need iproute2 and iptables, own disks need e2fsprogs.
 depbench_node_packages: [iproute2, iptables, e2fsprogs]
-# Kernel modules that faults use, and the package that brings them where the distribution has split them off.
+# Kernel modules that faults use, and the package that brings them where the distribution has split them off. They are loaded at
+# once and at every boot, and missing ones are skipped.
 depbench_node_modules: [sch_netem, sch_tbf, ifb, dm_delay]
 depbench_node_module_packages: "{{ ['linux-modules-extra-' + ansible_facts['kernel']] if ansible_facts['distribution'] == 'Ubuntu' else [] }}"
 # Open files for servers with many clients.

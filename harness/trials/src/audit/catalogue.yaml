@@ -9,7 +9,13 @@
 #   {crowd}     as many clients as the driver can keep waiting
 #   {file}      each of up to four kinds of file that the leader syncs, in a scenario of its own
 #
-# Every symptom that a trial shows is a suspect. `never` lists those that the scenario must also rule out to count as fine.
+# A scenario needs `name`, `roles` and `faults`, in which `name` and `on` are optional. It may also have these fields:
+#   phases    those that differ from a baseline of 3 s, a fault of {length} and no recovery
+#   workload  a whole load of its own, which keeps it from running beside other scenarios unless it has `light: true`
+#   never     the symptoms that it must rule out to count as fine, by default worse-than-dead; any other one is a suspect too
+#   writes    how many writes must succeed during the fault; if that lengthens the fault, the recovery grows in proportion
+#   vary      two factors; each variation multiplies {delay}, {election} and {failover} in the faults by one between them
+#   mildest   the mildest severity of the first fault that is worth trying; without it, no milder form is tried
 
 # The load is light, so that only waiting can halve its throughput, and a busy machine cannot. Six clients spread evenly
 # over three members.

@@ -19,6 +19,8 @@
 //! With a fast quorum of three of five, the votes can leave a doubt, which another round resolves (`core/validate.rs`).
 //!
 //! A majority then accepts the choice, and it is committed. A failed attempt is repeated after a random, growing pause.
+//! That includes one which a competing recovery has overtaken, because the competitor may have crashed. A deposed pilot leaves its
+//! own proposals to the role's current pilot, or to a replica that waits for them.
 //!
 //! # Why this is safe
 //!

@@ -1,4 +1,8 @@
 //! Sends snapshots to replicas that lack decisions which the others have truncated.
+//!
+//! Any peer can be the source, even if each side has discarded entries that the other lacks, because both apply the same changes
+//! in the same order. The receiver adopts the source's log positions, and copies its store only if it has not executed the entry
+//! of the source's last change.
 
 use std::time::Duration;
 

@@ -69,7 +69,19 @@ pub struct Served {
 }
 
 /// The records that [`Trace::links`](super::Trace::links) returns, for one or several nodes. They can be serialized and
-/// merged elsewhere.
+/// merged elsewhere, and [`explain`](Self::explain) then follows a wait from node to node:
+///
+/// ```text
+/// n1 waits for result (peer n2): 1.0s
+///   n2 serves Work::delegate: not ended, no answer within the wait
+///     n2 waits for helper (quorum 1/1): not ended
+///       n3 serves Work::work: not ended, no answer within the wait
+///         n3 waits for work (time): not ended
+/// ```
+///
+/// Linking adds nothing to messages, because both nodes already know the ID of each call. A wait is linked to the calls that its
+/// event contains when the wait begins. Linking does not follow votes given with `QuorumEvent::vote`, casts, a hand-written
+/// `Service`, or coroutines that a handler spawns.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Links {
