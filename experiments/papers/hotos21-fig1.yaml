@@ -14,7 +14,7 @@ cluster:
     machine: {link_latency: 20ms} # stretched only
 targets: [{mongodb: {}}, {tidb: {}}, {rethinkdb: {endpoints: leader}}]
 skip_impossible: true
-workload: {clients: 8, connections: 8, keys: {uniform: {count: 1000}}, preload: 1000}
+workload: {clients: 8, connections: 8, keys: {uniform: {count: 250}}, preload: 250}
 # whole cores: workload: {clients: 32, connections: 32, keys: {uniform: {count: 10000}}, preload: 10000}
 # paper, whole cores: workload: {clients: 256, connections: 256, keys: {uniform: {count: 500000}}, preload: 500000, find: {leader_cpu: 75%}}
 phases: {warmup: 5s, baseline: 5s, fault: 60s}
@@ -23,7 +23,8 @@ faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on:
 replicas: 3
 trials: 2
 # paper: trials: 3
-measure: {until: claims, longest: 12m, total: 18m}
+# A claim about some fault needs all six cells of a system, so `longest` must cover three trials of each, and their controls.
+measure: {until: claims, longest: 36m, total: 36m}
 # paper: measure: {until: claims, longest: 6h, total: 48h}
 cases:
   - labels: {fault: slow CPU}
@@ -81,7 +82,7 @@ figures:
         - The paper gives no limits for disk and memory; these are those of ATC'22.
         - The paper does not say how long its faults lasted. Two of its three causes need a backlog, so only a fault of at least 60 s can refute a claim here.
         - The databases there were those of 2021 or earlier.
-        - There at least 256 clients updated 500,000 preloaded records. Here 8 clients update 1,000.
+        - There at least 256 clients updated 500,000 preloaded records. Here 8 clients update 250.
         # whole cores: - There at least 256 clients updated 500,000 preloaded records. Here 32 clients update 10,000.
         # paper, whole cores: - There 256 to 1,200 clients updated 500,000 preloaded records. Here 256 do.
         - A competing program takes nothing from a server that needs only a small part of its budget. CPU contention is therefore a quota, which leaves the server the share of its usage that the program would leave a saturated one. # stretched only

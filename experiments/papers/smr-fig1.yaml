@@ -17,7 +17,7 @@ phases: {warmup: 4s, baseline: 3s}
 # paper: phases: {warmup: 30s, baseline: 120s}
 sweep: {replicas: [3, 5, 7, 9]}
 trials: 3
-measure: {until: claims, longest: 8m, total: 20m}
+measure: {until: claims, longest: 8m, total: 16m}
 # paper: measure: {until: claims, longest: 6h, total: 48h}
 
 figures:

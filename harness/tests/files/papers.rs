@@ -11,6 +11,18 @@ use vocab::units::Span;
 
 use crate::{assert_has, experiment, files, names, printed, right};
 
+/// The cells of a claim share their time limit, and two trials of each cannot refute a loss of 17 %.
+#[test]
+fn the_cells_of_a_database_have_time_for_the_first_look() {
+    const START: std::time::Duration = std::time::Duration::from_secs(25);
+    let figure = PaperFigure::named("hotos21-fig1").unwrap()[0];
+    let quick = experiment(&figure.text(PaperScale::Quick, TestBed::Stretched, None));
+    let with_control = (quick.cells.len() / quick.spec.targets.len() + 1) as u32;
+    let each = quick.cells[0].phases.total().duration() + START;
+    let limit = quick.spec.measure.unwrap().longest.duration();
+    assert!(each * with_control * results::Blocks::LOOKS[0] <= limit);
+}
+
 #[test]
 fn each_figure_has_a_quick_and_a_full_scale_and_can_be_resumed() {
     assert_eq!(
