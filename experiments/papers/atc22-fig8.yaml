@@ -14,7 +14,7 @@ cluster:
     machine: {link_latency: 20ms} # stretched only
 targets: [{etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
-workload: {clients: 8, connections: 16}
+workload: {clients: 5, connections: 16}
 # whole cores: workload: {clients: 200, connections: 16}
 phases: {warmup: 1s, baseline: 2s, fault: 5s}
 # paper: phases: {warmup: 10s, baseline: 120s, fault: 120s}
@@ -77,7 +77,7 @@ figures:
         - The servers lack a whole core, so the cells with faults have links of 20 ms each way, and a slow network of 400 ms, so that their requests mostly wait. The leader is not saturated as it was there, so a flaw that only costs it CPU time shows in the CPU time for each request. # stretched only
         - On one machine all nodes share a physical disk, so a disk with contention is limited to 10 MB/s and 120 operations/s, to spare the others.
         - The paper sets etcd no bound, but says that it tolerates the faults well, and comparably to DepFast-Raft. So etcd may lose no more than DepFast-Raft. Gains are not judged, because the authors' etcd gained up to 8 %.
-        - The faults meet 8 clients instead of 200, because more would saturate a leader that has a part of a core. # stretched only
+        - The faults meet 5 clients instead of 200, because more would saturate a leader that has a part of a core. # stretched only
     claims:
       - says: With one slow follower of three, throughput falls by at most 6 %.
         section: §6.2 and §B

@@ -42,6 +42,16 @@ fn an_objective_leads_with_its_value_and_its_bound() {
     );
 }
 
+#[test]
+fn equal_verdicts_are_not_contrasted() {
+    let records =
+        Records::of("known-postgres-first-standby").with("expect", "[{never: needless-election}]");
+    let said = answer(&records);
+    let headline = said.lines().next().unwrap();
+    assert!(headline.contains(", and postgres"), "{said}");
+    assert!(!headline.contains("while"), "{said}");
+}
+
 /// The only member is 10 ms away, so a median of 496 µs becomes 10.5 ms.
 #[test]
 fn a_corrected_ratio_stands_beside_the_measured_one() {

@@ -51,7 +51,7 @@ pub(super) fn of(analysis: &Analysis, findings: &[Finding]) -> String {
         let opening = match place {
             0 => format!("{}, ", finding.condition),
             _ if finding.condition != shown[0].condition => format!(". {}, ", finding.condition),
-            1 => ", while ".to_owned(),
+            1 if !subject.agree([cell(shown[0]), cell(finding)]) => ", while ".to_owned(),
             _ => ", and ".to_owned(),
         };
         text.extend([opening, words]);

@@ -106,6 +106,12 @@ impl<'a> Subject<'a> {
         }
     }
 
+    /// Whether the descriptions of two cells give the same verdict, and no numbers to contrast.
+    pub(super) fn agree(self, cells: [&CellAnalysis; 2]) -> bool {
+        let [first, second] = cells.map(|cell| self.verdict(cell));
+        first.is_some() && first == second
+    }
+
     /// Returns the words that follow "The objective is", if the descriptions of the cells leave them out.
     pub(super) fn objective(self) -> Option<String> {
         match self {
