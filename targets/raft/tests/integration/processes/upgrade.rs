@@ -38,6 +38,11 @@ fn a_rolling_upgrade_from_0_5_keeps_serving_wherever_the_leader_comes() {
 }
 
 #[test]
+fn a_rolling_upgrade_from_0_6_keeps_serving_wherever_the_leader_comes() {
+    roll_from("0.6.0");
+}
+
+#[test]
 fn all_replicas_can_be_upgraded_together() {
     for old in ["0.2.0", "0.3.0"].into_iter().filter_map(release) {
         old.upgrade_together();
