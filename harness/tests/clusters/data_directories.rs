@@ -187,18 +187,19 @@ fn copilot_is_rebuilt_from_one_directory() {
 fn survivors(lab: &Lab, system: &'static str, target: TargetSpec) -> Vec<String> {
     let mut group = Group::start(lab, system, target);
     let clients = Vec::from_iter(group.clients().iter().map(ToString::to_string));
-    for key in ["needle", "later"] {
+    // Damage to the last frame of a log looks like an interrupted write, and a member that lags would put both keys there.
+    for (count, key) in [(1, "needle"), (2, "later")] {
         assert_eq!(ask(&clients, &["SET", key, "v"]), "OK");
-    }
-    for (index, client) in clients.iter().enumerate() {
-        wait_for("the member has logged the keys", || {
-            let info = Client::connect(client)?.try_ask(&["INFO"])?;
-            let files = contents(&lab.path().join(format!("replica-{index}")));
-            let has_key = files
-                .values()
-                .any(|(_, bytes)| find(bytes, b"later").is_some());
-            (info.contains("keys:2\r\n") && has_key).then_some(())
-        });
+        for (index, client) in clients.iter().enumerate() {
+            wait_for("the member has logged the key", || {
+                let info = Client::connect(client)?.try_ask(&["INFO"])?;
+                let files = contents(&lab.path().join(format!("replica-{index}")));
+                let has_key = files
+                    .values()
+                    .any(|(_, bytes)| find(bytes, key.as_bytes()).is_some());
+                (info.contains(&format!("keys:{count}\r\n")) && has_key).then_some(())
+            });
+        }
     }
     (0..3).for_each(|index| group.kill(index));
     members(&[1, 2, 3]).0
