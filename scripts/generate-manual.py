@@ -6,7 +6,7 @@ import json
 import sys
 from pathlib import Path
 
-from manual import audits, fields, markdown, papers
+from manual import audits, claims, fields, markdown, papers
 from manual.measurement import DATA, Measurement
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -16,8 +16,7 @@ PARTS = {
     "definitions": lambda: (ROOT / "results/src/answer/definitions.txt").read_text("utf-8").rstrip(),
     "fields": lambda: fields.reference(json.loads((ROOT / "experiments/depbench.schema.json").read_text("utf-8"))),
     "papers": papers.overview,
-    "papers-claims": papers.claims,
-    "papers-headline": papers.headline,
+    "papers-headline": claims.headline,
 }
 
 
