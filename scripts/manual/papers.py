@@ -3,7 +3,6 @@
 import csv
 import json
 import re
-import shutil
 from datetime import datetime
 from pathlib import Path
 
@@ -15,7 +14,7 @@ PICTURES = DATA.parents[1] / "images/papers"
 COLUMNS = ["minutes", "trials", "invalid", "crashed", "confirmed", "failed", "undecided"]
 VERDICTS = ["holds", "does not hold", "undecided"]
 # The paths of the machine that measured mean nothing to a reader.
-ABSOLUTE_PATH = re.compile(r"(?<![\w.])/(?:[\w.+-]+/)+[\w.+-]+")
+ABSOLUTE_PATH = re.compile(r"(?<=[ =])/(?:[\w.+-]+/)+[\w.+-]+")
 
 Row = dict[str, str]
 
@@ -36,7 +35,8 @@ def record(series: Path, commit: str) -> None:
             writer = csv.DictWriter(file, list(rows[0]), lineterminator="\n")
             writer.writeheader()
             writer.writerows(rows)
-        shutil.copyfile(series / name / f"figures/figure-{name}.svg", PICTURES / f"{name}.svg")
+        picture = (series / name / f"figures/figure-{name}.svg").read_text("utf-8")
+        (PICTURES / f"{name}.svg").write_text(ABSOLUTE_PATH.sub("PATH", picture), "utf-8")
 
 
 def summary(run: Path, commit: str, comparisons: list[Row]) -> Measurement:
