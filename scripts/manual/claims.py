@@ -54,6 +54,13 @@ def cases_of(comparisons: list[Row], figure: str, beginning: str) -> list[Row]:
     return cases
 
 
+def crashes(cases: list[Row]) -> str:
+    counts = [found for row in cases if (found := re.match(r"crashed, (\d+) of (\d+)", row["found"]))]
+    if len(counts) != len(cases):
+        return ""
+    return f"crashed in {sum(int(found[1]) for found in counts)} of {sum(int(found[2]) for found in counts)} trials"
+
+
 def outcome(cases: list[Row]) -> list[str]:
     """Shows a claim by its published bounds, its least favourable case, and the worst verdict of any case."""
     bound = re.search(r"at (least|most) \S+|from \S+ to \S+", cases[0]["needs"])
@@ -64,7 +71,7 @@ def outcome(cases: list[Row]) -> list[str]:
         return rank, {"least": -log, "most": log}.get(bound[1] if bound else "", abs(log))
 
     worst = max(cases, key=badness)
-    found = shown(estimate(worst["ratio"], worst["ratio_low"], worst["ratio_high"])) if worst["ratio_low"] else worst["found"].partition(":")[0]
+    found = shown(estimate(worst["ratio"], worst["ratio_low"], worst["ratio_high"])) if worst["ratio_low"] else crashes(cases)
     return [bound[0] if bound else worst["needs"], found, worst["verdict"]]
 
 

@@ -82,5 +82,5 @@ def overview() -> str:
     for name, figure in stored.items():
         origins.setdefault(f"{figure.build()}, on {figure.machine}", []).append(f"`{name}`")
     usual, *others = sorted(origins, key=lambda text: -len(origins[text]))
-    lines = [f"The figures come from {usual}.", *(f"The exceptions {', '.join(origins[text])} come from {text}." for text in others)]
+    lines = [f"{'Most' if others else 'All'} results come from {usual}.", *(f"The results of {' and '.join(origins[text])} come from {text}." for text in others)]
     return table(["figure", *COLUMNS, "comparisons"], rows) + "\n\n" + "\n".join(lines)
