@@ -13,6 +13,9 @@ HEADLINES = {
     "MongoDB's throughput under its worst fault on a follower": {"hotos21-fig1": "In each system, some fault on a follower costs"},
     "MongoDB's mean latency under its worst fault on a follower": {"hotos21-fig1": "In each system, some fault on a follower raises"},
     "MongoDB's p99 latency under its worst fault on a follower": {"hotos21-fig1": "In each system, some fault on a follower makes"},
+    "DepFast-Raft's throughput with slow followers, by the first paper's bounds": {"hotos21-fig3": "With a minority of slow followers, throughput"},
+    "its mean latency, by the same bounds": {"hotos21-fig3": "With a minority of slow followers, the mean"},
+    "its p99 latency, by the same bounds": {"hotos21-fig3": "With a minority of slow followers, p99"},
     "DepFast-Raft's throughput with one slow follower of three": {
         "atc22-fig5": "With one slow follower of three",
         "raft-and-etcd": "With a slow follower, DepFast-Raft's throughput",

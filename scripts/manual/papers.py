@@ -73,14 +73,11 @@ def comparisons() -> list[Row]:
 
 def overview() -> str:
     stored = figures()
-    values = {name: dict(zip(figure.columns, map(shown, figure.rows[0]))) for name, figure in stored.items()}
     rows = [
-        [f"[`{name}`](data/papers/{name}.json)", *(row.get(column, "") for column in COLUMNS), f"[list](data/papers/{name}.csv)"]
-        for name, row in values.items()
+        [f"[`{name}`](data/papers/{name}.json)", *map(shown, figure.rows[0]), f"[list](data/papers/{name}.csv)"]
+        for name, figure in stored.items()
     ]
-    origins: dict[str, list[str]] = {}
-    for name, figure in stored.items():
-        origins.setdefault(f"{figure.build()}, on {figure.machine}", []).append(f"`{name}`")
-    usual, *others = sorted(origins, key=lambda text: -len(origins[text]))
-    lines = [f"{'Most' if others else 'All'} results come from {usual}.", *(f"The results of {' and '.join(origins[text])} come from {text}." for text in others)]
-    return table(["figure", *COLUMNS, "comparisons"], rows) + "\n\n" + "\n".join(lines)
+    if len({(figure.commit, figure.machine) for figure in stored.values()}) != 1:
+        raise ValueError("the figures of the papers come from different commits or machines, so measure all of them again")
+    first = next(iter(stored.values()))
+    return table(["figure", *COLUMNS, "comparisons"], rows) + f"\n\nAll results come from {first.build()}, on {first.machine}."
