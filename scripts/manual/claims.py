@@ -34,7 +34,7 @@ HEADLINES = {
         "both-copilots": "With a slow pilot, DepFast-Copilot",
     },
     "the same with five replicas, when a follower is slow too": {"atc22-fig10": "With a slow pilot and a slow follower, throughput"},
-    "DepFast-Copilot's p99 latency with a slow leader": {
+    "DepFast-Copilot's p99 latency with a slow leader, of three or five replicas": {
         "atc22-fig6": "With a slow pilot, p99",
         "atc22-fig10": "With a slow pilot and a slow follower, p99",
     },
@@ -69,9 +69,10 @@ def outcome(cases: list[Row]) -> list[str]:
     bound = re.search(r"at (least|most) \S+|from \S+ to \S+", cases[0]["needs"])
 
     def badness(row: Row) -> tuple[int, float]:
-        log = math.log(float(row["ratio"] or 0) or 1)
+        # The verdict judges the ends of an interval, so the case that comes nearest to failing need not have the worst ratio.
+        low, high = (math.log(float(row[end] or 0) or 1) for end in ("ratio_low", "ratio_high"))
         rank = ["holds", "undecided", "does not hold"].index(row["verdict"])
-        return rank, {"least": -log, "most": log}.get(bound[1] if bound else "", abs(log))
+        return rank, {"least": -low, "most": high}.get(bound[1] if bound else "", max(-low, high))
 
     worst = max(cases, key=badness)
     found = shown(estimate(worst["ratio"], worst["ratio_low"], worst["ratio_high"])) if worst["ratio_low"] else crashes(cases)
@@ -84,4 +85,4 @@ def headline() -> str:
     for row in comparisons:
         if row["verdict"] == "does not hold" and not any(row in listed for listed in cases.values()):
             raise ValueError(f"its table omits a claim of {row['figure']} that does not hold: {row['claim']}")
-    return table(["claim", "published", "worst case here", "verdict"], ([wording, *outcome(rows)] for wording, rows in cases.items()))
+    return table(["claim", "bound", "worst case here", "verdict"], ([wording, *outcome(rows)] for wording, rows in cases.items()))

@@ -80,4 +80,4 @@ def overview() -> str:
     if len({(figure.commit, figure.machine) for figure in stored.values()}) != 1:
         raise ValueError("the figures of the papers come from different commits or machines, so measure all of them again")
     first = next(iter(stored.values()))
-    return table(["figure", *COLUMNS, "comparisons"], rows) + f"\n\nAll results come from {first.build()}, on {first.machine}."
+    return table(["figure", *COLUMNS, "comparisons"], rows) + f"\n\nThese results come from {first.build()}, on {first.machine}."
