@@ -5,7 +5,7 @@ use results::stats::{Check, Metric, Reason};
 use results::{HistoryVerdict, Ops};
 use vocab::ids::Phase;
 
-use crate::support::{Run, assert_within};
+use crate::support::{Records, Run, assert_within};
 
 /// PostgreSQL's data files hang for 9 s. It still has some keys in its cache, but every client soon asks for another one.
 #[test]
@@ -71,6 +71,28 @@ fn a_loss_is_found_before_it_is_overwritten() {
 #[test]
 fn the_objective_makes_clients_ask_the_deposed_leader() {
     assert_violated("split-brain");
+}
+
+/// In the second trial, the election takes half a second, and so begins and ends within one interval.
+#[test]
+fn an_outage_within_one_interval_breaks_its_bound() {
+    let records = Records::of("brief-outage");
+    std::fs::remove_dir_all(records.path().join("trials/etcd/1")).unwrap();
+    let run = Run::of(records);
+    assert_eq!(run.bounds(), [Outside]);
+    let outage = run
+        .cell()
+        .compared_value(&Metric::Outage, Ops::All, Phase::Fault);
+    assert_within(outage.unwrap(), 450.0..550.0);
+}
+
+/// Both elections lie within one interval. It has no slow or failed request, because those that were forwarded to the paused
+/// leader are given up only seconds later.
+#[test]
+fn records_without_gaps_do_not_pass_an_outage_within_one_interval() {
+    let run = Run::judge("unrecorded-outage");
+    assert_eq!(run.bounds(), [Undecided]);
+    run.assert_snapshots();
 }
 
 /// The follower of etcd 3.4 returns with a higher term, and deposes the leader.

@@ -8,7 +8,7 @@ use vocab::ids::Phase;
 use vocab::time::TrialTime;
 use vocab::units::Span;
 
-use super::Latency;
+use super::{AnswerTimes, Latency};
 use crate::string_enum;
 
 string_enum! {
@@ -168,9 +168,9 @@ pub struct Interval<L = Latency> {
     /// The shortest time from sending an operation to its success, in milliseconds. It excludes any wait for a free client.
     #[serde(default)]
     pub fastest_ms: Option<f64>,
-    /// When the first and the last successful operation ended, which shows the exact length of an outage.
+    /// When the successful operations ended, which shows the exact length of an outage.
     #[serde(default)]
-    pub answered: Option<(TrialTime, TrialTime)>,
+    pub answered: Option<AnswerTimes>,
 }
 
 /// An interval read from `intervals.csv`: its latencies are in `latency.hlog`.
@@ -198,8 +198,8 @@ impl Interval {
 
     /// Notes that an operation succeeded at this time.
     pub fn note_answer(&mut self, at: TrialTime) {
-        let (first, last) = self.answered.unwrap_or((at, at));
-        self.answered = Some((first.min(at), last.max(at)));
+        let times = self.answered.get_or_insert_with(|| AnswerTimes::only(at));
+        times.note(at);
     }
 
     /// Adds the results of other clients for the same period.
@@ -212,9 +212,10 @@ impl Interval {
         }
         self.failures = self.failures.max(other.failures);
         self.latency.merge(&other.latency);
-        if let Some((first, last)) = other.answered {
-            self.note_answer(first);
-            self.note_answer(last);
+        match (&mut self.answered, &other.answered) {
+            (Some(own), Some(theirs)) => own.merge(theirs),
+            (None, theirs) => self.answered.clone_from(theirs),
+            (Some(_), None) => {}
         }
         self.fastest_ms = self
             .fastest_ms

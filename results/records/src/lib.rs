@@ -1,5 +1,6 @@
 //! The data that is recorded during a run. The load and the agents produce it, and [`RunDir`] stores it.
 
+mod answer_times;
 mod canary;
 mod contents;
 mod disk;
@@ -23,6 +24,7 @@ mod waits;
 pub mod wall_text;
 mod window;
 
+pub use answer_times::AnswerTimes;
 pub use canary::CanaryReading;
 pub use contents::TrialContents;
 pub use disk::{

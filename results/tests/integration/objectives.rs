@@ -11,7 +11,7 @@ use vocab::ids::Phase::{Baseline, Fault, Recovery};
 use vocab::units::Span;
 
 /// Three trials with a request every 10 ms, which takes 10 ms. From second 4 to 10, one in 25 takes 80 ms. Those that are due in
-/// the `outage` fail. A load that is not `exact` does not say when its answers came.
+/// the `outage` are never answered. A load that is not `exact` does not say when its answers came.
 fn measured(outage: &Range<f64>, exact: bool) -> Analysis {
     let run = run();
     for number in 1..=3 {
@@ -30,7 +30,6 @@ fn measured(outage: &Range<f64>, exact: bool) -> Analysis {
             for step in 0..100 {
                 let at = f64::from(start) + f64::from(step) / 100.0;
                 if outage.contains(&at) {
-                    *interval.errors.entry(ErrorKind::Server).or_default() += 1;
                     continue;
                 }
                 interval.ok += 1;
@@ -107,7 +106,10 @@ fn an_outage_never_passes_because_of_where_it_lies() {
         (5.1..6.9, true, "1.5s", Outside),
         (5.1..6.9, true, "2s", Inside),
         (5.1..6.9, false, "1.5s", Undecided),
-        (5.1..5.9, true, "500ms", Undecided),
+        // These begin and end within one second, in which no request fails or is slow.
+        (5.1..5.9, true, "500ms", Outside),
+        (5.1..5.9, true, "900ms", Inside),
+        (5.1..5.9, false, "500ms", Undecided),
         (5.0..8.0, false, "2s", Outside),
         // Nobody knows how long these would have lasted.
         (7.0..10.0, true, "60s", Undecided),

@@ -246,7 +246,7 @@ impl Sum {
                 mean: self.took.map(|took| took / self.ok),
                 ..self.latency
             },
-            ..*interval
+            ..interval.clone()
         }
     }
 }

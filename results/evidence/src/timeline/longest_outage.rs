@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use records::AnswerTimes;
 use vocab::ids::Phase;
 
 use super::{Series, TimeSlot, Timeline};
@@ -38,6 +39,7 @@ impl LongestOutage {
         let (begin, end) = (span(&rows[0]).0, span(&rows[rows.len() - 1]).1);
         // A gap of this length occurs by chance, because no request happens to be due.
         let idle = MIN_DUE_REQUESTS / series.normal.rps;
+        let unnoticed = idle.max(AnswerTimes::MIN_GAP.as_secs_f64());
         let mut note = |gap: Range<f64>, possible: f64| {
             let with_clients = between_checks(series, gap)
                 .flat_map(|part| timeline.lost.remainder(part))
@@ -55,19 +57,24 @@ impl LongestOutage {
         // The previous success lies between these two times.
         let (mut earliest, mut latest) = (begin, begin);
         for row in rows.iter().filter(|row| row.ok > 0) {
-            let exact = row
-                .answered
-                .map(|(first, last)| (first.seconds(), last.seconds()));
+            let times = row.answered.as_ref();
+            let exact = times.map(|times| (times.first().seconds(), times.last().seconds()));
             let (first, last) = exact.unwrap_or(span(row));
-            // A gap within an interval either fails a request or holds one up.
-            let slowest = row.max_ms.filter(|_| row.errors == Some(0));
-            let within = slowest
-                .map_or(f64::INFINITY, |ms| ms / 1e3 + idle)
-                .min(longest(first..last));
             note(
                 latest..first,
-                within.max(longest(earliest..exact.map_or(last, |_| first))),
+                longest(earliest..exact.map_or(last, |_| first)),
             );
+            // The slot's latencies and errors cannot limit a gap within it, because the requests that the gap holds up may end
+            // much later.
+            let whole = longest(first..last);
+            match times.and_then(AnswerTimes::longest_gap) {
+                Some(gap) => {
+                    let gap = gap.start.seconds()..gap.end.seconds();
+                    let limit = (gap.end - gap.start).max(unnoticed);
+                    note(gap, whole.min(limit));
+                }
+                None => note(first..first, whole),
+            }
             (earliest, latest) = (exact.map_or(first, |_| last), last);
         }
         let last_check = series.checks_within(&(latest..end)).last();
@@ -116,6 +123,31 @@ mod tests {
             .with_health_checks(&Vec::from_iter(tenths.map(|tenth| (at(tenth), kind))));
         let found = LongestOutage::by_phase(&timeline)[&Phase::Fault];
         [found.seen, found.possible].map(f64::round)
+    }
+
+    #[test]
+    fn a_record_without_gaps_cannot_rule_out_an_outage_between_its_first_and_last_success() {
+        let at = |ms: i64| TrialTime::from_nanos(ms * 1_000_000);
+        let outage = |gap: Option<Range<TrialTime>>| {
+            let slot = |phase, start, gap| {
+                TimeSlot::of(&Interval {
+                    ok: 100,
+                    answered: Some(AnswerTimes::stored(at(start)..at(start + 990), gap)),
+                    ..Interval::new(phase, at(start), Span::seconds(1), OpKind::Write)
+                })
+            };
+            let slots = vec![
+                slot(Phase::Baseline, 0, None),
+                slot(Phase::Fault, 1000, gap),
+            ];
+            let timeline = Timeline::new(slots.clone(), [(OpKind::Write.into(), slots)].into());
+            let found = LongestOutage::by_phase(&timeline)[&Phase::Fault];
+            [found.seen, found.possible].map(f64::round)
+        };
+        assert_eq!(outage(None), [0.0, 990.0]);
+        assert_eq!(outage(Some(at(1100)..at(1700))), [600.0; 2]);
+        // Ten requests are due in 100 ms.
+        assert_eq!(outage(Some(at(1100)..at(1150))), [0.0, 100.0]);
     }
 
     #[test]

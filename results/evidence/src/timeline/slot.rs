@@ -1,6 +1,6 @@
 //! One second of a timeline.
 
-use records::{ErrorKind, Interval};
+use records::{AnswerTimes, ErrorKind, Interval};
 use vocab::ids::Phase;
 use vocab::numbers::MedianRange;
 use vocab::time::TrialTime;
@@ -40,8 +40,8 @@ pub struct TimeSlot {
     pub(crate) unserved: u64,
     /// The successes of other kinds of operation.
     pub(super) others: u64,
-    /// When the first and the last success came.
-    pub(super) answered: Option<(TrialTime, TrialTime)>,
+    /// When the successes came.
+    pub(super) answered: Option<AnswerTimes>,
     pub(super) max_ms: Option<f64>,
     /// The shortest time from sending a request to its success, in milliseconds.
     pub(crate) fastest_ms: Option<f64>,
@@ -68,7 +68,7 @@ impl TimeSlot {
             left_out: None,
             unserved: unserved.map(|(_, count)| count).sum(),
             others: 0,
-            answered: interval.answered,
+            answered: interval.answered.clone(),
             max_ms: interval.figures.max,
             fastest_ms: interval.fastest_ms,
         }

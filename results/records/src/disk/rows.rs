@@ -3,6 +3,7 @@
 mod windows;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use sheet::{Columns, milliseconds, number, or_empty};
@@ -13,8 +14,8 @@ pub(super) use windows::{read_slice, read_window, slice_columns, window_columns}
 
 use super::row_file::{RowFields, number_hint};
 use crate::{
-    CanaryReading, ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures, NodeSample,
-    OpKind, OwnMetric, ProbeReading, TrialEvent, wall_text,
+    AnswerTimes, CanaryReading, ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures,
+    NodeSample, OpKind, OwnMetric, ProbeReading, TrialEvent, wall_text,
 };
 
 /// An interval this long suggests that a spreadsheet has misread `1.000` seconds as a thousand.
@@ -27,6 +28,10 @@ const MEAN: &str = "mean_ms";
 const FASTEST: &str = "fastest_ms";
 const FIRST_OK: &str = "first_ok_s";
 const LAST_OK: &str = "last_ok_s";
+
+/// Files of version 0.5.0 and earlier lack these columns.
+const GAP_START: &str = "gap_start_s";
+const GAP_END: &str = "gap_end_s";
 
 /// The number of leading counters that every `nodes.csv` has. Older files lack the others.
 const REQUIRED_COUNTERS: usize = 13;
@@ -64,12 +69,17 @@ pub(super) fn interval_columns() -> Columns<Interval> {
             milliseconds(interval.latency.mean_ms().or(interval.figures.mean))
         })
         .with(FASTEST, |interval| milliseconds(interval.fastest_ms))
-        .with(FIRST_OK, |interval| {
-            or_empty(interval.answered.map(|(first, _)| seconds(first)))
-        })
-        .with(LAST_OK, |interval| {
-            or_empty(interval.answered.map(|(_, last)| seconds(last)))
-        })
+        .with(FIRST_OK, answer_time(|times| Some(times.first())))
+        .with(LAST_OK, answer_time(|times| Some(times.last())))
+        .with(
+            GAP_START,
+            answer_time(|times| Some(times.longest_gap()?.start)),
+        )
+        .with(GAP_END, answer_time(|times| Some(times.longest_gap()?.end)))
+}
+
+fn answer_time(pick: fn(&AnswerTimes) -> Option<TrialTime>) -> impl Fn(&Interval) -> String {
+    move |interval| or_empty(interval.answered.as_ref().and_then(pick).map(seconds))
 }
 
 pub(super) fn read_interval(fields: &RowFields<'_>) -> Result<IntervalRow, String> {
@@ -83,6 +93,7 @@ pub(super) fn read_interval(fields: &RowFields<'_>) -> Result<IntervalRow, Strin
                 .to_owned(),
         );
     }
+    let gap = optional_stretch(fields, GAP_START, GAP_END)?;
     let mut row = IntervalRow {
         phase: phase_of(phase).ok_or_else(|| format!("`{phase}` is not a phase"))?,
         start: time(fields, "start_s")?,
@@ -98,10 +109,8 @@ pub(super) fn read_interval(fields: &RowFields<'_>) -> Result<IntervalRow, Strin
         fastest_ms: fields
             .text(FASTEST)
             .map_or(Ok(None), |_| fields.optional(FASTEST))?,
-        answered: match fields.text(FIRST_OK) {
-            Ok("") | Err(_) => None,
-            Ok(_) => Some((time(fields, FIRST_OK)?, time(fields, LAST_OK)?)),
-        },
+        answered: optional_stretch(fields, FIRST_OK, LAST_OK)?
+            .map(|all| AnswerTimes::stored(all, gap)),
     };
     match fields.optional("late")? {
         Some(late) => {
@@ -285,6 +294,18 @@ fn seconds(time: TrialTime) -> String {
 
 fn time(fields: &RowFields<'_>, column: &str) -> Result<TrialTime, String> {
     parse_seconds(&fields.number(column)?)
+}
+
+/// Reads two columns of times, which may be empty or missing.
+fn optional_stretch(
+    fields: &RowFields<'_>,
+    start: &str,
+    end: &str,
+) -> Result<Option<Range<TrialTime>>, String> {
+    match fields.text(start) {
+        Ok("") | Err(_) => Ok(None),
+        Ok(_) => Ok(Some(time(fields, start)?..time(fields, end)?)),
+    }
 }
 
 /// The reverse of [`seconds`].
