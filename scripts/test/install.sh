@@ -117,7 +117,7 @@ install_for() {
 
     local needs_history="Cannot build the earlier releases, which needs a clone with the whole history."
     if [[ $* =~ servers ]]; then
-        build_release 0.6.0 f7796259a058 || echo "$needs_history" >&2
+        build_release 0.6.0 c34e401d2fe8 || echo "$needs_history" >&2
     fi
     if [[ $* =~ lengthy ]]; then
         { build_release 0.2.0 f1fe223ad182 && build_release 0.3.0 f800064e26e0 && build_release 0.4.0 a4cc51fdad92 &&
