@@ -18,7 +18,12 @@ const EXPECTED: [(&str, i32, &[&str]); 8] = [
     (
         "first",
         0,
-        &["the throughput of depfast-raft was", "--trials 5"],
+        // The headline names the metric that suffered, which in a single trial depends on the other work on the machine.
+        &[
+            "one follower delayed by 100 ms, the",
+            "of depfast-raft was",
+            "--trials 5",
+        ],
     ),
     ("first", 2, &["UNDECIDED  With", "no effect"]),
     ("store", 0, &["s1: leader", "one group"]),
