@@ -27,6 +27,10 @@ impl Records {
         let mut tar = Command::new("tar");
         tar.args(["-xmzf", &archive]).current_dir(&dir);
         assert!(tar.status().unwrap().success(), "cannot unpack {archive}");
+        // Some archives hold read-only files, which only root could change or remove.
+        let mut chmod = Command::new("chmod");
+        chmod.args(["-R", "u+w"]).arg(dir.path());
+        assert!(chmod.status().unwrap().success());
         Records { case, dir }
     }
 
