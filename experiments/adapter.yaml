@@ -15,6 +15,7 @@ targets:
       adapter:
         command: [/usr/bin/python3, "{folder}/adapter.py"]
       port: 6379
+      user: nobody
       durability: memory
       endpoints: leader
       lists:

@@ -19,6 +19,7 @@ targets:
           - {status: 500, matches: No cluster leader, means: unavailable}
           - {status: 200, matches: '^false\s*$', means: unknown}
       port: 8500
+      user: nobody
       durability: fsync
       reads: quorum
       endpoints: leader

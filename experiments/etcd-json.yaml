@@ -17,6 +17,7 @@ targets:
         read: {method: POST, path: /v3/kv/range, json: '{"key": "{key_base64}"}'}
         value: {json: /kvs/0/value, base64: true, optional: true}
       port: 2379
+      user: nobody
       durability: fsync
       reads: quorum
       endpoints: leader

@@ -17,6 +17,7 @@ targets:
       name: toy-store
       driver: redis
       port: 7000
+      user: nobody
       durability: memory
       lists: {others: {each: "{address}", between: ",", of: others}}
       env: {LATE_S: "10"}

@@ -19,6 +19,7 @@ targets:
         write: {method: PUT, path: "/bench/{key}", body: "{value}"}
         read: {method: GET, path: "/bench/{key}"}
       port: 9000
+      user: nobody
       durability: fsync
       reads: quorum
       env:

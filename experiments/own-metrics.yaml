@@ -12,6 +12,7 @@ targets:
       name: etcd-with-metrics
       driver: etcd
       port: 2379
+      user: nobody
       durability: fsync
       lists:
         peers: {each: "{name}=http://{address}:2380", between: ","}

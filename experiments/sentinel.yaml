@@ -17,6 +17,7 @@ targets:
       name: sentinel
       driver: redis
       port: 6379
+      user: nobody
       durability: memory
       endpoints: leader
       lists:

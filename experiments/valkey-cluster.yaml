@@ -17,6 +17,7 @@ targets:
       driver: adapter
       adapter: {command: [python3, "{folder}/valkey_cluster_adapter.py"]}
       port: 6379
+      user: nobody
       durability: fsync-one
       reads: leader
       lists:

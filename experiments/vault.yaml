@@ -27,6 +27,7 @@ targets:
         read: {method: GET, path: "/v1/depbench/{key}", headers: *login}
         value: {json: /data/value}
       port: 8200
+      user: nobody
       durability: fsync
       reads: leader
       endpoints: leader

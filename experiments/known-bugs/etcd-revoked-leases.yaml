@@ -15,6 +15,7 @@ targets:
       driver: adapter
       adapter: {command: [python3, "{folder}/leases.py"]}
       port: 2379
+      user: nobody
       durability: fsync
       lists:
         peers: {each: "{name}=http://{address}:2380", between: ","}

@@ -16,6 +16,7 @@ targets:
       driver: redis
       endpoints: leader
       port: 6379
+      user: nobody
       durability: memory
       lists:
         earlier: {each: "{address}", between: " ", of: earlier}

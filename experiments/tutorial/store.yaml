@@ -13,6 +13,7 @@ targets:
       lists: {others: {each: "{address}", of: others}}
       env: {ACKS: "2"}
       port: 8080
+      user: nobody
       driver: http
       http:
         write: {method: PUT, path: "/{key}", body: "{value}"}

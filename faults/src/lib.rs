@@ -59,6 +59,7 @@ pub use process::HelperProgram;
 pub use reading::{Probe, Reading};
 pub use restarter::{RestartServers, Restarter};
 pub use setup::disk_delay::{DiskDelay, LatencyDevice};
+pub use setup::firewall::Firewall;
 pub use setup::layer::LatencyLayer;
 pub use setup::link_latency::LinkLatency;
 pub use spec::{Count, FaultScope, FaultSpec, Resolve};

@@ -2,6 +2,7 @@
 
 pub(crate) mod direction;
 pub(crate) mod echo;
+pub(crate) mod filter;
 pub(crate) mod flow;
 pub(crate) mod impairment;
 pub(crate) mod interface;

@@ -6,6 +6,9 @@ use vocab::ids::NodeName;
 
 use crate::{Question, RoleQuestion};
 
+/// The account that the built-in targets run as.
+pub(crate) const UNPRIVILEGED: &str = "nobody";
+
 /// Where the members of a target run.
 #[derive(Debug, Clone)]
 pub struct Layout {
@@ -41,7 +44,7 @@ pub struct MemberCommand {
     pub argv: Vec<String>,
     /// Additional environment variables.
     pub env: BTreeMap<String, String>,
-    /// The account as which its programs see themselves, instead of root.
+    /// The account that its programs run as, instead of root.
     pub user: Option<String>,
     /// The contents of the files to write before the member starts, keyed by their paths in its data directory.
     pub files: BTreeMap<String, String>,
@@ -91,10 +94,11 @@ impl MemberCommand {
         .chain(self.metrics.as_mut().map(|metrics| &mut metrics.command))
     }
 
-    /// A program with arguments and nothing added to its environment.
+    /// A program with arguments that runs without privileges, and with nothing added to its environment.
     pub(crate) fn of(argv: Vec<String>) -> MemberCommand {
         MemberCommand {
             argv,
+            user: Some(UNPRIVILEGED.to_owned()),
             ..MemberCommand::default()
         }
     }

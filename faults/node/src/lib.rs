@@ -3,6 +3,7 @@
 //! - [`facts`]: what this node is and can do, found out without side effects;
 //! - [`journal`]: before any change its undo is on disk; [`journal::heal`] restores after a crash;
 //! - [`guardian`]: the process that outlives an agent and heals after it;
+//! - [`claim`]: which runs use this machine;
 //! - [`cgroup`]: a node's budget, its server, contention and client groups, limits and usage (v1 and v2);
 //! - [`netns`], [`links`]: network namespaces by descriptor, veth pairs, addresses, routes;
 //! - [`loopdisk`], [`extradisk`], [`blockdev`]: a disk of its own for a node, and which disk a directory lies on; [`swapdisk`];
@@ -16,6 +17,7 @@
 
 pub mod blockdev;
 pub mod cgroup;
+pub mod claim;
 pub mod connections;
 pub mod cpus;
 pub mod descendants;

@@ -15,7 +15,7 @@ use nix::unistd::{SysconfVar, sysconf};
 
 pub(crate) use family::all_pids;
 pub use family::{own_children, process_name};
-pub use listeners::Listener;
+pub use listeners::{Listener, Transport, connecting_user, ephemeral_ports};
 pub use machine::{CpuUsage, MachineMemory, MachineUsage};
 pub use network::NetworkSample;
 pub use pressure::MachinePressure;

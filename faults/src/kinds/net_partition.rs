@@ -10,6 +10,7 @@ use crate::applied::AppliedChanges;
 use crate::backend::{lacks, lacks_link};
 use crate::context::FaultLink;
 use crate::injector::link_probe::LinkProbe;
+use crate::net::filter;
 use crate::net::flow::{Flow, TrafficDirection, chain_name, versions};
 
 /// Parameters of `net.partition`.
@@ -135,69 +136,26 @@ impl Partition {
         })
     }
 
-    /// Drops the packets of one direction, using the first filter tool that works.
+    /// Drops the packets of one direction.
     fn cut(&mut self, version: IpVersion, way: TrafficDirection) -> Result<(), FaultError> {
         static COUNT: AtomicU32 = AtomicU32::new(0);
         let count = COUNT.fetch_add(1, Ordering::Relaxed) & 0xffff;
         let name = chain_name(&format!("cut-{:x}-{count:x}", std::process::id()));
         let (table, hook, [flag, field]) = hook(self.site, way);
         let chain = Chain::new(table, hook, name).of(version);
-        let device = self.link.device.clone();
-        let mut refused = None;
-        for front in FilterTool::installed() {
-            let cut = match front {
-                FilterTool::Iptables => {
-                    self.cut_by_iptables(&chain, way, &format!("{flag} {device}"))
-                }
-                FilterTool::Nft => self.cut_by_nft(&chain, way, &format!("{field} \"{device}\"")),
-            };
-            match cut {
-                Ok(()) => return Ok(()),
-                Err(error) => refused = refused.or(Some(error)),
-            }
-        }
-        let missing = "neither `iptables` nor `nft` is installed";
-        Err(refused.unwrap_or_else(|| FaultError::unavailable(NetPartition::NAME, missing)))
-    }
-
-    fn cut_by_nft(
-        &mut self,
-        chain: &Chain,
-        way: TrafficDirection,
-        link: &str,
-    ) -> Result<(), FaultError> {
-        let chain = chain.clone().by(FilterTool::Nft);
-        let load = chain.load(self.flow.nft(chain.version(), way, link));
-        let undo = Undo::DeleteChain {
-            chain: chain.clone(),
-        };
-        self.applied.make(undo, || Ok(load.run().map(drop)?))?;
-        self.chains.push(chain);
-        Ok(())
-    }
-
-    fn cut_by_iptables(
-        &mut self,
-        chain: &Chain,
-        way: TrafficDirection,
-        link: &str,
-    ) -> Result<(), FaultError> {
-        let version = chain.version();
         // A hub's tables disappear with the run, and other faults create chains in them concurrently.
         if self.site == Site::Node && chain.creates_table() {
-            let table = chain.table();
             self.applied.note(Undo::DeleteTable { version, table })?;
         }
-        let undo = Undo::DeleteChain {
-            chain: chain.clone(),
+        let (flow, device) = (&self.flow, &self.link.device);
+        let rules = |tool| match tool {
+            FilterTool::Iptables => {
+                flow.iptables(version, way, &format!("{flag} {device}"), "-j DROP")
+            }
+            FilterTool::Nft => flow.nft(version, way, &format!("{field} \"{device}\"")),
         };
-        self.applied
-            .make(undo, || Ok(chain.create().run().map(drop)?))?;
-        for rule in self.flow.iptables(version, way, link, "-j DROP") {
-            chain.append(rule.split(' ')).run()?;
-        }
-        chain.jump().run()?;
-        self.chains.push(chain.clone());
+        self.chains
+            .push(filter::install(&chain, &mut self.applied, rules)?);
         Ok(())
     }
 }

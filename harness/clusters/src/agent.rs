@@ -14,6 +14,7 @@ pub mod clock;
 mod disk;
 mod faults;
 mod files;
+mod firewall;
 mod gauge;
 mod interfaces;
 mod isolation;
@@ -39,6 +40,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use nix::libc;
+use node::claim::{Claim, Extent};
 use vocab::terminal::print_error;
 
 pub use faults::CONTROL_UNKNOWN;
@@ -73,6 +75,11 @@ pub fn main(argument: &str) -> ExitCode {
 fn set_up(argument: &str) -> Result<(AgentSetup, stdio::ControllerPipes), String> {
     let options: AgentOptions = serde_json::from_slice(argument.as_bytes())
         .map_err(|error| format!("cannot understand the agent's options: {error}"))?;
+    // The guardian inherits the claim, which therefore lasts until everything is undone.
+    let claim = matches!(options.isolation, Isolation::Machine { .. })
+        .then(|| Claim::take(&options.purpose.run, Extent::Whole))
+        .transpose();
+    std::mem::forget(claim.map_err(|error| error.to_string())?);
     let guardian = isolation::enter(&options)?;
     raise_priority();
     let setup = AgentSetup::make(options, guardian)?;

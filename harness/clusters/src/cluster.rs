@@ -202,6 +202,15 @@ impl Cluster {
         }
     }
 
+    /// Returns whether a node's servers must listen only at loopback addresses, because it has neither a network of its own
+    /// nor a firewall, and the user has not admitted other machines.
+    pub fn needs_loopback(&self, node: &Node) -> bool {
+        match &self.provider {
+            Provider::Local(local) => local.needs_loopback(),
+            Provider::Ssh(ssh) => ssh.needing_loopback.contains(node.name()),
+        }
+    }
+
     /// How the nodes are isolated from each other.
     pub fn mode(&self) -> ClusterMode {
         match &self.provider {

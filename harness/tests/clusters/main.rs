@@ -19,6 +19,7 @@ mod end_to_end;
 mod every_fault;
 mod evidence;
 mod explain;
+mod exposure;
 mod faults;
 mod frozen_disk;
 mod inject;

@@ -1,7 +1,9 @@
 //! Experiments on machines that are reached over SSH: namespaces with an sshd each.
 
 mod accounts;
+mod admission;
 mod approval;
+mod claims;
 mod clocks;
 mod config;
 mod disks;

@@ -82,7 +82,7 @@ pub struct CommandTarget {
     /// Variables that are added to the environment of all programs.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, String>,
-    /// The account under which the programs appear to run, for servers that refuse to run as root. It does not confine them.
+    /// The account that the programs run as instead of root, such as `nobody`. It owns `{data}`, and can read every file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// What `{folder}` stands for. The default is the folder of the experiment file. Over SSH, an absolute path is one on

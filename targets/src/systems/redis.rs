@@ -8,6 +8,7 @@ use vocab::problem::{FieldPath, Problems, Validate};
 use workloads::DriverKind;
 
 use super::command::CommandTarget;
+use crate::layout::UNPRIVILEGED;
 use crate::{Durability, Layout, MemberCommand, REDIS_PORT, ReadGuarantee, Target};
 
 const NAME: &str = "redis";
@@ -51,12 +52,13 @@ impl Redis {
             "always",
             "--save",
             "",
-            // Only this cluster can reach the server's namespace or loopback address.
+            // depbench admits only the nodes to a server.
             "--protected-mode",
             "no",
         ];
         CommandTarget {
             members: Some(NonZeroU32::MIN),
+            user: Some(UNPRIVILEGED.to_owned()),
             start: start.map(str::to_owned).into(),
             version: [program, "--version"].map(str::to_owned).into(),
             ..CommandTarget::new(NAME, DriverKind::Resp, REDIS_PORT, self.durability)

@@ -1,5 +1,5 @@
 ---
-# Packages that faults need: network faults need iproute2 and iptables, own disks need e2fsprogs.
+# The firewall needs iptables, network faults also need iproute2, and own disks need e2fsprogs.
 depbench_node_packages: [iproute2, iptables, e2fsprogs]
 # Kernel modules that faults use, and the package that brings them where the distribution has split them off. They are loaded at
 # once and at every boot, and missing ones are skipped.

@@ -1,39 +1,92 @@
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
 use std::net::{IpAddr, SocketAddr};
+use std::ops::RangeInclusive;
 use std::path::Path;
 
-use super::Stat;
+use super::{Stat, all_pids};
 use crate::identity::ProcessId;
 use crate::namespace::numbered;
 
-/// The state of a socket that listens, as the kernel's tables write it.
-const LISTEN: &str = "0A";
+/// A protocol with ports.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Transport {
+    /// The Transmission Control Protocol.
+    Tcp,
+    /// The User Datagram Protocol.
+    Udp,
+}
 
-/// A listening TCP socket.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+impl Transport {
+    /// Its name in procfs and in the rules of the packet filter.
+    pub fn name(self) -> &'static str {
+        match self {
+            Transport::Tcp => "tcp",
+            Transport::Udp => "udp",
+        }
+    }
+
+    /// The state of a socket that any host can address, as the kernel's tables write it.
+    fn listening(self) -> &'static str {
+        match self {
+            Transport::Tcp => "0A",
+            Transport::Udp => "07",
+        }
+    }
+}
+
+/// The ports that the kernel gives to sockets that do not ask for a particular one.
+pub fn ephemeral_ports() -> RangeInclusive<u16> {
+    let text = fs::read_to_string("/proc/sys/net/ipv4/ip_local_port_range").unwrap_or_default();
+    let mut ends = text.split_whitespace().filter_map(|end| end.parse().ok());
+    ends.next().unwrap_or(32768)..=ends.next().unwrap_or(60999)
+}
+
+/// A TCP socket that listens, or a UDP socket that is not connected.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Listener {
+    /// The protocol of its port.
+    pub transport: Transport,
     /// The address that it is bound to.
     pub address: SocketAddr,
     inode: u64,
 }
 
 impl Listener {
-    /// Returns the listeners in the network namespace of this process's main thread.
+    /// Returns the TCP listeners in the network namespace of this process's main thread.
     pub fn all() -> Vec<Listener> {
         Listener::beside(Path::new("/proc/self"))
     }
 
-    /// Returns the listeners in the network namespace of the process with this directory in procfs.
+    /// Like [`Listener::all`], but with those of UDP too.
+    pub fn all_with_udp() -> Vec<Listener> {
+        let both = [Transport::Tcp, Transport::Udp];
+        both.map(|transport| Listener::read(Path::new("/proc/self"), transport))
+            .concat()
+    }
+
+    /// Returns the TCP listeners in the network namespace of the process with this directory in procfs.
     pub fn beside(process: &Path) -> Vec<Listener> {
+        Listener::read(process, Transport::Tcp)
+    }
+
+    fn read(process: &Path, transport: Transport) -> Vec<Listener> {
+        let mut found = Vec::new();
         // A kernel without IPv6 lacks the second table.
-        let tables = ["net/tcp", "net/tcp6"].map(|table| File::open(process.join(table)));
-        let of_table = |table: File| {
-            let rows = BufReader::new(table).lines().skip(1);
-            // The kernel lists them before the connections, of which there may be many thousands.
-            rows.map_while(|row| Listener::parse(&row.ok()?))
-        };
-        tables.into_iter().flatten().flat_map(of_table).collect()
+        let tables = ["", "6"].map(|version| format!("net/{}{version}", transport.name()));
+        for table in tables
+            .iter()
+            .flat_map(|name| File::open(process.join(name)))
+        {
+            let rows = BufReader::new(table).lines().skip(1).map_while(Result::ok);
+            let rows = rows.map(|row| Listener::parse(&row, transport));
+            match transport {
+                // The kernel lists them before the connections, of which there may be many thousands.
+                Transport::Tcp => found.extend(rows.map_while(|listener| listener)),
+                Transport::Udp => found.extend(rows.flatten()),
+            }
+        }
+        found
     }
 
     /// Returns whether this socket accepts connections to `address`.
@@ -63,6 +116,18 @@ impl Listener {
         })
     }
 
+    /// Returns the `listeners` that any process of this PID namespace has open.
+    pub fn held_here(listeners: &[Listener]) -> impl Iterator<Item = &Listener> {
+        // A process shows no files once its main thread has ended, but its other threads do.
+        let with_files = |pid: i32| {
+            let mut threads = numbered(Path::new(&format!("/proc/{pid}/task")));
+            let thread = threads.find(|thread| numbered(&thread.join("fd")).next().is_some())?;
+            thread.file_name()?.to_str()?.parse().ok()
+        };
+        let threads = all_pids().filter_map(with_files);
+        threads.flat_map(|thread| Listener::held_by(listeners, thread))
+    }
+
     /// The oldest process that has it open: the workers that a server forks inherit its sockets, and may come and go.
     pub fn owner(&self) -> Option<ProcessId> {
         let stats = numbered(Path::new("/proc")).filter_map(|dir| Stat::read(dir).ok()?);
@@ -74,27 +139,50 @@ impl Listener {
     }
 
     /// Reads a row of the kernel's table; `None` if that socket does not listen.
-    fn parse(row: &str) -> Option<Listener> {
+    fn parse(row: &str, transport: Transport) -> Option<Listener> {
         let fields: Vec<&str> = row.split_whitespace().collect();
-        if *fields.get(3)? != LISTEN {
+        if *fields.get(3)? != transport.listening() {
             return None;
         }
-        let (ip, port) = fields[1].split_once(':')?;
-        // Each group of four address bytes is printed as a native-endian integer.
-        let mut bytes = Vec::new();
-        for start in (0..ip.len()).step_by(8) {
-            let word = u32::from_str_radix(ip.get(start..start + 8)?, 16).ok()?;
-            bytes.extend(word.to_ne_bytes());
-        }
-        let ip = match <[u8; 4]>::try_from(bytes.as_slice()) {
-            Ok(short) => IpAddr::from(short),
-            Err(_) => IpAddr::from(<[u8; 16]>::try_from(bytes).ok()?).to_canonical(),
-        };
         Some(Listener {
-            address: SocketAddr::new(ip, u16::from_str_radix(port, 16).ok()?),
+            transport,
+            address: parse_address(fields[1])?,
             inode: fields.get(9)?.parse().ok()?,
         })
     }
+}
+
+/// Returns the user ID of the program on this machine that has connected from `client` to `server`.
+pub fn connecting_user(client: SocketAddr, server: SocketAddr) -> Option<u32> {
+    let tables = ["/proc/self/net/tcp", "/proc/self/net/tcp6"].into_iter();
+    let rows = |table| BufReader::new(table).lines().map_while(Result::ok);
+    tables.flat_map(File::open).flat_map(rows).find_map(|row| {
+        let fields: Vec<&str> = row.split_whitespace().collect();
+        let ends = (
+            parse_address(fields.get(1)?)?,
+            parse_address(fields.get(2)?)?,
+        );
+        fields
+            .get(7)
+            .filter(|_| ends == (client, server))?
+            .parse()
+            .ok()
+    })
+}
+
+fn parse_address(field: &str) -> Option<SocketAddr> {
+    let (ip, port) = field.split_once(':')?;
+    // Each group of four address bytes is printed as a native-endian integer.
+    let mut bytes = Vec::new();
+    for start in (0..ip.len()).step_by(8) {
+        let word = u32::from_str_radix(ip.get(start..start + 8)?, 16).ok()?;
+        bytes.extend(word.to_ne_bytes());
+    }
+    let ip = match <[u8; 4]>::try_from(bytes.as_slice()) {
+        Ok(short) => IpAddr::from(short),
+        Err(_) => IpAddr::from(<[u8; 16]>::try_from(bytes).ok()?).to_canonical(),
+    };
+    Some(SocketAddr::new(ip, u16::from_str_radix(port, 16).ok()?))
 }
 
 #[cfg(test)]
@@ -121,7 +209,7 @@ mod tests {
             let row = format!(
                 "0: {local} 0:0000 {state} 00000000:00000000 00:00000000 00000000 0 0 4711 1"
             );
-            Listener::parse(&row).map(|listener| listener.address.to_string())
+            Listener::parse(&row, Transport::Tcp).map(|listener| listener.address.to_string())
         };
         for (local, address) in [
             ("0100007F:18EB", "127.0.0.1:6379"),

@@ -11,10 +11,11 @@ use super::clock;
 use super::disk::OwnDisk;
 use super::faults::on_a_thread;
 use super::files;
+use super::firewall;
 use super::interfaces;
 use super::logs::read_log;
 use super::outbox::{ControllerLost, Outbox};
-use super::process::SpawnedProcess;
+use super::process::{Account, SpawnedProcess};
 use super::resources::{NodeResources, PendingResources};
 use super::serve::Agent;
 use super::shutdown::ShutdownReason;
@@ -110,6 +111,12 @@ impl Agent {
                 files::wipe(&context.tmp)?;
                 files::wipe(&context.data).map(done)?
             }
+            AgentRequest::HandOver { user } => {
+                let context = &prepared(&self.resources)?.spawn_context;
+                let account = Account::named(&user)?;
+                account.take_over(&context.tmp)?;
+                account.take_over(&context.data).map(done)?
+            }
             AgentRequest::Sample {
                 every,
                 canary,
@@ -173,6 +180,13 @@ impl Agent {
             AgentRequest::Listeners { process } => {
                 Some(AgentResponse::Listeners(self.processes.listeners(process)))
             }
+            AgentRequest::PublicListeners { process } => Some(AgentResponse::Listeners(
+                self.processes.public_listeners(process),
+            )),
+            AgentRequest::Sources { destinations } => {
+                Some(AgentResponse::Sources(firewall::sources(&destinations)))
+            }
+            AgentRequest::AdmitOnly { nodes } => self.admit_only(id, nodes).map(|()| None)?,
             AgentRequest::WatchChildren { process, address } => {
                 let resources = prepared(&self.resources)?;
                 let (dir, oom_kills) = (&resources.spawn_context.logs, resources.oom_kills());

@@ -15,6 +15,7 @@ use nix::sys::signal::{Signal, kill, killpg};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
 
+pub(super) use account::Account;
 pub(super) use children::POLL_INTERVAL;
 pub(super) use orphan::Orphans;
 pub(super) use spawn::{SpawnContext, SpawnedProcess};

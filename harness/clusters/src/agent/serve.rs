@@ -48,6 +48,7 @@ pub(super) struct Agent {
     pub(super) processes: Processes,
     pub(super) faults: Faults,
     pub(super) restarts: Restarts,
+    pub(super) firewall: Option<faults::Firewall>,
     /// The facts about the node, once gathered.
     pub(super) facts: Option<Facts>,
     /// The timer for usage samples.
@@ -97,6 +98,7 @@ async fn start(setup: AgentSetup, pipes: ControllerPipes) -> std::io::Result<Exi
         processes: Processes::default(),
         faults: Faults::default(),
         restarts: Restarts::default(),
+        firewall: None,
         facts: None,
         sampling: None,
     };
@@ -215,7 +217,9 @@ impl Agent {
         }
     }
 
-    async fn leave(self, reason: ShutdownReason) -> ExitCode {
+    async fn leave(mut self, reason: ShutdownReason) -> ExitCode {
+        // It must add no rule while the journal is being undone.
+        self.firewall = None;
         if let Some(told) = reason.message() {
             self.outbox
                 .offer(FromAgent::Event(NodeEvent::AgentLost { reason: told }));

@@ -7,7 +7,9 @@ mod twins;
 
 use std::collections::BTreeMap;
 use std::pin::pin;
+use std::sync::Arc;
 
+use node::claim::{Claim, Extent};
 use records::NodeEnvironment;
 use tokio::sync::broadcast;
 use vocab::ids::NodeName;
@@ -17,7 +19,7 @@ use super::error::ClusterError;
 use super::event::ClusterEvent;
 use super::node_set::NodeSet;
 use super::setup_step::SetupStep;
-use super::spec::LocalSpec;
+use super::spec::{Admit, LocalSpec};
 use super::state::Settings;
 use crate::agent::program_hash;
 pub use mode::ClusterMode;
@@ -29,12 +31,20 @@ pub(super) struct Local {
     spec: LocalSpec,
     settings: Settings,
     program_hash: String,
+    _claim: Arc<Claim>,
     pub(super) mode: ClusterMode,
     shares: Shares,
     pub(super) events: broadcast::Sender<ClusterEvent>,
     pub(super) limitations: Vec<String>,
     /// The resources that each node was given.
     pub(super) given: BTreeMap<NodeName, NodeEnvironment>,
+}
+
+impl Local {
+    /// Returns whether the servers must keep to loopback addresses, because nothing else keeps other machines away.
+    pub(super) fn needs_loopback(&self) -> bool {
+        self.mode == ClusterMode::Plain && self.spec.admit != Some(Admit::Anyone)
+    }
 }
 
 /// Creates the cluster in the first mode that works, unless `stop` resolves first.
@@ -47,6 +57,8 @@ pub(super) async fn up(
     let mut stop = pin!(stop);
     let program_hash =
         program_hash(&settings.program).map_err(ClusterError::program(&settings.program))?;
+    let claim = Claim::take(&settings.run, Extent::Part);
+    let claim = Arc::new(claim.map_err(|error| ClusterError::Impossible(error.to_string()))?);
     let mut tried = Vec::new();
     for mode in ClusterMode::candidates(spec.mode) {
         progress(SetupStep::Mode(mode));
@@ -62,6 +74,7 @@ pub(super) async fn up(
             spec: spec.clone(),
             settings: settings.clone(),
             program_hash: program_hash.clone(),
+            _claim: Arc::clone(&claim),
             mode,
             shares: if settings.has_twin {
                 Shares::of(&twins::as_twin(spec), mode, settings.layer)

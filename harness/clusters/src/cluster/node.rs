@@ -1,5 +1,6 @@
 mod faults;
 mod files;
+mod firewall;
 mod process_tree;
 mod programs;
 mod uploads;

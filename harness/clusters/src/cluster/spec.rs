@@ -29,6 +29,17 @@ pub enum ClusterSpec {
     Ssh(SshSpec),
 }
 
+/// Who may reach the servers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Admit {
+    /// Only the nodes may. A server that depbench cannot protect from other machines is refused.
+    #[default]
+    Nodes,
+    /// Any machine on the network may, so depbench adds no firewall rules. Most targets run without passwords.
+    Anyone,
+}
+
 impl ClusterSpec {
     /// Returns how many nodes run servers.
     pub fn servers(&self) -> usize {

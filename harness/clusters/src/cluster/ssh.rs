@@ -1,6 +1,7 @@
 //! Nodes that are separate machines, reached with the user's own `ssh`.
 
 mod addresses;
+mod admission;
 mod assembly;
 mod builds;
 mod deadline;
@@ -16,7 +17,8 @@ mod socket_dir;
 mod survey;
 mod upload;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use faults::TcpFlow;
 use records::{Machine, NodeEnvironment};
@@ -29,7 +31,7 @@ use super::event::ClusterEvent;
 use super::node::Node;
 use super::node_set::NodeSet;
 use super::setup_step::SetupStep;
-use super::spec::SshSpec;
+use super::spec::{Admit, SshSpec};
 use super::state::Settings;
 use super::user_files::Manifest;
 use builds::ProgramBuilds;
@@ -48,6 +50,10 @@ pub(super) struct Ssh {
     given: BTreeMap<NodeName, NodeFacts>,
     /// The user's files of each node, which it gets again if it is rebuilt.
     manifests: BTreeMap<NodeName, Manifest>,
+    /// The addresses from which the nodes send to each other.
+    admitted: BTreeSet<IpAddr>,
+    /// The servers whose only protection is their loopback address.
+    pub(super) needing_loopback: BTreeSet<NodeName>,
 }
 
 /// The properties of a node and its machine.
@@ -58,6 +64,7 @@ struct NodeFacts {
     boot: String,
     /// The connection to the controller.
     control: Option<TcpFlow>,
+    admit: Admit,
 }
 
 impl NodeFacts {
@@ -88,6 +95,8 @@ pub(super) async fn up(
         limitations: Vec::new(),
         given: BTreeMap::new(),
         manifests: BTreeMap::new(),
+        admitted: BTreeSet::new(),
+        needing_loopback: BTreeSet::new(),
     };
     let node_set = ssh.build(&mut progress, stop).await?;
     Ok((ssh, node_set))

@@ -5,6 +5,7 @@
     lists: {others: {each: "{address}", of: others}} # one argument for each other member
     env: {ACKS: "1"}
     port: 8080
+    user: nobody # instead of root
     durability: unknown # or fsync, fsync-one or memory, which `depbench explain` then checks
     leader: {http: "http://{address}:{port}/leader", is: "{address}"} # does this member lead?
     group: {http: "http://{address}:{port}/leader"} # all members must give the same answer

@@ -181,6 +181,18 @@ impl Hosts {
         ran.out
     }
 
+    /// Hides programs from one host while `work` runs.
+    pub(crate) fn without(&self, host: usize, programs: &str, work: impl FnOnce()) {
+        let each = |does: &str| {
+            format!(
+                "for program in {programs}; do file=$(PATH=$PATH:/usr/sbin:/sbin command -v $program) && {does}; done"
+            )
+        };
+        self.on(host, &each("mount --bind /dev/null $(readlink -f $file)"));
+        work();
+        self.on(host, &each("umount $(readlink -f $file)"));
+    }
+
     /// Installs a script on a host that shadows `program`.
     pub(crate) fn shadow_program(&self, host: usize, program: &str, script: &str) {
         let path = self.dir().join(format!("h{host}/tmp/{program}"));

@@ -25,19 +25,13 @@ fn reports_a_missing_network_tool_on_one_machine() {
             "program `tc` is not installed: install the package iproute2",
         ),
     ] {
-        let file = hosts.experiment("lacking", &slow(kind));
+        let file = hosts.experiment_with("lacking", "login: {admit: anyone}", &slow(kind));
         hosts.check(&file).expect(0);
-        // These mounts are visible only on this host.
-        let each = |does: &str| {
-            format!(
-                "for program in {programs}; do file=$(PATH=$PATH:/usr/sbin:/sbin command -v $program) && {does}; done"
-            )
-        };
-        hosts.on(1, &each("mount --bind /dev/null $(readlink -f $file)"));
-        let told = "not possible: fault slow (net.";
-        let refused = hosts.check(&file);
-        refused.expect(4).says(&[told, " on h1: ", remedy]);
-        hosts.on(1, &each("umount $(readlink -f $file)"));
+        hosts.without(1, programs, || {
+            let told = "not possible: fault slow (net.";
+            let refused = hosts.check(&file);
+            refused.expect(4).says(&[told, " on h1: ", remedy]);
+        });
     }
 }
 

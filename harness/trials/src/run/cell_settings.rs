@@ -20,8 +20,9 @@ use crate::plan::Plan;
 const FILE: &str = "cell.yaml";
 
 /// Fields about how to reach machines, which do not affect the measurement.
-const CONNECTION_FIELDS: [&str; 6] = [
+const CONNECTION_FIELDS: [&str; 7] = [
     "login",
+    "admit",
     "host_keys",
     "config",
     "programs",

@@ -2,6 +2,7 @@
 
 mod access;
 mod compose;
+mod exposure;
 mod form;
 mod group;
 mod logs;
@@ -50,6 +51,8 @@ pub(super) struct Deployment {
     target: Arc<TargetSpec>,
     pub(super) members: Vec<Member>,
     project: Option<ProjectCopy>,
+    /// The nodes whose members must listen only at loopback addresses.
+    unprotected: Vec<NodeName>,
 }
 
 impl Deployment {
@@ -59,7 +62,9 @@ impl Deployment {
         cell: &Cell,
         servers: &[Node],
     ) -> Result<Deployment, TrialError> {
+        let unprotected = servers.iter().filter(|node| cluster.needs_loopback(node));
         let mut deployment = Deployment {
+            unprotected: unprotected.map(|node| node.name().clone()).collect(),
             target: Arc::new(cell.target.clone()),
             members: Vec::new(),
             project: None,
@@ -257,6 +262,7 @@ impl Deployment {
                 }
             }
             self.check_alive().await?;
+            self.check_exposure().await?;
             self.check_access()?;
             if condition(roles, &names) {
                 return Ok(());

@@ -8,13 +8,13 @@ durability: fsync-one
 note: >-
   galera ran with its default of one applier thread (`wsrep_slave_threads`) and of flow control from 16 waiting writes on
   (`gcs.fc_limit`), so its slowest member limits all writes
+user: nobody
 lists:
   members: {each: "{address}", between: ","}
   earlier: {each: "'{name}={address}:{port}'", between: " ", of: earlier}
 files:
   my.cnf: |
     [mysqld]
-    user=root
     datadir={data}/db
     socket={data}/my.sock
     bind-address={address}
@@ -40,9 +40,10 @@ files:
     # These two are the defaults. They decide how soon a slow member holds up the others.
     wsrep_slave_threads=1
     wsrep_provider_options="gcs.fc_limit=16;gcache.size=32M;gmcast.listen_addr=tcp://{address}:4567"
-    # It listens on all addresses there, and members may share a machine.
     wsrep_sst_receive_address={address}:444{index}
     [sst]
+    # Otherwise it receives its copy at all addresses of the machine.
+    sockopt=,bind={address}
     # Otherwise it leaves logs in /tmp.
     sst-log-archive=0
   start.sh: |

@@ -7,6 +7,7 @@ reads: leader
 durability: fsync
 # A stream cannot have more replicas.
 max_members: 5
+user: nobody
 lists:
   routes: {each: "nats://{address}:6222", between: ", "}
 files:

@@ -5,7 +5,6 @@ endpoints: leader
 port: 5432
 reads: leader
 durability: fsync
-# PostgreSQL refuses to run as root.
 user: nobody
 env: {LC_ALL: C}
 lists:

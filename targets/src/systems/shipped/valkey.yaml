@@ -5,6 +5,7 @@ port: 6379
 members: 1
 reads: leader
 durability: fsync # your own word: here `appendfsync always` makes it true
+user: nobody
 files:
   valkey.conf: |
     bind {address}
@@ -13,7 +14,7 @@ files:
     appendonly yes
     appendfsync always
     save ""
-    # Only this cluster reaches its address.
+    # depbench admits only the nodes to a server.
     protected-mode no
 start: [valkey-server, "{data}/valkey.conf"]
 version: [valkey-server, --version]

@@ -1,55 +1,142 @@
-//! Lets a program that refuses to run as root see itself as another account.
+//! Runs a program under another account than root.
 //!
-//! A real change of user would lock it out of the state directory and the layer of `disk.latency`, and is impossible where
-//! root is itself only a user namespace. So it gets a user namespace in which our own IDs have the numbers of that account.
-//!
-//! It keeps root's access to files, for example to a script in the private home of the user who ran `sudo`. That takes
-//! `CAP_DAC_OVERRIDE`, which applies only to files whose owners the namespace maps, so all other IDs are mapped as well.
+//! The program keeps one capability, which is to read any file. Otherwise it could reach neither its data in the state directory
+//! nor a build in the private home of the user who ran `sudo`.
 
 use std::fs::{self, File};
 use std::io;
+use std::os::unix::fs::{fchown, lchown};
 use std::os::unix::process::CommandExt;
+use std::path::Path;
 use std::process::Command;
 
 use nix::errno::Errno;
+use nix::fcntl::{OFlag, open};
 use nix::libc::{self, c_ulong};
-use nix::sched::{CloneFlags, setns, unshare};
-use nix::sys::prctl::set_pdeathsig;
-use nix::sys::signal::{Signal, kill};
-use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
-use nix::unistd::{ForkResult, Pid, fork, getegid, geteuid, getpid};
+use nix::sched::{CloneFlags, unshare};
+use nix::sys::prctl::{set_no_new_privs, set_pdeathsig};
+use nix::sys::signal::Signal;
+use nix::sys::stat::Mode;
+use nix::unistd::{Gid, Uid, getegid, geteuid, setgroups, setresgid, setresuid, write};
 
-const CAP_DAC_OVERRIDE: c_ulong = 1;
-const CAPABILITY_VERSION_3: u32 = 0x2008_0522;
+const CAP_DAC_OVERRIDE: u32 = 1;
+const CAP_DAC_READ_SEARCH: u32 = 2;
 
-/// Makes `command` appear as the account `name`, unless it would not run as root anyway. The process loses root's other
-/// capabilities at that point, so this must be the last of its preparations.
-pub(super) fn appear_as(name: &str, command: &mut Command) -> Result<(), String> {
-    if !geteuid().is_root() {
-        return Ok(());
+/// The capabilities that it takes to start, watch and end the processes of another account: those from `CAP_CHOWN` to
+/// `CAP_SETPCAP`, and `CAP_SYS_PTRACE`. Root lacks some of them in a container that is not privileged.
+const NEEDED_CAPABILITIES: u64 = 0x1ff | 1 << 19;
+
+/// The IDs that the kernel and systemd give to `nobody`, who may be missing from /etc/passwd.
+const NOBODY: (u32, u32) = (65534, 65534);
+
+/// An account that a program is to run as.
+pub(in crate::agent) struct Account {
+    name: String,
+    user: u32,
+    group: u32,
+    switch: Switch,
+}
+
+/// How far the agent can change the account of a program.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Switch {
+    /// The program really gets the account's IDs.
+    Real,
+    /// An ordinary user is root in a user namespace without other IDs. A further namespace shows that user's IDs as the
+    /// account's, for servers that refuse to run as root.
+    Apparent,
+    /// The agent is not root, or could not control the processes of another account.
+    None,
+}
+
+impl Account {
+    pub(in crate::agent) fn named(name: &str) -> Result<Account, String> {
+        let read = |path: &str| match fs::read(path) {
+            Ok(bytes) => Ok(String::from_utf8_lossy(&bytes).into_owned()),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(String::new()),
+            Err(error) => Err(format!("cannot read {path}: {error}")),
+        };
+        let mut account = Account {
+            name: name.to_owned(),
+            user: geteuid().as_raw(),
+            group: getegid().as_raw(),
+            switch: Switch::None,
+        };
+        if account.user != 0 || !is_capable(&read("/proc/self/status")?) {
+            return Ok(account);
+        }
+        // A statically linked program cannot load the libraries that know other sources of accounts.
+        let found = ids(&read("/etc/passwd")?, name).or((name == "nobody").then_some(NOBODY));
+        (account.user, account.group) = found.ok_or_else(|| {
+            format!(
+                "there is no account `{name}` in /etc/passwd: create it, or write `user: nobody`"
+            )
+        })?;
+        let exists = maps(&read("/proc/self/uid_map")?, account.user)
+            && maps(&read("/proc/self/gid_map")?, account.group);
+        account.switch = match (account.user, exists) {
+            (0, _) => Switch::None,
+            (_, true) => Switch::Real,
+            (_, false) => Switch::Apparent,
+        };
+        Ok(account)
     }
-    // A statically linked program cannot load the libraries that know other sources of accounts.
-    let accounts =
-        fs::read("/etc/passwd").map_err(|error| format!("cannot read /etc/passwd: {error}"))?;
-    let (user, group) = ids(&String::from_utf8_lossy(&accounts), name).ok_or_else(|| {
-        format!("there is no account `{name}` in /etc/passwd: create it, or write `user: nobody`")
-    })?;
-    let namespace = user_namespace(user, group).map_err(|error| {
-        format!(
-            "cannot run as `{name}`: {error}; with `user`, the machine must allow user namespaces"
-        )
-    })?;
-    command.env("USER", name).env("LOGNAME", name);
-    // SAFETY: between fork and exec only system calls are made.
-    unsafe {
-        command.pre_exec(move || {
-            setns(&namespace, CloneFlags::CLONE_NEWUSER)?;
-            // The shared memory of a server that is killed, such as PostgreSQL, is then freed with the namespace.
-            unshare(CloneFlags::CLONE_NEWIPC)?;
-            keep_file_access()
-        });
+
+    /// Makes the account the owner of `path` and of everything below it.
+    pub(in crate::agent) fn take_over(&self, path: &Path) -> Result<(), String> {
+        if self.switch != Switch::Real {
+            return Ok(());
+        }
+        let failed = |error| format!("cannot give {} to `{}`: {error}", path.display(), self.name);
+        lchown(path, Some(self.user), Some(self.group)).map_err(failed)?;
+        if path.symlink_metadata().map_err(failed)?.is_dir() {
+            for entry in fs::read_dir(path).map_err(failed)? {
+                self.take_over(&entry.map_err(failed)?.path())?;
+            }
+        }
+        Ok(())
     }
-    Ok(())
+
+    /// Lets the account open a log again, as a program does that writes to `/dev/stderr`.
+    pub(super) fn share(&self, log: &File) -> io::Result<()> {
+        match self.switch {
+            Switch::Real => fchown(log, Some(self.user), Some(self.group)),
+            Switch::Apparent | Switch::None => Ok(()),
+        }
+    }
+
+    /// Makes `command` run as the account. The process loses root's capabilities at that point, so this must be the last of
+    /// its preparations.
+    pub(super) fn enter(&self, command: &mut Command) {
+        let (user, group, switch) = (self.user, self.group, self.switch);
+        if switch == Switch::None {
+            return;
+        }
+        command.env("USER", &self.name).env("LOGNAME", &self.name);
+        let maps = [
+            ("/proc/self/setgroups", "deny".to_owned()),
+            ("/proc/self/gid_map", format!("{group} {} 1", getegid())),
+            ("/proc/self/uid_map", format!("{user} 0 1")),
+        ];
+        // SAFETY: between fork and exec only system calls are made.
+        unsafe {
+            command.pre_exec(move || {
+                // The shared memory of a server that is killed, such as PostgreSQL, is then freed with the namespace.
+                let _not_permitted = unshare(CloneFlags::CLONE_NEWIPC);
+                if switch == Switch::Real {
+                    drop_root(Uid::from_raw(user), Gid::from_raw(group))?;
+                } else {
+                    unshare(CloneFlags::CLONE_NEWUSER)?;
+                    for (path, content) in &maps {
+                        let file = open(*path, OFlag::O_WRONLY, Mode::empty())?;
+                        write(&file, content.as_bytes())?;
+                    }
+                }
+                // The kernel forgets this signal when the IDs change.
+                Ok(set_pdeathsig(Signal::SIGKILL)?)
+            });
+        }
+    }
 }
 
 /// Returns the user ID and the group ID of an account.
@@ -64,67 +151,34 @@ fn ids(accounts: &str, name: &str) -> Option<(u32, u32)> {
         })
 }
 
-/// Creates the namespace in a short-lived child, because only a process outside of it may map more than one ID.
-fn user_namespace(user: u32, group: u32) -> io::Result<File> {
-    // SAFETY: the child makes only system calls, and leaves by `_exit`.
-    let ForkResult::Parent { child } = (unsafe { fork() })? else {
-        let held = set_pdeathsig(Signal::SIGKILL)
-            .and_then(|()| unshare(CloneFlags::CLONE_NEWUSER))
-            .and_then(|()| kill(getpid(), Signal::SIGSTOP));
-        // SAFETY: this ends the child without running the parent's destructors.
-        unsafe { libc::_exit(held.err().unwrap_or(Errno::EINTR) as i32) }
+fn is_capable(status: &str) -> bool {
+    let effective = status.lines().find_map(|line| line.strip_prefix("CapEff:"));
+    let effective = effective.and_then(|set| u64::from_str_radix(set.trim(), 16).ok());
+    effective.is_some_and(|set| set & NEEDED_CAPABILITIES == NEEDED_CAPABILITIES)
+}
+
+/// Returns whether `id` exists in a user namespace with this map. A kernel without user namespaces has no map.
+fn maps(map: &str, id: u32) -> bool {
+    let covers = |line: &str| {
+        let numbers = line.split_whitespace().filter_map(|word| word.parse().ok());
+        matches!(Vec::<u64>::from_iter(numbers)[..], [first, _, count] if (first..first + count).contains(&id.into()))
     };
-    match waitpid(child, Some(WaitPidFlag::WUNTRACED))? {
-        WaitStatus::Stopped(..) => {}
-        WaitStatus::Exited(_, errno) => return Err(io::Error::from_raw_os_error(errno)),
-        _ => return Err(Errno::EINTR.into()),
-    }
-    let namespace = fs::write(format!("/proc/{child}/setgroups"), "deny")
-        .and_then(|()| write_map(child, "gid_map", getegid().as_raw(), group))
-        .and_then(|()| write_map(child, "uid_map", 0, user))
-        .and_then(|()| File::open(format!("/proc/{child}/ns/user")));
-    kill(child, Signal::SIGKILL)?;
-    waitpid(child, None)?;
-    namespace
+    map.is_empty() || map.lines().any(covers)
 }
 
-fn write_map(child: Pid, file: &str, own: u32, shown: u32) -> io::Result<()> {
-    let ours = fs::read_to_string(format!("/proc/self/{file}"))?;
-    let count = ours
-        .split_whitespace()
-        .nth(2)
-        .and_then(|count| count.parse().ok());
-    let path = format!("/proc/{child}/{file}");
-    // Where root is itself only a user namespace, it may have no other IDs to map.
-    fs::write(&path, swapped_map(own, shown, count.unwrap_or(0)))
-        .or_else(|_| fs::write(&path, format!("{shown} {own} 1")))
-}
-
-/// Returns an identity mapping of the first `count` IDs, except that the two given IDs are swapped.
-fn swapped_map(first: u32, second: u32, count: u32) -> String {
-    let (low, high) = (u64::from(first.min(second)), u64::from(first.max(second)));
-    let unchanged = |from: u64, to: u64| (from, from, to.saturating_sub(from));
-    let ranges = [
-        unchanged(0, low),
-        (low, high, 1),
-        unchanged(low + 1, high),
-        (high, low, u64::from(low != high)),
-        unchanged(high + 1, count.into()),
-    ];
-    let ranges = ranges.into_iter().filter(|(_, _, length)| *length > 0);
-    Vec::from_iter(ranges.map(|(inside, outside, length)| format!("{inside} {outside} {length}")))
-        .join("\n")
-}
-
-/// Makes `CAP_DAC_OVERRIDE` an ambient capability, which outlasts `exec`.
-fn keep_file_access() -> io::Result<()> {
+/// Changes the IDs, and makes `CAP_DAC_READ_SEARCH` an ambient capability, which outlasts `exec`. `CAP_DAC_OVERRIDE` lasts
+/// only until then, so that the first program starts even if only its owner may run it.
+fn drop_root(user: Uid, group: Gid) -> nix::Result<()> {
     const UNUSED: c_ulong = 0;
-    let mut header = [CAPABILITY_VERSION_3, 0];
+    const CAPABILITY_VERSION_3: u32 = 0x2008_0522;
+    let kept = 1 << CAP_DAC_READ_SEARCH;
+    let until_exec = kept | 1 << CAP_DAC_OVERRIDE;
     // The effective, permitted and inheritable sets, for the lower and the upper 32 capabilities.
-    let sets = [[1_u32 << CAP_DAC_OVERRIDE; 3], [0; 3]];
+    let sets: [[u32; 3]; 2] = [[until_exec, until_exec, kept], [0; 3]];
+    let mut header = [CAPABILITY_VERSION_3, 0];
     // SAFETY: system calls with numbers, and with arrays that have the kernel's layout and outlive the call.
     unsafe {
-        // Otherwise `access` would ignore the capability, and programs would not even try to open the file.
+        // Otherwise the capabilities would go with the IDs, and `access` would ignore the one that is kept.
         let bits = libc::SECBIT_NO_SETUID_FIXUP as c_ulong;
         Errno::result(libc::prctl(
             libc::PR_SET_SECUREBITS,
@@ -133,19 +187,23 @@ fn keep_file_access() -> io::Result<()> {
             UNUSED,
             UNUSED,
         ))?;
+        setgroups(&[])?;
+        setresgid(group, group, group)?;
+        setresuid(user, user, user)?;
         Errno::result(libc::syscall(
             libc::SYS_capset,
             header.as_mut_ptr(),
             sets.as_ptr(),
         ))?;
         let raise = libc::PR_CAP_AMBIENT_RAISE as c_ulong;
+        let number = c_ulong::from(CAP_DAC_READ_SEARCH);
         Errno::result(libc::prctl(
             libc::PR_CAP_AMBIENT,
             raise,
-            CAP_DAC_OVERRIDE,
+            number,
             UNUSED,
             UNUSED,
         ))?;
     }
-    Ok(())
+    set_no_new_privs()
 }

@@ -7,7 +7,7 @@ use std::path::Path;
 use nix::sys::signal::Signal;
 use nix::unistd::{Pid, getsid};
 use node::identity::ProcessId;
-use node::procfs::{Listener, ProcessTree, own_children, process_name};
+use node::procfs::{Listener, ProcessTree, Transport, ephemeral_ports, own_children, process_name};
 
 use super::{ChildWatch, ProcessState, Processes, reap_one};
 use crate::agent::wire::{ChildReport, ProcessGroup, ProcessNumber};
@@ -41,15 +41,33 @@ impl Processes {
         roots
     }
 
-    /// The addresses at which a server's processes listen.
+    /// The addresses at which a server's processes listen for TCP.
     pub(in crate::agent) fn listeners(&self, process: ProcessNumber) -> Vec<SocketAddr> {
+        self.held(process, &Listener::all())
+    }
+
+    /// The addresses at which other machines can reach a server's processes, except those that only await a reply over UDP.
+    pub(in crate::agent) fn public_listeners(&self, process: ProcessNumber) -> Vec<SocketAddr> {
+        let (mut all, ephemeral) = (Listener::all_with_udp(), ephemeral_ports());
+        all.retain(
+            |Listener {
+                 transport, address, ..
+             }| {
+                let awaits_reply =
+                    *transport == Transport::Udp && ephemeral.contains(&address.port());
+                !address.ip().is_loopback() && !awaits_reply
+            },
+        );
+        self.held(process, &all)
+    }
+
+    fn held(&self, process: ProcessNumber, listeners: &[Listener]) -> Vec<SocketAddr> {
         let main = self
             .running
             .get(&process)
             .map(|running| running.pid.as_raw());
-        let all = Listener::all();
         let own = trees(main.into_iter().chain(self.daemons()))
-            .flat_map(|process| Listener::held_by(&all, process.pid));
+            .flat_map(|process| Listener::held_by(listeners, process.pid));
         Vec::from_iter(BTreeSet::from_iter(own.map(|listener| listener.address)))
     }
 

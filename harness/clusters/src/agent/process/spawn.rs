@@ -15,6 +15,7 @@ use nix::sys::signal::Signal;
 use nix::unistd::{Pid, getpid, getppid, setsid};
 use node::cgroup::Admission;
 
+use super::Account;
 use crate::agent::wire::{LogLengths, ProcessGroup, Spawn, StdoutTarget};
 
 /// The settings with which all processes of a node are spawned.
@@ -75,7 +76,6 @@ pub(super) fn start(
     let failed = |error: io::Error| {
         let hint = match error.kind() {
             io::ErrorKind::NotFound => ": check that it is installed and that the directory exists",
-            _ if spawn.user.is_some() => ": with `user`, the machine must allow user namespaces",
             _ => "",
         };
         format!(
@@ -91,11 +91,13 @@ pub(super) fn start(
         .env("TMPDIR", &spawn_context.tmp)
         .envs(spawn_context.env.iter().cloned())
         .current_dir(cwd);
-    command.stderr(open_log(&spawn_context.logs, &spawn.name, "err")?);
+    let account = spawn.user.as_deref().map(Account::named).transpose()?;
+    let log = |kind| open_log(&spawn_context.logs, &spawn.name, kind, account.as_ref());
+    command.stderr(log("err")?);
     match spawn.output {
-        StdoutTarget::Log | StdoutTarget::WholeLog => command
-            .stdin(Stdio::null())
-            .stdout(open_log(&spawn_context.logs, &spawn.name, "out")?),
+        StdoutTarget::Log | StdoutTarget::WholeLog => {
+            command.stdin(Stdio::null()).stdout(log("out")?)
+        }
         StdoutTarget::Stream => command.stdin(Stdio::piped()).stdout(Stdio::piped()),
     };
     let cpus = affinity(&spawn_context.cpus)?;
@@ -112,8 +114,8 @@ pub(super) fn start(
     if let Some(admission) = spawn_context.admissions.get(&spawn.group) {
         admission.admit(&mut command);
     }
-    if let Some(user) = &spawn.user {
-        super::account::appear_as(user, &mut command)?;
+    if let Some(account) = &account {
+        account.enter(&mut command);
     }
     let mut child = command.spawn().map_err(failed)?;
     let stdin = child
@@ -168,9 +170,14 @@ fn affinity(cpus: &[u32]) -> Result<Option<CpuSet>, String> {
 }
 
 /// Opens a log for appending, so that a restarted process continues it.
-fn open_log(dir: &Path, name: &str, kind: &str) -> Result<File, String> {
+fn open_log(dir: &Path, name: &str, kind: &str, account: Option<&Account>) -> Result<File, String> {
     let path = log_path(dir, name, kind)?;
     let opened = OpenOptions::new().create(true).append(true).open(&path);
+    let opened = opened.and_then(|log| {
+        account
+            .map_or(Ok(()), |account| account.share(&log))
+            .map(|()| log)
+    });
     opened.map_err(|error| format!("cannot open the log {}: {error}", path.display()))
 }
 

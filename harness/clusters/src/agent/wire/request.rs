@@ -1,4 +1,4 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -110,6 +110,21 @@ pub enum AgentRequest {
         /// The number that the agent assigned when it spawned the process.
         process: ProcessNumber,
     },
+    /// List the addresses at which a process and its descendants await packets from other machines.
+    PublicListeners {
+        /// The number that the agent assigned when it spawned the process.
+        process: ProcessNumber,
+    },
+    /// List the addresses from which this node sends to these.
+    Sources {
+        /// The addresses of the nodes.
+        destinations: BTreeSet<IpAddr>,
+    },
+    /// Keep all other machines away from the ports of this node's programs, until the agent ends.
+    AdmitOnly {
+        /// The addresses from which the nodes send.
+        nodes: BTreeSet<IpAddr>,
+    },
     /// Signal every process that is left of the node's servers, in whatever group or session.
     SignalLeftovers {
         /// The signal's number, or `None` only to list them.
@@ -188,6 +203,11 @@ pub enum AgentRequest {
     },
     /// Empty the data directory and that of temporary files. Servers must have ended.
     Wipe,
+    /// Give both directories, with the files in them, to the account that the member will run as.
+    HandOver {
+        /// The name of the account.
+        user: String,
+    },
     /// Undo everything, stop every process, answer, and end.
     Goodbye,
 }
@@ -225,8 +245,10 @@ pub enum AgentResponse {
     Polled(Result<Status, StatusError>),
     /// The response to [`AgentRequest::Membership`]; `None` if the member did not report its group.
     Membership(Option<Membership>),
-    /// The response to [`AgentRequest::Listeners`].
+    /// The response to [`AgentRequest::Listeners`] and [`AgentRequest::PublicListeners`].
     Listeners(Vec<SocketAddr>),
+    /// The response to [`AgentRequest::Sources`].
+    Sources(BTreeSet<IpAddr>),
     /// The response to [`AgentRequest::CheckChildren`].
     Children(super::ChildReport),
     /// The response to [`AgentRequest::SignalLeftovers`]: the names of the programs.
@@ -381,7 +403,7 @@ pub struct Spawn {
     pub argv: Vec<String>,
     /// Variables that are added to the agent's environment.
     pub env: BTreeMap<String, String>,
-    /// The account that the process appears to run as, instead of root.
+    /// The account that the process runs as, instead of root.
     #[serde(default)]
     pub user: Option<String>,
     /// The group in which the process runs.

@@ -111,4 +111,14 @@ impl Node {
     pub async fn wipe(&self) -> Result<(), NodeError> {
         self.done(AgentRequest::Wipe, REQUEST_TIMEOUT).await
     }
+
+    /// Gives the data directory and its files to the account that the member will run as.
+    ///
+    /// # Errors
+    /// Fails if there is no such account, or the agent is lost.
+    pub async fn hand_over(&self, user: &str) -> Result<(), NodeError> {
+        let user = user.to_owned();
+        self.done(AgentRequest::HandOver { user }, REQUEST_TIMEOUT)
+            .await
+    }
 }

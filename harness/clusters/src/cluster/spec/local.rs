@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::{Bytes, Cpus, Span};
 
-use super::MachineSpec;
+use super::{Admit, MachineSpec};
 
 /// The maximum number of nodes of one kind. Their subnet numbers must fit into one octet, and one machine cannot
 /// usefully host more.
@@ -43,6 +43,9 @@ pub struct LocalSpec {
     /// The size of the machine that each server node emulates. The fields that are set replace the default budgets.
     #[serde(default, skip_serializing_if = "MachineSpec::is_empty")]
     pub machine: MachineSpec,
+    /// Who may reach the servers in mode `plain`, in which the nodes have no network of their own. The default is `nodes`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub admit: Option<Admit>,
 }
 
 /// How the nodes are isolated from each other.
@@ -129,6 +132,7 @@ impl LocalSpec {
             pin: PinSpec::default(),
             disk: DiskSpec::default(),
             machine: MachineSpec::default(),
+            admit: None,
         }
     }
 

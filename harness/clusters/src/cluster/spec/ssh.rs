@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::NodeName;
 use vocab::units::Span;
 
-use super::{DiskSpec, MachineSpec};
+use super::{Admit, DiskSpec, MachineSpec};
 use crate::agent::DEFAULT_LEASE;
 
 /// Machines that are reached with the user's own `ssh`: its configuration, keys, agent, known hosts and jump hosts apply.
@@ -159,6 +159,9 @@ pub struct SshLogin {
     /// Whether a server is refused unless a file system is mounted at `state_dir`. The default is `false`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub require_mount: Option<bool>,
+    /// Who may reach the servers on the machine. The default is `nodes`, which needs root, and `iptables` or `nft`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub admit: Option<Admit>,
 }
 
 /// How to become root on a machine. It must work without a password.
@@ -231,6 +234,7 @@ impl SshLogin {
             program: self.program.clone().or_else(|| general.program.clone()),
             state_dir: self.state_dir.clone().or_else(|| general.state_dir.clone()),
             require_mount: self.require_mount.or(general.require_mount),
+            admit: self.admit.or(general.admit),
         }
     }
 }

@@ -77,7 +77,10 @@ impl Ssh {
             None => tokio::select! {
                 biased;
                 () = &mut stop => ClusterError::Interrupted,
-                provided = self.provision(&node_set, progress) => match provided {
+                provided = async {
+                    self.admit_each_other(&node_set).await?;
+                    self.provision(&node_set, progress).await
+                } => match provided {
                     Ok(()) => return Ok(node_set),
                     Err(error) => error,
                 }
@@ -143,7 +146,11 @@ impl Ssh {
                         Rebuilt::AfterReboot
                     };
                     self.note(&node, &host, found);
-                    return Ok(Some((node, rebuilt)));
+                    let alone = NodeSet::from(node.clone());
+                    return match self.protect(&alone).await {
+                        Ok(()) => Ok(Some((node, rebuilt))),
+                        Err(error) => Err(alone.abandon(error).await),
+                    };
                 }
                 Err(error) if Instant::now() > deadline => return Err(error),
                 Err(error) if is_transient(&error) => tokio::select! {

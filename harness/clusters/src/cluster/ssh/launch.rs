@@ -196,6 +196,7 @@ impl Ssh {
             machine,
             boot: host.survey.boot.clone(),
             control: host.survey.control,
+            admit: host.login.admit.unwrap_or_default(),
         };
         self.given.insert(node.name().clone(), given);
     }

@@ -76,6 +76,12 @@ pub(super) async fn prepare(
             Err(lost) => return Err(lost),
         }
     }
+    if let Some(user) = &plan.user {
+        match node.hand_over(user).await {
+            Err(NodeError::Refused { reason, .. }) => return Ok(Err(reason)),
+            other => other?,
+        }
+    }
     if plan.prepare.is_empty() {
         return Ok(Ok(()));
     }
