@@ -1,7 +1,7 @@
 //! A read-only HTTP server that shows a folder of runs to a local browser.
 
 use std::convert::Infallible;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,6 +14,7 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
+use node::procfs::connecting_user;
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use plots::ListedRun;
 use results::RunDir;
@@ -53,14 +54,17 @@ pub async fn serve(listener: TcpListener, folder: PathBuf) -> Infallible {
     loop {
         let place = Arc::clone(&places).acquire_owned().await;
         // These errors are transient: a client has given up, or the machine is out of descriptors or memory.
-        let Ok((stream, _)) = listener.accept().await else {
+        let Ok((stream, client)) = listener.accept().await else {
             sleep(ACCEPT_RETRY_DELAY).await;
             continue;
         };
+        let is_own = stream
+            .local_addr()
+            .is_ok_and(|server| is_own(client, server));
         let folder = folder.clone();
         let service = service_fn(move |request| {
             let folder = folder.clone();
-            tokio::task::spawn_blocking(move || response(route(&folder, &request)))
+            tokio::task::spawn_blocking(move || response(route(&folder, is_own, &request)))
         });
         let connection = http1::Builder::new()
             .timer(TokioTimer::new())
@@ -70,6 +74,16 @@ pub async fn serve(listener: TcpListener, folder: PathBuf) -> Infallible {
             drop(place);
         });
     }
+}
+
+/// Returns whether a connection comes from root or from the user who started this server. Every account can reach loopback,
+/// but not every one may read the runs.
+fn is_own(client: SocketAddr, server: SocketAddr) -> bool {
+    let by_sudo = std::env::var("SUDO_UID")
+        .ok()
+        .and_then(|id| id.parse().ok());
+    let own = [Some(0), Some(nix::unistd::geteuid().as_raw()), by_sudo];
+    connecting_user(client, server).is_some_and(|user| own.contains(&Some(user)))
 }
 
 fn response(reply: HttpContent) -> Response<Full<Bytes>> {
@@ -88,7 +102,11 @@ fn response(reply: HttpContent) -> Response<Full<Bytes>> {
     response
 }
 
-fn route(folder: &Path, request: &Request<Incoming>) -> HttpContent {
+fn route(folder: &Path, is_own: bool, request: &Request<Incoming>) -> HttpContent {
+    if !is_own {
+        let reason = "only the user who started this server may read its runs";
+        return Err((StatusCode::FORBIDDEN, reason.to_owned()));
+    }
     // This check prevents DNS rebinding, by which a foreign page could read the runs.
     let host = request
         .headers()

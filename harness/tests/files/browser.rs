@@ -103,6 +103,22 @@ fn only_reports_of_the_folder_are_served_and_only_to_this_machine() {
 }
 
 #[test]
+fn another_account_cannot_read_the_runs() {
+    if !nix::unistd::geteuid().is_root() {
+        return println!("skipped: a connection from another account needs root");
+    }
+    let dir = tempfile::tempdir().unwrap();
+    fs::create_dir(dir.path().join("runs")).unwrap();
+    let server = Server::start(dir.path());
+    assert_eq!(server.status("GET /", &server.1), "200");
+    // A socket belongs to the account with which its thread accesses files.
+    nix::unistd::setfsuid(4321.into());
+    let status = server.status("GET /", &server.1);
+    nix::unistd::setfsuid(0.into());
+    assert_eq!(status, "403");
+}
+
+#[test]
 fn the_pages_work_in_a_browser() {
     if ![
         "/usr/bin/chromedriver",
