@@ -111,6 +111,8 @@ fn tidb_starts_in_order_and_its_leader_gets_the_load() {
         fs::write(&path, include_str!("databases/tidb.py")).unwrap();
         fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
     }
+    // The mock of PD, which is not root, notes its evictions here.
+    fs::set_permissions(lab.path(), fs::Permissions::from_mode(0o777)).unwrap();
     assert_linearizable(&lab, "tidb: {path: ./}", "");
     let evicted = [1, 2, 3].map(|store| lab.path().join(format!("evicted-{store}")).exists());
     assert_eq!(evicted, [false, true, true]);

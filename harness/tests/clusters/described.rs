@@ -221,7 +221,7 @@ fn another_user_runs_a_script_in_a_private_home() {
         fs::set_permissions(&path, fs::Permissions::from_mode(0o700)).unwrap();
         chown(path, Some(4321), Some(4321)).unwrap();
     }
-    let start = "targets.own.start=['{folder}/home/start']";
+    let start = "targets.own.start=[./home/start]";
     check(&lab, &shell("", "user: nobody"), &[start]).says(&["I am nobody"]);
 }
 
