@@ -25,7 +25,8 @@ pub use records::{
     WindowRecord, WindowSeries,
 };
 pub use records::{Environment, Machine, NodeClock, NodeEnvironment, ProgramVersion};
-pub use records::{Goal, ResultsError, RunDir, StoppingRule, TrialDir, TrialWriter, replace_file};
+pub use records::{Goal, ResultsError, RunDir, StoppingRule, TrialDir, TrialWriter};
+pub use records::{create_file, replace_file, write_atomically, write_json};
 pub use sheet;
 pub use verdict::{
     Absence, AbsenceResult, Analysis, Assertion, Blocks, CandidateComparison, CandidateMetric,

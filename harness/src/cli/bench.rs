@@ -139,8 +139,7 @@ impl FaultsArgs {
         let fidelity = fidelity::measure(self.hold, &self.types, report)?;
         if let Some(path) = &self.csv {
             let _handover = Handover::of_new(path);
-            std::fs::write(path, fidelity.csv())
-                .map_err(CliError::system(format!("write {}", path.display())))?;
+            results::write_atomically(path, fidelity.csv().as_ref())?;
         }
         Ok(fidelity)
     }

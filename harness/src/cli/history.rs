@@ -71,8 +71,7 @@ impl HistoryArgs {
         }
         let _handover = Handover::of_new(&self.out);
         let path = self.out.display();
-        std::fs::write(&self.out, history.sheet.csv())
-            .map_err(CliError::system(format!("write {path}")))?;
+        results::write_atomically(&self.out, &history.sheet.csv())?;
         output::print(&format!(
             "wrote {path}; runs: {}\n",
             history.sheet.rows.len()

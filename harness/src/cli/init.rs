@@ -1,5 +1,4 @@
-use std::fs::OpenOptions;
-use std::io::{self, Write as _};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -73,18 +72,13 @@ impl InitArgs {
 fn write(file: &Path, text: &str, replace: bool) -> Result<(), CliError> {
     let path = file.display().to_string();
     let _handover = Handover::of_new(file);
-    let mut options = OpenOptions::new();
     if replace {
-        options.write(true).create(true).truncate(true)
+        results::write_atomically(file, text.as_bytes())?;
     } else {
-        options.write(true).create_new(true)
-    };
-    match options
-        .open(file)
-        .and_then(|mut file| file.write_all(text.as_bytes()))
-    {
-        Ok(()) => output::print(&format!("wrote {path}\n")),
-        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Err(CliError::Exists(path)),
-        Err(source) => Err(CliError::system(format!("write {path}"))(source)),
+        results::create_file(file, text.as_bytes()).map_err(|error| match error.kind() {
+            io::ErrorKind::AlreadyExists => CliError::Exists(path.clone()),
+            _ => CliError::system(format!("write {path}"))(error),
+        })?;
     }
+    output::print(&format!("wrote {path}\n"))
 }

@@ -3,8 +3,6 @@ mod several;
 mod test_bed;
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -157,7 +155,7 @@ fn changes_for(figure: PaperFigure, all: &[PaperFigure], options: &LoadOptions) 
 
 fn write(path: &Path, text: &str) -> Result<Exit, CliError> {
     let _handover = Handover::of_new(path);
-    let written = File::create_new(path).and_then(|mut file| file.write_all(text.as_bytes()));
+    let written = results::create_file(path, text.as_bytes());
     let path = path.display();
     written.map_err(CliError::system(format!("write {path}")))?;
     output::print(&format!(

@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Write as _};
+use std::os::unix::fs::{MetadataExt as _, chown};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -14,7 +15,7 @@ use crate::support::bystander::Bystander;
 use crate::support::lab::{Lab, QUICK};
 use crate::support::program::Program;
 use crate::support::small_disk::SmallDisk;
-use crate::support::{PROGRAM, needs_root, wait_until};
+use crate::support::{NOBODY, PROGRAM, needs_root, wait_until};
 
 /// Returns a `depbench run` command for an experiment, with an empty standard input.
 fn run(lab: &Lab, experiment: &str) -> Command {
@@ -160,4 +161,17 @@ fn two_runs_at_once_on_a_machine_that_is_not_quiet() {
     }
     lab.assert_clean();
     assert_eq!(fs::read_dir(lab.path().join("runs")).unwrap().count(), 2);
+}
+
+#[test]
+fn a_file_that_root_replaces_keeps_its_owner() {
+    let Some(lab) = Lab::as_root("owner") else {
+        return;
+    };
+    let file = lab.file("");
+    chown(&file, Some(NOBODY), Some(NOBODY)).unwrap();
+    lab.depbench(&["init", "--force"]).end().expect(0);
+    assert!(fs::read_to_string(&file).unwrap().contains("targets:"));
+    let replaced = file.metadata().unwrap();
+    assert_eq!((replaced.uid(), replaced.gid()), (NOBODY, NOBODY));
 }

@@ -20,6 +20,7 @@ mod links;
 mod loader_never_panics;
 mod papers;
 mod questions;
+mod replacing;
 mod spellings;
 mod sweeps;
 #[expect(

@@ -1,7 +1,6 @@
 //! Figures as files for papers: their names, sizes and formats, and what is left when they cannot be written.
 
 use std::fs;
-use std::os::unix::fs::symlink;
 use std::path::Path;
 
 use depbench_plots::report;
@@ -79,26 +78,4 @@ fn figure_files_have_unique_names_that_are_safe_for_latex() {
     expected.sort();
     assert_eq!(names(&run.path().join("figures")), expected);
     assert_eq!(drawn.figures.len(), expected.len());
-}
-
-#[test]
-fn a_full_disk_leaves_existing_figures_intact() {
-    let dir = tempfile::tempdir().unwrap();
-    let run = single(&dir.path().join("run")).unwrap();
-    let analysis = Analysis::of(&run).unwrap();
-    report(&run, &analysis).unwrap();
-    let figures = run.path().join("figures");
-    let before = names(&figures);
-    let png = fs::read(figures.join("throughput.png")).unwrap();
-
-    // Writing the temporary file now fails as on a full disk.
-    symlink("/dev/full", figures.join("throughput.png.new")).unwrap();
-    let error = report(&run, &analysis).unwrap_err().to_string();
-    let path = figures.join("throughput.png");
-    assert!(
-        error.starts_with(&format!("cannot write {}: No space left", path.display())),
-        "{error}"
-    );
-    assert_eq!(fs::read(path).unwrap(), png);
-    assert_eq!(names(&figures), before);
 }

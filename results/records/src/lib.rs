@@ -28,7 +28,7 @@ pub use answer_times::AnswerTimes;
 pub use canary::CanaryReading;
 pub use contents::TrialContents;
 pub use disk::{
-    LogLine, RunDir, TrialDir, TrialWriter, read_json, replace_file, subdirectories,
+    LogLine, RunDir, TrialDir, TrialWriter, create_file, read_json, replace_file, subdirectories,
     write_atomically, write_json,
 };
 pub use environment::{Environment, Machine, NodeClock, NodeEnvironment, ProgramVersion};

@@ -1,5 +1,7 @@
 //! The directory of an audit, which holds its plan for resuming and its results.
 
+use std::collections::BTreeSet;
+use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -80,17 +82,13 @@ pub(super) fn read_result(dir: &Path) -> io::Result<Audit> {
     Ok(serde_json::from_slice(&fs::read(dir.join(RESULT))?)?)
 }
 
-/// A resumed audit may no longer have a finding. Files that the user has added stay.
-fn remove_earlier_reproducers(dir: &Path) {
-    let earlier = read_result(dir).unwrap_or_default();
-    let findings = earlier
+/// The files that reproduce the findings of an audit.
+fn reproducer_names(audit: &Audit) -> BTreeSet<&OsStr> {
+    let findings = audit
         .scenarios
         .iter()
         .flat_map(|scenario| &scenario.findings);
-    for name in findings.filter_map(|finding| Path::new(&finding.file).file_name()) {
-        // The user may have moved it.
-        let _ = fs::remove_file(dir.join("findings").join(name));
-    }
+    BTreeSet::from_iter(findings.filter_map(|finding| Path::new(&finding.file).file_name()))
 }
 
 /// Writes all results of one system, and returns the path of their page.
@@ -101,7 +99,8 @@ pub(super) fn write_results(
     reproducers: &[(String, serde_json::Value)],
     run: &RunDir,
 ) -> Result<PathBuf, RunError> {
-    remove_earlier_reproducers(dir);
+    let earlier = read_result(dir).unwrap_or_default();
+    let mut obsolete = reproducer_names(&earlier);
     for (scenario, finding) in audit.groups().into_iter().flat_map(|group| group.0) {
         for (file, document) in reproducers.iter().filter(|(file, _)| *file == finding.file) {
             create(&dir.join("findings"))?;
@@ -114,7 +113,13 @@ pub(super) fn write_results(
                 &dir.join(file),
                 reproducer::text(subject, document.clone(), description).as_bytes(),
             )?;
+            obsolete.retain(|name| !Path::new(file).ends_with(name));
         }
+    }
+    // A resumed audit may no longer have a finding. Files that the user has added stay.
+    for name in obsolete {
+        // The user may have moved it.
+        let _ = fs::remove_file(dir.join("findings").join(name));
     }
     let mut json = json!(audit);
     (json["format"], json["verdict"]) = (json!(1), json!(audit.verdict().outcome()));

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use clusters::secrets;
@@ -60,12 +59,7 @@ pub(super) fn write(dir: &Path, experiment: &Experiment, cell: &Cell) -> Result<
     if fs::read_to_string(&path).is_ok_and(|kept| kept == text) {
         return Ok(());
     }
-    let write = || {
-        let mut file = fs::File::create(&path)?;
-        file.write_all(text.as_bytes())?;
-        file.sync_all()
-    };
-    write().map_err(|source| ResultsError::Write { path, source })
+    results::write_atomically(&path, text.as_bytes())
 }
 
 /// Refuses to resume a run if its experiment no longer matches its completed trials.

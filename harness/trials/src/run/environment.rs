@@ -1,6 +1,6 @@
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::path::Path;
-use std::{fs, io};
 
 use clusters::agent::program_hash;
 use clusters::environment::machine;
@@ -9,7 +9,7 @@ use clusters::{Cluster, ClusterMode};
 use experiment::Experiment;
 use node::facts::Facts;
 use results::record::Topic;
-use results::{Environment, Machine, ProgramVersion, ResultsError, RunDir};
+use results::{Environment, Machine, ProgramVersion, RunDir};
 use vocab::ids::RunName;
 use vocab::time::Wall;
 
@@ -122,11 +122,7 @@ pub(super) fn add_versions(
     if environment == *dir.environment() {
         return Ok(others);
     }
-    let path = dir.path().join("environment.json");
-    let begun = dir.path().join("environment.json.new");
-    let text = serde_json::to_string_pretty(&environment).expect("it was read from a file");
-    let written = fs::write(&begun, text + "\n").and_then(|()| fs::rename(&begun, &path));
-    written.map_err(|source| ResultsError::Write { path, source })?;
+    results::write_json(&dir.path().join("environment.json"), &environment)?;
     *dir = RunDir::open(dir.path())?;
     Ok(others)
 }

@@ -1,5 +1,3 @@
-use std::fs;
-
 use results::Limit;
 use results::stats::{BoundVerdict, CellAnalysis, CellDiagnosis, Crashes, TrialAnalysis};
 use results::{
@@ -133,10 +131,7 @@ impl RunReport {
     /// Fails if it cannot be written.
     pub fn judge(&self, dir: &RunDir) -> Result<RunVerdict, ResultsError> {
         let grounds = VerdictFile::of(&self.analysis);
-        let path = dir.path().join("verdict.json");
-        let text = serde_json::to_string_pretty(&grounds).map_err(std::io::Error::from);
-        let written = text.and_then(|text| fs::write(&path, text + "\n"));
-        written.map_err(|source| ResultsError::Write { path, source })?;
+        results::write_json(&dir.path().join("verdict.json"), &grounds)?;
         Ok(grounds.verdict)
     }
 }
