@@ -44,7 +44,12 @@ pub enum Effect {
         /// The requested and the measured severity.
         reason: String,
     },
-    /// No reading contradicts the fault, but it could not be fully verified. The trial is valid and carries a note.
+    /// No reading shows that the fault was active, so the trial is invalid.
+    Unmeasured {
+        /// The readings that are missing.
+        reason: String,
+    },
+    /// The readings show that the fault was active, but not all that was requested. The trial is valid and carries a note.
     Unproven {
         /// The part that could not be verified.
         reason: String,
@@ -67,6 +72,11 @@ impl Effect {
         Effect::Impure { reason }
     }
 
+    pub(crate) fn unmeasured(reason: impl Into<String>) -> Effect {
+        let reason = reason.into();
+        Effect::Unmeasured { reason }
+    }
+
     pub(crate) fn unproven(reason: impl Into<String>) -> Effect {
         let reason = reason.into();
         Effect::Unproven { reason }
@@ -86,6 +96,7 @@ impl Effect {
             Effect::WithoutEffect { reason }
             | Effect::FailStop { reason }
             | Effect::Impure { reason }
+            | Effect::Unmeasured { reason }
             | Effect::Outside { reason } => Some(reason),
         }
     }
@@ -101,6 +112,7 @@ impl fmt::Display for Effect {
             Effect::Outside { reason } => {
                 write!(f, "the fault did not have the requested severity: {reason}")
             }
+            Effect::Unmeasured { reason } => write!(f, "the fault was not proven: {reason}"),
             Effect::Unproven { reason } => {
                 write!(f, "the fault could not be fully verified: {reason}")
             }
@@ -144,6 +156,16 @@ impl BeforeAndAfter<'_> {
 
     pub(crate) fn now(&self, probe: Probe) -> Option<f64> {
         value(self.now, probe)
+    }
+
+    /// Confirms a fault that no reading contradicts, if one of the `witnesses` has seen it at work.
+    pub(crate) fn confirmed_by(&self, witnesses: &[Probe]) -> Effect {
+        let has_seen = |probe: &Probe| self.now(*probe).is_some_and(|seen| seen > 0.0);
+        if witnesses.iter().any(has_seen) {
+            return Effect::Confirmed;
+        }
+        let names = Vec::from_iter(witnesses.iter().map(|probe| probe.name())).join("` or `");
+        Effect::unmeasured(format!("no reading of `{names}` shows it"))
     }
 
     /// Returns the increase over the baseline reading.

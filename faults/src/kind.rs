@@ -124,8 +124,8 @@ pub(crate) trait FaultKind: Any + fmt::Display {
         false
     }
 
-    /// Judges from the readings before and during the fault whether it took effect. A missing reading does not count
-    /// against the fault.
+    /// Judges from the readings before and during the fault whether it took effect. A verdict that leaves the trial valid
+    /// must rest on a reading that shows the fault at work, preferably a counter, which a busy machine cannot spoil.
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect;
 
     /// Compares the readings before and after the fault, and describes any effect that remains.

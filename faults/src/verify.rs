@@ -40,25 +40,27 @@ pub fn residue(kind: &FaultType, before: &[Reading], after: &[Reading]) -> Optio
 
 #[cfg(test)]
 mod tests {
-    use crate::probes::{LOST_ECHOES, ROUND_TRIP, STOPPED_PROCESSES};
+    use crate::probes::{DELAYED_PACKETS, LOST_ECHOES, ROUND_TRIP, STOPPED_PROCESSES};
     use crate::testing::{assert_effects, assert_residues};
 
     #[test]
     fn a_fault_that_makes_the_link_faster_is_not_proven() {
         let table = "
-            105 | 9   | the link became faster
-            105 | 98  | the fault took effect
-            4   | 0.1 | the fault took effect
+            105 | 9   900 | the link became faster
+            105 | 98  900 | the fault took effect
+            4   | 0.1 900 | the fault took effect
         ";
         for fault in ["net.loss=1%", "net.duplicate=5%", "net.corrupt=1%"] {
-            assert_effects(fault, [ROUND_TRIP], table);
+            assert_effects(fault, [ROUND_TRIP, DELAYED_PACKETS], table);
         }
     }
 
     #[test]
     fn missing_readings_prove_nothing() {
-        for fault in ["cpu.quota=5%", "net.delay=1ms", "memory.limit=50MB"] {
-            assert_effects(fault, [], "| | the fault took effect");
+        for fault in crate::list() {
+            for example in fault.about.examples {
+                assert_effects(example, [], "| | the fault was not proven");
+            }
         }
     }
 

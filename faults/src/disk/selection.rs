@@ -103,8 +103,18 @@ impl Selection {
 /// would also report occasional syncs of unrelated files.
 const MAX_MISSED_RATIO: f64 = 0.5;
 
+/// Judges a delay that no other reading contradicts by the server's own operations.
+pub(crate) fn delayed_operations(readings: &BeforeAndAfter<'_>) -> Effect {
+    let missed = undelayed_syncs(readings).map(Effect::unproven);
+    Effect::worst(
+        [readings.confirmed_by(&[DELAYED_OPERATIONS])]
+            .into_iter()
+            .chain(missed),
+    )
+}
+
 /// Returns a message if the fault missed syncs, unless they are few compared with those that it saw.
-pub(crate) fn undelayed_syncs(readings: &BeforeAndAfter<'_>) -> Option<String> {
+fn undelayed_syncs(readings: &BeforeAndAfter<'_>) -> Option<String> {
     let seen = [
         DELAYED_OPERATIONS,
         SKIPPED_OPERATIONS,

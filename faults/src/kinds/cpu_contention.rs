@@ -139,7 +139,7 @@ impl FaultKind for CpuContention {
                     "the server got {now:.1}% of its machine ({share:.1}% before) and waited for a CPU no longer than before"
                 ))
             }
-            _ => Effect::Confirmed,
+            _ => readings.confirmed_by(&[CONTENTION_SHARE]),
         }
     }
 

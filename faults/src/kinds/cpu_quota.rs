@@ -207,10 +207,21 @@ pub(super) fn throttling(readings: &BeforeAndAfter<'_>, remedy: &str) -> Effect 
     }
     match (readings.now(THROTTLED_PERIODS), readings.now(ALLOWED_SHARE)) {
         (Some(0.0), _) => {}
-        (None, Some(_)) => {
-            return Effect::unproven("no period of the quota had ended when it was probed");
+        (None, Some(allowed)) => {
+            let reason = "no period of the quota had ended when it was probed";
+            // A server that used more than the quota before, and now keeps it, has been held back.
+            let quota = readings.now(CPU_QUOTA).zip(readings.before(CPUS_USED));
+            return if readings.before(CPU_SHARE) > Some(allowed)
+                || quota.is_some_and(|(quota, used)| used > quota)
+            {
+                Effect::unproven(reason)
+            } else {
+                Effect::unmeasured(format!(
+                    "{reason}; let the fault last longer, or shorten `period`"
+                ))
+            };
         }
-        _ => return Effect::Confirmed,
+        _ => return readings.confirmed_by(&[THROTTLED_PERIODS]),
     }
     let [used, limit] = [CPUS_USED, CPU_QUOTA].map(|probe| readings.now(probe).unwrap_or_default());
     Effect::none(format!(
@@ -321,6 +332,7 @@ mod tests {
             80 | 6.0 9 5.1              | the fault took effect
             80 | 6.2 9 5.1              | not have the requested severity: the server got 6.2% of its machine, but should get at most 5.1%
             80 | 5.0 - 5.1              | not be fully verified: no period
+            4  | 4.0 - 5.1              | was not proven: no period
             1  | 0.5 9 0.1 0.32 0.05 64 | the server got 0.320 CPUs, but should get at most 0.064
         ";
         assert_effects("cpu.quota=5%", probes, table);
@@ -328,12 +340,18 @@ mod tests {
 
     #[test]
     fn a_busy_server_must_get_its_quota() {
-        let probes = [CPU_SHARE, LEAST_SHARE, RUNNABLE_TIME, STOPPED_TIME];
+        let probes = [
+            CPU_SHARE,
+            LEAST_SHARE,
+            RUNNABLE_TIME,
+            STOPPED_TIME,
+            THROTTLED_PERIODS,
+        ];
         let table = "
-            | 45 48 100   | the fault took effect
+            | 45 48 100 - 90 | the fault took effect
             | 11 48 100   | the server was busy and got 11.0% of its machine, but should get at least 48.0%
             | 11 48 12 85 | the server was busy and got 11.0%
-            | 11 48 60    | the fault took effect
+            | 11 48 60 - 5 | the fault took effect
         ";
         assert_effects("cpu.quota=50%", probes, table);
     }

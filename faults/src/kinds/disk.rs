@@ -82,9 +82,16 @@ pub(super) fn limit_effect(
             describe(most.unwrap_or_default()),
             describe(limit)
         )),
-        (None, None) => Effect::unproven(
-            "the kernel does not count the server's disk operations, and no synced write was timed",
+        (None | Some(false), None) => Effect::unmeasured(
+            "the kernel does not count the server's disk operations, and no synced write was seen to slow down",
         ),
+        // A server that used more than the limit before, and now keeps it, has been held back.
+        (None, Some(false)) if demand.is_none_or(|demand| demand <= limit) => {
+            Effect::unmeasured(format!(
+                "the server stayed below its limit of {}, and no synced write was timed; {REMEDY}",
+                describe(limit)
+            ))
+        }
         _ if allowed.is_none() && most.is_some_and(|most| over(&(most, limit))) => {
             Effect::unproven(format!(
                 "the server asked for {} with a limit of {}, and this file system hides how much of that is still waiting",
@@ -138,6 +145,8 @@ mod tests {
             4658e3 0.4 0 | 3e5  900 0 | not be fully verified
             88e3   0.4 0 | 88e3 0.4 0 | never reached its limit
             4658e3 0.4 0 | 5e3  0.4 0 | never reached its limit
+            4658e3 -   0 | 5e3  -   0 | the fault took effect
+            88e3   -   0 | 5e3  -   0 | was not proven: the server stayed below its limit
         ";
         for (fault, rate) in [
             ("disk.throughput=128KB/s", DISK_WRITE_RATE),

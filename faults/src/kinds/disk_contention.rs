@@ -162,7 +162,7 @@ impl FaultKind for DiskContention {
                      the server and the competing program; raise `writers`, or use `disk.latency`"
                 ))
             }
-            _ => Effect::Confirmed,
+            _ => readings.confirmed_by(&[CONTENTION_WRITE_RATE]),
         }
     }
 

@@ -5,7 +5,7 @@ use vocab::units::{Share, Span};
 use super::prelude::*;
 use crate::backend::lacks;
 use crate::disk::latency::{DelayedBy, Hold, LatencyNeeds, is_accurate_at_tick};
-use crate::disk::selection::{DelayedOperations, Selection, undelayed_syncs};
+use crate::disk::selection::{DelayedOperations, Selection, delayed_operations};
 use crate::injector::delayed_disk::DelayedDisk;
 use crate::setup::disk_delay::DiskDelay;
 
@@ -226,10 +226,11 @@ impl FaultKind for DiskLatency {
         let least = asked - readings.tolerance.width(asked, 1.0).max(tick);
         let pending = readings.now(PENDING_WRITE);
         if let Some(so_far) = pending.filter(|so_far| *so_far < least) {
-            return Effect::unproven(format!(
+            let untimed = Effect::unproven(format!(
                 "a synced write had not ended after {so_far:.0} ms, with a delay of {}: the fault was not active for long enough to time a whole one",
                 self.delay
             ));
+            return Effect::worst([untimed, delayed_operations(readings)]);
         }
         let before = readings.before(SYNCED_WRITE);
         let base = readings.now(BASE_LATENCY).unwrap_or_default();
@@ -245,7 +246,7 @@ impl FaultKind for DiskLatency {
                 now - base,
                 self.delay
             )),
-            _ => undelayed_syncs(readings).map_or(Effect::Confirmed, Effect::unproven),
+            _ => delayed_operations(readings),
         }
     }
 

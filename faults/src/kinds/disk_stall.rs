@@ -3,7 +3,7 @@ use vocab::units::Span;
 use super::disk_latency::LAYER;
 use super::prelude::*;
 use crate::disk::latency::{DelayedBy, Hold, LatencyNeeds};
-use crate::disk::selection::{DelayedOperations, Selection, undelayed_syncs};
+use crate::disk::selection::{DelayedOperations, Selection, delayed_operations};
 use crate::helpers::disk_probe;
 use crate::injector::delayed_disk::DelayedDisk;
 
@@ -85,8 +85,7 @@ impl FaultKind for DiskStall {
         self.selection()
             .without_effect(readings)
             .or(ended)
-            .or_else(|| undelayed_syncs(readings).map(Effect::unproven))
-            .unwrap_or(Effect::Confirmed)
+            .unwrap_or_else(|| delayed_operations(readings))
     }
 
     fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {

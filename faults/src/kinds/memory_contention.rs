@@ -104,7 +104,7 @@ impl FaultKind for MemoryContention {
         }
         let wanted = self.rate.map_or(1.0, |rate| rate.per_second().0 as f64);
         let Some(rate) = readings.now(CONTENTION_TOUCH_RATE) else {
-            return Effect::Confirmed;
+            return readings.confirmed_by(&[CONTENTION_MEMORY]);
         };
         let reason = format!(
             "the competing program touched {:.1} MB/s of {:.1} MB/s",

@@ -222,7 +222,7 @@ impl FaultKind for MemoryLimit {
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let (Some(usage), Some(limit)) = (readings.now(MEMORY_USAGE), readings.now(MEMORY_LIMIT))
         else {
-            return Effect::Confirmed;
+            return Effect::unmeasured("the server's memory and its limit could not be read");
         };
         let (used, most) = (usage / 1e6, limit / 1e6);
         if usage > limit + readings.tolerance.width(limit, 1.0) {
@@ -237,7 +237,8 @@ impl FaultKind for MemoryLimit {
             Some(0.0) if !has_shrunk => Effect::none(format!(
                 "the server used {used:.1} MB and never reached its limit of {most:.1} MB; {REMEDY}"
             )),
-            _ => Effect::Confirmed,
+            _ if has_shrunk => Effect::Confirmed,
+            _ => readings.confirmed_by(&[MEMORY_LIMIT_HITS]),
         }
     }
 

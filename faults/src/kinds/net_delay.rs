@@ -127,14 +127,17 @@ impl FaultKind for NetDelay {
             || readings
                 .before(LOST_ECHOES)
                 .is_some_and(|lost| lost < 100.0);
+        let queues = ways
+            .iter()
+            .map(|way| readings.confirmed_by(&[way.probes().packets]));
         let (before, now) = match readings.now(ROUND_TRIP) {
             Some(now) => (before.unwrap_or_default(), now),
             None if had_echoes && readings.now(LOST_ECHOES).is_some() => {
-                return Effect::unproven(format!(
+                return Effect::worst(queues.chain([Effect::unproven(format!(
                     "no probe packet came back while the fault was active, with a delay of {delay}"
-                ));
+                ))]));
             }
-            None => return Effect::Confirmed,
+            None => return Effect::worst(queues),
         };
         let one_way = self.delay.as_secs_f64() * 1e3;
         let asked = one_way * ways.len() as f64;
@@ -197,6 +200,7 @@ mod tests {
             0.1 | 40.1 - - 3 | had an unintended effect
                 | - - 0      | no effect: no packet
                 | - - 9      | the fault took effect
+            0.1 | - 100      | was not proven: no reading of `delayed_packets`
         ";
         assert_effects("net.delay=40ms", probes, table);
         let table = "0.1 | 37.9 | the fault took effect";

@@ -67,7 +67,7 @@ mod tests {
             -     | 13.5 1000     | not be fully verified
             -     | 15   1000     | not have the requested severity: 15.00% of 1000 packets were lost, but 10%
             -     | 0    1000     | no effect: none of 1000 packets was lost
-            -     | 0    10       | the fault took effect
+            -     | 0    10       | not be fully verified: none of 10 packets
             - - 0 | 0    1000 9.5 | the fault took effect
             - - 1 | 0    1000 1   | no effect: none of
         ";

@@ -88,7 +88,9 @@ impl FaultKind for NetPartition {
         }
         match readings.now(CUT_PACKETS) {
             Some(0.0) => Effect::none("there was no traffic for the partition to drop"),
-            _ => Effect::Confirmed,
+            // Echoes that came back before and no longer do prove the partition without its counter.
+            None if readings.gained(LOST_ECHOES) > Some(0.0) => Effect::Confirmed,
+            _ => readings.confirmed_by(&[CUT_PACKETS]),
         }
     }
 

@@ -119,12 +119,18 @@ fn effect_on<F: RandomFault>(
             if through * fault.share().fraction() >= MIN_EXPECTED_HITS {
                 Effect::none(format!("none of {through} {packet}s was {}", F::QUEUE_VERB))
             } else {
-                Effect::Confirmed
+                // Chance explains this, and to discard such trials would make the fault seem more harmful than it is.
+                Effect::unproven(format!(
+                    "none of {through} {packet}s was {}, which are too few for {}",
+                    F::QUEUE_VERB,
+                    fault.share()
+                ))
             }
         }
         // Only the queue's counter is checked against the tolerance, because the network also affects the echoes.
         Some(hit) if hit > 0.0 => judge(fault, hit, through, packet, readings.tolerance),
-        _ => Effect::Confirmed,
+        _ if echoes.is_some_and(|more| more > 0.0) => Effect::Confirmed,
+        _ => readings.confirmed_by(&[probes.packets]),
     }
 }
 

@@ -111,7 +111,7 @@ impl NetRate {
         let asked = self.limit().bytes_per_second();
         let width = readings.tolerance.width(asked, 1.0);
         let Some(rate) = readings.now(probes.rate) else {
-            return Effect::Confirmed;
+            return readings.confirmed_by(&[probes.paced]);
         };
         let allowed = readings.now(probes.allowed_rate);
         if let Some(allowed) = allowed.filter(|allowed| rate > allowed + width) {
@@ -126,7 +126,7 @@ impl NetRate {
                 "the node {sent} {rate:.0} bytes per second, and no packet had to wait for the limit of {}; lower `rate` to a fraction of what it {sends}",
                 self.rate
             )),
-            None if rate < asked - width => Effect::unproven(format!(
+            None if rate < asked - width => Effect::unmeasured(format!(
                 "the node {sent} {rate:.0} bytes per second, limited to {}, and the kernel does not count the packets that were queued",
                 self.rate
             )),
@@ -167,7 +167,7 @@ mod tests {
             | 0.99e6 1.109e6 400 | the fault took effect
             | 1.15e6 1.109e6 400 | the fault took effect
             | 1.17e6 1.109e6 400 | not have the requested severity: the node sent 1170000 bytes per second
-            | 2e4    1.1e6       | not be fully verified
+            | 2e4    1.1e6       | was not proven
             | 2e4    1.109e6 0   | no effect: the node sent 20000 bytes per second, and no packet had to wait
             | 3e6    1.109e6 400 | with a limit of 1MB/s
         ";

@@ -98,7 +98,7 @@ impl FaultKind for ProcessKill {
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         match readings.now(KILLED_SERVERS) {
             Some(0.0) => Effect::none("no server was killed"),
-            _ => Effect::Confirmed,
+            _ => readings.confirmed_by(&[KILLED_SERVERS]),
         }
     }
 

@@ -126,7 +126,7 @@ impl FaultKind for ProcessPause {
             (Some(stopped), None, Some(alive)) if stopped < alive => Effect::outside(format!(
                 "{stopped} of {alive} server processes were stopped"
             )),
-            _ => Effect::Confirmed,
+            _ => readings.confirmed_by(&[STOPPED_PROCESSES]),
         }
     }
 

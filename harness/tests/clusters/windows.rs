@@ -2,13 +2,15 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::time::Duration;
 
+use nix::sys::signal::Signal;
 use results::{Analysis, ProbeMoment};
 use vocab::ids::Phase;
 use vocab::units::Span;
 
 use crate::runs::stretches;
-use crate::support::lab::Lab;
+use crate::support::lab::{LIGHT, Lab};
 use crate::support::needs_program;
 use crate::support::repeat::repeat_if_stalled;
 use crate::support::store::{REDIS, describe_store, install_store};
@@ -169,4 +171,26 @@ measure: {until: decided, longest: 85s}
         reading.moment == ProbeMoment::During && reading.probe == "throttled_periods"
     });
     assert!(paused.unwrap().value > 0.0, "{probes:?}");
+}
+
+#[test]
+fn a_fault_whose_windows_were_missed_is_not_proven() {
+    let lab = Lab::new("unproven");
+    let mut run = lab.start(&format!(
+        "cluster: {{local: {{servers: 3, clients: 1, disk: shared}}}}
+targets: [{{depfast-raft: {{durability: memory}}}}]
+{LIGHT}phases: {{warmup: 0s, baseline: 3s, paired: {{windows: 3, on: 2s, off: 500ms, hold: 0s}}}}
+faults: [{{name: slow, type: {{process.pause: {{}}}}, on: {{role: follower}}}}]
+"
+    ));
+    run.until("baseline", 1);
+    // The controller stalls for the whole fault phase, but not for a whole lease.
+    run.signal(Signal::SIGSTOP);
+    std::thread::sleep(Duration::from_secs(11));
+    run.signal(Signal::SIGCONT);
+    let ended = run.end();
+    lab.assert_clean();
+    ended.expect(2);
+    let reason = lab.validities()[0].to_string();
+    assert!(reason.contains("the fault was not proven"), "{reason}");
 }

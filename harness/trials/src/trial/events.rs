@@ -299,6 +299,7 @@ impl TrialObserver<'_> {
             FaultEventKind::Judged(effect) => {
                 let cause = match effect {
                     Effect::WithoutEffect { .. } => InvalidCause::NoEffect,
+                    Effect::Unmeasured { .. } => InvalidCause::FaultFailed,
                     _ => InvalidCause::WrongEffect,
                 };
                 self.object(cause, format!("{fault} on {node}: {effect}"));

@@ -257,7 +257,19 @@ impl FaultRunner<'_> {
     fn judge(&self, before: &Readings, proof: &FaultProbes) {
         for victim in &proof.victims {
             let effect = faults::effect(&proof.kind, of(before, victim), of(&proof.during, victim));
-            self.report(victim, FaultEventKind::Judged(effect));
+            let member = self.deployment.member(victim);
+            let has_exited = member.is_some_and(|member| member.process.exit().is_some());
+            // The exit itself is judged, and the trial's loop may hear of it only after this report.
+            let what = if matches!(effect, Effect::Unmeasured { .. })
+                && has_exited
+                && self.may_lose_members
+            {
+                let detail = "the fault could not be probed, because the member has exited";
+                FaultEventKind::Event(EventKind::Warning, detail.to_owned())
+            } else {
+                FaultEventKind::Judged(effect)
+            };
+            self.report(victim, what);
         }
     }
 

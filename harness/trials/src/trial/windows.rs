@@ -113,6 +113,7 @@ impl Conductor<'_> {
             }
             at = self.next_start(begin);
         }
+        self.faults.iter().for_each(SwitchedFault::demand_proof);
         self.end_phase(begin, end).await;
         // If no phase follows, the load ends with the faults and there is nothing to probe.
         if self

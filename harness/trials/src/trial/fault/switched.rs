@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep_until};
 use vocab::ids::NodeName;
 
 use super::early_check::EarlyCheck;
-use super::{FaultProbes, FaultRunner, PROBE_AFTER, Readings, timing};
+use super::{FaultEventKind, FaultProbes, FaultRunner, PROBE_AFTER, Readings, timing};
 use crate::trial::error::TrialError;
 
 /// A fault of a paired phase, and its state.
@@ -133,6 +133,16 @@ impl<'a> SwitchedFault<'a> {
             .hold_until(&period, &mut self.victims, window.end, until)
             .await
             .map_err(failed)
+    }
+
+    /// Makes the trial invalid if the window in which the fault was to be probed never came.
+    pub(in crate::trial) fn demand_proof(&self) {
+        let reason = "the fault was not proven, because the window for its probes did not begin in time; check the load of the \
+                      node and the connection to it";
+        for victim in self.before.keys().filter(|_| !self.is_proven) {
+            self.runner
+                .report(victim, FaultEventKind::Late(reason.to_owned()));
+        }
     }
 
     /// Probes for residual effects after the fault was cleared.
