@@ -3,7 +3,7 @@
 use std::fs;
 
 use nix::sys::signal::Signal;
-use results::{EventKind, Validity};
+use results::{EventKind, InvalidCause, Validity};
 
 use crate::support::lab::{LIGHT, Lab, QUICK};
 use crate::support::live::{Live, kill_at_once};
@@ -82,6 +82,28 @@ fn agents_are_killed() {
         "what was measured is kept"
     );
 
+    lab.assert_sound(&lab.resume().end(), 1);
+    assert!(lab.out().join("lost/2/trial.json").exists());
+}
+
+#[test]
+fn load_workers_are_killed() {
+    let lab = Lab::new("worker");
+    let mut run = lab.start(&experiment(1));
+    for attempt in 1..=2 {
+        run.until("fault-effective ", attempt);
+        let workers = Live::find(lab.state(), lab.name()).started_with("c1", "load-worker");
+        assert!(!workers.is_empty());
+        kill_at_once(&workers);
+    }
+
+    // The trial is repeated only once, and again when the run is resumed.
+    let ended = run.end();
+    lab.assert_clean();
+    ended
+        .expect(2)
+        .says(&["the load worker on c1 ended early", "is measured again"]);
+    assert_eq!(lab.validities()[0].cause(), Some(InvalidCause::WorkerDied));
     lab.assert_sound(&lab.resume().end(), 1);
     assert!(lab.out().join("lost/2/trial.json").exists());
 }

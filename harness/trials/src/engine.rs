@@ -8,7 +8,7 @@
 //! - `step`: what a strategy can ask for;
 //! - `searches`: the strategy that searches for loads and severities;
 //! - `trials`: the strategies for the planned trials and for those that `measure` adds, of single cells or of compared pairs;
-//! - `starved`, `lost`: the strategies that repeat the trials of a starved machine, and those in which a node failed;
+//! - `starved`, `lost`: the strategies that repeat the trials of a starved machine, and those that lost a node or a load worker;
 //! - `standing`: judges the trials so far, and derives how many each cell must have.
 
 pub(crate) mod lost;

@@ -23,6 +23,8 @@ string_enum! {
         Unhealthy = "unhealthy",
         /// The load generator failed.
         LoadFailed = "load-failed",
+        /// A load worker ended without reporting why, as when it is killed.
+        WorkerDied = "worker-died",
         /// A node or its agent failed.
         NodeFailed = "node-failed",
         /// A fault could not be placed, injected, probed, held or fully cleared.

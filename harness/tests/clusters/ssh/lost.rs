@@ -41,7 +41,7 @@ fn assert_repeated(mut run: Program, out: &Path, slow: usize) -> Ended {
     let ended = run.interrupt();
     ended
         .expect(130)
-        .says(&["is measured again, because a node failed"]);
+        .says(&["is measured again, because a node or a load worker failed"]);
     let lost = fs::read_to_string(out.join("lost/1/trial.json")).unwrap();
     assert!(
         lost.contains(&format!("node h{slow} lost its agent")),

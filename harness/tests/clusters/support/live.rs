@@ -58,6 +58,19 @@ impl Live {
         self.nodes.iter().map(|(_, agent)| *agent).collect()
     }
 
+    /// The processes that the agent of a node has started with this argument.
+    pub fn started_with(&self, node: &str, argument: &str) -> Vec<i32> {
+        let threads = std::fs::read_dir(format!("/proc/{}/task", self.agent(node))).unwrap();
+        let read = |path| std::fs::read_to_string(path).unwrap_or_default();
+        let children =
+            String::from_iter(threads.map(|thread| read(thread.unwrap().path().join("children"))));
+        let children = children.split_whitespace().filter(|pid| {
+            let arguments = read(format!("/proc/{pid}/cmdline").into());
+            arguments.split('\0').any(|other| other == argument)
+        });
+        children.map(|pid| pid.parse().unwrap()).collect()
+    }
+
     /// The parent of each agent.
     pub fn guardians(&self) -> Vec<i32> {
         self.agents().into_iter().map(parent).collect()

@@ -87,7 +87,7 @@ fn defect(results: &Path) -> Option<String> {
 fn hidden_attempt(results: &Path) -> Option<String> {
     records(results).find_map(|record| match record.validity() {
         Validity::Invalid {
-            cause: InvalidCause::NodeFailed,
+            cause: InvalidCause::NodeFailed | InvalidCause::WorkerDied,
             reason,
         } => Some(reason),
         _ => record.earlier_attempts.into_iter().next(),

@@ -1,4 +1,4 @@
-//! The strategy that repeats the trials in which a node failed.
+//! The strategy that repeats the trials in which a node failed or a load worker died.
 //!
 //! It only sets them aside, and the other strategies then find them missing.
 
@@ -20,16 +20,19 @@ impl Strategy for LostTrials {
     }
 }
 
-/// Returns whether a trial lost a node, and shows nothing that a repetition would hide.
+/// Returns whether a trial lost a node or a load worker, and shows nothing that a repetition would hide.
 pub(crate) fn is_lost(record: &TrialRecord) -> bool {
-    record.invalid_cause() == Some(InvalidCause::NodeFailed) && !shows_a_defect(record)
+    matches!(
+        record.invalid_cause(),
+        Some(InvalidCause::NodeFailed | InvalidCause::WorkerDied)
+    ) && !shows_a_defect(record)
 }
 
 pub(super) fn shows_a_defect(record: &TrialRecord) -> bool {
     record.crash.is_some() || matches!(record.history, Some(HistoryVerdict::Violated { .. }))
 }
 
-/// Lists the trials that lost a node. The two sides of a comparison are repeated together, or not at all.
+/// Lists the trials that are lost. The two sides of a comparison are repeated together, or not at all.
 pub(crate) fn repeatable_trials<'a>(
     experiment: &Experiment,
     records: &(impl Iterator<Item = &'a TrialRecord> + Clone),

@@ -24,7 +24,7 @@ pub struct Outcomes {
     pub loads: BTreeMap<CellId, Option<Arc<Workload>>>,
     /// The trials that ran to their end, whether or not they are valid.
     pub complete: BTreeSet<TrialId>,
-    /// The complete trials that are worth repeating, because a node failed.
+    /// The complete trials that are worth repeating, because they lost a node or a load worker.
     pub(super) lost: BTreeSet<TrialId>,
     /// The trials that were set aside since the run was started or resumed.
     pub(super) set_aside: BTreeSet<TrialId>,

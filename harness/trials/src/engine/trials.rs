@@ -95,7 +95,7 @@ fn open_controls(
     trials
 }
 
-/// The planned trials that are still to be run, or to be repeated because a node failed.
+/// The planned trials that are still to be run, or to be repeated because they lost a node or a load worker.
 pub fn open_planned_trials(experiment: &Experiment, outcomes: &Outcomes) -> Vec<Group> {
     open(
         planned(experiment),

@@ -236,7 +236,10 @@ async fn attempt(
         deployment.stop().await;
     }
     let is_to_blame = |node: &Node, program: &str| match program {
-        LOAD_WORKER => matches!(driven, Err(TrialError::Load(_))),
+        LOAD_WORKER => matches!(
+            driven,
+            Err(TrialError::Load(_) | TrialError::WorkerDied { .. })
+        ),
         _ => failed.contains(node.name()),
     };
     let excerpts = fetch_logs(trial, &deployment, &logs, recorder, is_to_blame).await?;
@@ -269,6 +272,7 @@ async fn attempt(
         (
             Err(
                 error @ (TrialError::Load(_)
+                | TrialError::WorkerDied { .. }
                 | TrialError::Fault { .. }
                 | TrialError::NotReadBack { .. }),
             ),
@@ -433,8 +437,8 @@ async fn run_with_health_checks(
         driven = run_load(trial, context) => driven,
         never = checks.collect() => match never {},
     };
-    checks.finish(context.recorder).await?;
-    driven
+    let death = checks.finish(context.recorder).await?;
+    driven.and_then(|objections| death.map_or(Ok(objections), Err))
 }
 
 /// Starts the load and drives it to its end. Stops the workers if anything fails.

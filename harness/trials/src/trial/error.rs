@@ -1,4 +1,5 @@
 use clusters::NodeError;
+use clusters::agent::wire::ExitCause;
 use results::{InvalidCause, ResultsError};
 use vocab::ids::NodeName;
 
@@ -112,6 +113,14 @@ pub enum TrialError {
     /// The load worker failed.
     #[error("the load failed: {0}")]
     Load(String),
+    /// A load worker ended without reporting why, which says nothing about the experiment.
+    #[error("the load worker on {node} ended early ({cause})")]
+    WorkerDied {
+        /// The client node.
+        node: NodeName,
+        /// The signal or the exit code.
+        cause: ExitCause,
+    },
     /// A fault could not be placed, injected, probed or cleared, or it had no effect.
     #[error("fault {fault}: {reason}")]
     Fault {

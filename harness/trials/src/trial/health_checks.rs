@@ -49,6 +49,8 @@ pub(super) struct HealthChecks {
     zero: Monotonic,
     /// Their times count from `zero`.
     ended: Vec<HealthCheck>,
+    /// The error that tells of the death of the worker, after which an outage would seem longer than it was.
+    death: Option<TrialError>,
 }
 
 impl HealthChecks {
@@ -106,6 +108,7 @@ impl HealthChecks {
             worker,
             zero: start.monotonic,
             ended: Vec::new(),
+            death: None,
         }))
     }
 
@@ -114,21 +117,30 @@ impl HealthChecks {
         loop {
             match self.worker.next().await {
                 Ok(LoadReport::Check(check)) => self.ended.push(check),
-                Ok(LoadReport::Done(_)) | Err(_) => return std::future::pending().await,
+                Err(death @ TrialError::WorkerDied { .. }) => {
+                    self.death = Some(death);
+                    break;
+                }
+                Ok(LoadReport::Done(_) | LoadReport::Failed { .. }) | Err(_) => break,
                 Ok(_) => {}
             }
         }
+        std::future::pending().await
     }
 
-    /// Stops the checks, and records their results.
-    pub(super) async fn finish(self, recorder: &mut TrialRecorder) -> Result<(), TrialError> {
+    /// Stops the checks, and records their results. Returns the death of their worker, if it has died.
+    pub(super) async fn finish(
+        self,
+        recorder: &mut TrialRecorder,
+    ) -> Result<Option<TrialError>, TrialError> {
         self.worker.stop().await;
         let offset = recorder.time(self.zero).nanos();
         let mut served = in_streaks(self.ended);
         for (at, _) in &mut served {
             *at = TrialTime::from_nanos(at.nanos() + offset);
         }
-        Ok(recorder.files().health_checks(&served)?)
+        recorder.files().health_checks(&served)?;
+        Ok(self.death)
     }
 }
 

@@ -41,6 +41,7 @@ impl From<&TrialError> for Objection {
             TrialError::Ended { .. } => InvalidCause::MemberEnded,
             TrialError::Broken(objection) => objection.cause,
             TrialError::Load(_) => InvalidCause::LoadFailed,
+            TrialError::WorkerDied { .. } => InvalidCause::WorkerDied,
             TrialError::Fault { cause, .. } => *cause,
             TrialError::Node(_) => InvalidCause::NodeFailed,
             TrialError::Results(_) => InvalidCause::Incomplete,

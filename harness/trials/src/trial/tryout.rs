@@ -91,7 +91,8 @@ pub async fn try_out(
                 Ok(proof) => tried.seen.push(format!("  {proof}")),
                 Err(error) => {
                     tried.refuse([error.to_string()]);
-                    if let (TrialError::Load(_), Some(client)) = (&error, cluster.clients().next())
+                    if let (TrialError::Load(_) | TrialError::WorkerDied { .. }, Some(client)) =
+                        (&error, cluster.clients().next())
                         && let Some((_, words)) = logs.last_output(client, LOAD_WORKER).await
                     {
                         tried.seen.push(format!(

@@ -207,10 +207,7 @@ impl LoadWorkers {
                 });
             let ((index, line), ..) = select_all(lines).await;
             let worker = &mut self.workers[index];
-            let Some(line) = line else {
-                return Err(ended(&worker.job).await);
-            };
-            let mut report = parse(&line)?;
+            let mut report = worker.report(line).await?;
             if let LoadReport::Notice(notice) = &mut report {
                 notice.at = worker.local_time(notice.at);
             }
@@ -255,16 +252,30 @@ impl LoadWorker {
         self.job.process().node().local_time(at)
     }
 
+    /// Parses the next line of the worker, or says why its output has ended.
+    async fn report(&mut self, line: Option<String>) -> Result<LoadReport, TrialError> {
+        if let Some(line) = line {
+            let report = parse(&line);
+            // A worker that is killed while it prints leaves a part of a line.
+            if report.is_ok() || self.job.next_line().now_or_never() != Some(None) {
+                return report;
+            }
+        }
+        let process = self.job.process();
+        Err(TrialError::WorkerDied {
+            cause: process.wait().await?.cause,
+            node: process.node().name().clone(),
+        })
+    }
+
     /// Reads reports until `wanted` returns something.
     async fn expect<T>(
         &mut self,
         wanted: impl Fn(&LoadReport) -> Option<T>,
     ) -> Result<T, TrialError> {
         loop {
-            let Some(line) = self.job.next_line().await else {
-                return Err(ended(&self.job).await);
-            };
-            let report = parse(&line)?;
+            let line = self.job.next_line().await;
+            let report = self.report(line).await?;
             if let LoadReport::Failed { message } = report {
                 return Err(TrialError::Load(message));
             }
@@ -376,14 +387,6 @@ fn parse(line: &str) -> Result<LoadReport, TrialError> {
         *text = mask(text);
     }
     Ok(report)
-}
-
-/// Returns why the output of a worker ended.
-async fn ended(job: &Job) -> TrialError {
-    match job.process().wait().await {
-        Ok(exit) => TrialError::Load(format!("the load worker ended early ({})", exit.cause)),
-        Err(error) => error.into(),
-    }
 }
 
 #[cfg(test)]

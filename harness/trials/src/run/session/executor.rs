@@ -188,7 +188,7 @@ impl ClusterExecutor<'_, '_> {
             .and_then(|()| fs::rename(trial.path(), folder.join(number.to_string())))
             .map_err(RunError::system("cannot set a trial aside"))?;
         self.progress.warn(&format!(
-            "trial {} is measured again, because a node failed; its files are now in lost/{number}",
+            "trial {} is measured again, because a node or a load worker failed; its files are now in lost/{number}",
             trial.record().setup.id
         ));
         Ok(())
