@@ -113,6 +113,7 @@ fn announce(system: &str, id: ReplicaId, members: usize, data: &Path) {
 
 impl ServeArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
+        clusters::runtime::block_ignored_signals().map_err(CliError::system("block signals"))?;
         match self.system {
             ServedSystem::Raft(args) => args.serve()?,
             ServedSystem::Copilot(args) => args.serve()?,

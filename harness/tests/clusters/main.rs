@@ -30,6 +30,7 @@ mod logins;
 mod logs;
 mod machines;
 mod measured;
+mod nohup;
 mod other_machines;
 mod output;
 mod papers;

@@ -143,6 +143,26 @@ fn a_whole_experiment() {
     assert_eq!(listing(&cache), before);
 }
 
+/// The `ssh` to a jump host shares the terminal, unlike the masters.
+#[test]
+fn a_run_under_nohup_survives_its_terminal() {
+    let Some(hosts) = Hosts::up(2) else { return };
+    let config = hosts.ssh_config();
+    let direct = fs::read_to_string(&config).unwrap();
+    let own = hosts.file(
+        "jump_config",
+        &format!("{direct}Host h1\n    ProxyJump h2\n"),
+    );
+    let file = hosts.experiment("nohup", &QUIET.replace("baseline: 1s", "baseline: 5s"));
+    change(&file, config.to_str().unwrap(), own.to_str().unwrap());
+    let run = hosts.under_nohup("run nohup.yaml --out out");
+    run.until("baseline");
+    run.assert_survives_terminal();
+    assert_eq!(reasons(&file.with_file_name("out")), [None]);
+    hosts.assert_clean();
+    hosts.assert_no_masters();
+}
+
 /// Asserts that the clocks were compared at the start and at the end of a trial.
 fn assert_clocks_are_compared(trial: &Path) {
     let told = fs::read_to_string(trial.join("clocks.json")).unwrap();

@@ -11,6 +11,7 @@ pub mod lab;
 pub mod leftovers;
 pub mod live;
 pub mod load;
+pub mod nohup;
 pub mod program;
 pub mod repeat;
 pub mod replicas;

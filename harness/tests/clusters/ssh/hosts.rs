@@ -11,6 +11,7 @@ use tempfile::TempDir;
 
 use crate::support::kept::keep_if_failing;
 use crate::support::leftovers::{pids, texts};
+use crate::support::nohup::Nohup;
 use crate::support::program::{Ended, Program};
 use crate::support::repeat::repeat_if_stalled;
 use crate::support::{
@@ -214,6 +215,11 @@ impl Hosts {
     pub(crate) fn at_terminal(&self, arguments: &[&str]) -> Program {
         let line = [&[PROGRAM], arguments].concat().join(" ");
         Program::at_terminal(self.command("script"), &line, self.temp.path())
+    }
+
+    /// Starts depbench under `nohup` at a terminal.
+    pub(crate) fn under_nohup(&self, arguments: &str) -> Nohup {
+        Nohup::start(self.command("script"), arguments, self.temp.path())
     }
 
     fn command(&self, program: &str) -> Command {

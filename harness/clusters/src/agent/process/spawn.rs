@@ -144,6 +144,7 @@ fn path_under_sudo() -> Option<OsString> {
 /// Gives a new process its own session and the ordinary priority, and has the kernel kill it when the agent dies.
 fn detach(agent: Pid, cpus: Option<&CpuSet>) -> io::Result<()> {
     setsid()?;
+    crate::runtime::heed_stop_signals()?;
     prctl::set_pdeathsig(Signal::SIGKILL)?;
     // The agent may have died before the line above.
     if getppid() != agent {
