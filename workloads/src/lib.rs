@@ -28,6 +28,7 @@ mod exchange;
 pub mod http_connection;
 pub mod job;
 mod json_pointer;
+mod key_prefix;
 mod leader_watch;
 mod load;
 mod pipelined;
@@ -48,6 +49,7 @@ pub use drivers::{
 pub use error::LoadError;
 pub use job::{LoadJob, PhaseSegment, TICK, WorkerIndex, patience};
 pub use json_pointer::check_json_pointer;
+pub use key_prefix::KeyPrefix;
 pub use load::original_write;
 pub use program::{CommandLoad, DecimalMark, LoadProgramContext, StatusLines};
 pub use read_back::{FINAL_READER, ReadBack, ReadBackError, read_back};

@@ -77,7 +77,7 @@ fn read_key(
     reader: &mut dyn KeyReader,
     give_up: Monotonic,
 ) -> Result<Operation, ReadBackError> {
-    let name = format!("key:{key:012}");
+    let name = wanted.settings.key_prefix.key(key);
     let since_start = |moment: Monotonic| {
         TrialTime::from_nanos(moment.nanos() as i64 - wanted.start.nanos() as i64)
     };

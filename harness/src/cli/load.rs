@@ -7,10 +7,11 @@ use vocab::ids::Phase;
 use vocab::problem::{FieldPath, Problems, Validate as _};
 use vocab::units::{Bytes, Rate, Share, Span};
 use workloads::{
-    Arrivals, DriverKind, DriverSettings, Keys, LoadError, LoadJob, Mode, PhaseSegment, Workload,
+    Arrivals, DriverKind, DriverSettings, KeyPrefix, Keys, LoadError, LoadJob, Mode, PhaseSegment,
+    Workload,
 };
 
-use super::{CliError, Exit};
+use super::{CliError, Exit, output};
 use crate::flags;
 use credentials::CredentialOptions;
 use printer::Printer;
@@ -23,7 +24,8 @@ mod server_list;
 
 /// Generates load on servers that are already running, and prints throughput and latency.
 ///
-/// It starts no cluster, injects no faults and writes no result files.
+/// It starts no cluster, injects no faults and writes no result files. It uses only keys that begin with `depbench:`, unless you
+/// choose others with --key-prefix, and leaves them on the servers.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -58,6 +60,9 @@ pub(super) struct LoadArgs {
     /// The number of keys. Requests are spread uniformly over them.
     #[arg(long, default_value_t = 100_000, value_parser = flags::whole(0..=u64::MAX))]
     keys: u64,
+    /// The text before the twelve digits of each key. The load overwrites the values that these keys have.
+    #[arg(long, default_value = "depbench:", value_name = "TEXT")]
+    key_prefix: KeyPrefix,
     /// The total number of requests per second. By default each client sends its next request as soon as it has a reply.
     #[arg(long)]
     rate: Option<Rate>,
@@ -119,6 +124,7 @@ impl LoadArgs {
             leader_file: None,
             settings: DriverSettings {
                 connector: credentials.into(),
+                key_prefix: self.key_prefix.clone(),
                 ..DriverSettings::default()
             },
             worker: Default::default(),
@@ -130,6 +136,7 @@ impl LoadArgs {
                 .map(|(phase, length)| PhaseSegment { phase, length })
                 .collect(),
         };
+        self.announce_keys();
         let (sender, totals) = channel();
         workloads::run_worker(&job, Printer::new(sender))?;
         // There are no totals if the output was closed early.
@@ -141,6 +148,16 @@ impl LoadArgs {
             None => Ok(Exit::Pass),
             Some(unserved) => Err(LoadError::Unserved(unserved).into()),
         }
+    }
+
+    fn announce_keys(&self) {
+        let verb = if self.write == Share::NONE {
+            "reading"
+        } else {
+            "writing"
+        };
+        let [first, last] = [0, self.keys - 1].map(|number| self.key_prefix.key(number));
+        output::print_error(&format!("{verb} the keys from {first} to {last}\n"));
     }
 
     fn workload(&self) -> Result<Workload, CliError> {

@@ -25,6 +25,7 @@ mod frozen_disk;
 mod inject;
 mod killed;
 mod known_bugs;
+mod load_command;
 mod load_program;
 mod logins;
 mod logs;

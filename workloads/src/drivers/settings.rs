@@ -3,6 +3,7 @@ use vocab::problem::{FieldPath, Problems, Validate};
 
 use super::{AdapterSpec, DriverKind, HttpSpec};
 use crate::connector::Connector;
+use crate::key_prefix::KeyPrefix;
 
 /// What a driver needs besides the servers' addresses.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -15,6 +16,9 @@ pub struct DriverSettings {
     /// The login and TLS of all connections.
     #[serde(default)]
     pub connector: Connector,
+    /// The beginning of every key.
+    #[serde(default)]
+    pub key_prefix: KeyPrefix,
 }
 
 impl DriverSettings {

@@ -7,10 +7,11 @@ use vocab::time::Monotonic;
 use super::key_chooser::KeyChooser;
 use super::values::{SAMPLED, write_value};
 use crate::job::LoadJob;
+use crate::key_prefix::{KEY_DIGITS, KeyPrefix};
 use crate::spec::{ValueSizes, Workload};
 
-/// The length in bytes of `key:` and twelve digits.
-const KEY_LENGTH: usize = 16;
+/// What follows the key behind which an inserted one is sorted. The digits are replaced by the number of the inserted key.
+const INSERTED_SUFFIX: &str = "-0000000000000";
 
 /// Whether a request reads or writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -82,8 +83,9 @@ pub(crate) struct Requests {
     smallest: u32,
     skewed_sizes: Option<Zipf<f64>>,
     next_write: u64,
+    prefix: KeyPrefix,
     /// The key buffer, with room for the number of an inserted key that is sorted among the others.
-    key: [u8; 30],
+    key: Vec<u8>,
     value: Vec<u8>,
 }
 
@@ -107,7 +109,8 @@ impl Requests {
                 .filter(|_| is_skewed),
             // Workers of one trial have seeds that differ in their low bits.
             next_write: (seed << 40) & !SAMPLED,
-            key: *b"key:000000000000-0000000000000",
+            prefix: KeyPrefix::default(),
+            key: key_buffer(&KeyPrefix::default()),
             value,
         }
     }
@@ -116,6 +119,8 @@ impl Requests {
     pub(crate) fn of_job(job: &LoadJob) -> Requests {
         let mut requests = Requests::new(&job.workload, job.seed);
         requests.keys.worker = job.worker;
+        requests.prefix = job.settings.key_prefix.clone();
+        requests.key = key_buffer(&requests.prefix);
         if let Some(sampled) = job.checks_beside {
             // A rare kind of operation needs as many checks as a frequent one.
             let has_gets = job.workload.kinds().contains(&OpKind::Read);
@@ -172,11 +177,15 @@ impl Requests {
     /// The key of `request` and the value it writes, as the target sees them.
     pub(crate) fn texts(&mut self, request: &LoadRequest) -> (&[u8], &[u8]) {
         let behind = self.keys.sorted_behind(request.key);
-        write_digits(&mut self.key[4..KEY_LENGTH], behind.unwrap_or(request.key));
+        let end = self.key.len() - INSERTED_SUFFIX.len();
+        write_digits(
+            &mut self.key[end - KEY_DIGITS..end],
+            behind.unwrap_or(request.key),
+        );
         let length = match behind {
-            None => KEY_LENGTH,
+            None => end,
             Some(_) => {
-                write_digits(&mut self.key[KEY_LENGTH + 1..], request.key);
+                write_digits(&mut self.key[end + 1..], request.key);
                 self.key.len()
             }
         };
@@ -193,13 +202,17 @@ impl Requests {
     pub(crate) fn end_of_scan(&self, request: &LoadRequest) -> Option<String> {
         let count = request.scan()?;
         let first = self.keys.sorted_behind(request.key).unwrap_or(request.key);
-        Some(format!("key:{:012}", first + u64::from(count)))
+        Some(self.prefix.key(first + u64::from(count)))
     }
 
     /// Records the outcome of a write to an inserted key.
     pub(super) fn insert_ended(&mut self, key: u64, succeeded: bool) {
         self.keys.insert_ended(key, succeeded);
     }
+}
+
+fn key_buffer(prefix: &KeyPrefix) -> Vec<u8> {
+    (prefix.key(0) + INSERTED_SUFFIX).into_bytes()
 }
 
 /// Fills `digits` with the last decimal digits of `number`.
@@ -257,7 +270,7 @@ mod tests {
             let name = String::from_utf8(requests.texts(&request).0.to_vec()).unwrap();
             if request.kind == OpKind::Write {
                 tenths[name[4..16].parse::<usize>().unwrap() / 10_000] += 1;
-                assert!(name.len() > KEY_LENGTH && names.insert(name));
+                assert!(name.len() > 16 && names.insert(name));
             } else {
                 assert_eq!(name, format!("key:{:012}", request.key));
             }

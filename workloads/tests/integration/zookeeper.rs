@@ -180,7 +180,10 @@ fn a_stalled_member_makes_requests_time_out() {
         write: Share::ALL,
         ..small()
     };
-    let reported = run_while(zookeeper_job(&servers, workload), || servers[0].stall(600));
+    // A write succeeds only if its znode was created with the same prefix.
+    let mut job = zookeeper_job(&servers, workload);
+    job.settings.key_prefix = "own:".parse().unwrap();
+    let reported = run_while(job, || servers[0].stall(600));
     assert!(reported.errors(ErrorKind::Timeout) > 0, "{reported:?}");
     let mut writes = reported.intervals().into_iter();
     let last = writes.rfind(|interval| interval.op == Ops::Only(OpKind::Write));

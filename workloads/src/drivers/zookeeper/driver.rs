@@ -21,11 +21,7 @@ impl Driver for ZookeeperDriver {
     }
 
     fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
-        znodes::create(
-            &job.servers,
-            &job.settings.connector,
-            job.workload.keys.count(),
-        )?;
+        znodes::create(&job.servers, &job.settings, job.workload.keys.count())?;
         let leads = async |server| Ok(member_status(server).await?.is_leader());
         pipelined::run::<ZookeeperSession>(job, LeaderWatch::if_wanted(job, leads)?, reporter)
     }

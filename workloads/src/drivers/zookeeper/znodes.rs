@@ -4,8 +4,10 @@ use std::time::{Duration, Instant};
 
 use super::client::{ZookeeperClient, invalid, refused};
 use super::messages::{self, NODE_EXISTS};
-use crate::connector::{Connector, Destination};
+use crate::connector::Destination;
+use crate::drivers::DriverSettings;
 use crate::error::LoadError;
+use crate::key_prefix::KeyPrefix;
 
 /// The number of znodes per transaction. A batch costs little more than a single znode, and stays far below the limit of one
 /// megabyte per request.
@@ -27,14 +29,14 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// completely or not at all, even if other workers create znodes concurrently or did so earlier.
 pub(super) fn create(
     servers: &[SocketAddr],
-    connector: &Connector,
+    settings: &DriverSettings,
     keys: u64,
 ) -> Result<(), LoadError> {
     let start = Instant::now();
     let mut created = 0;
     for server in servers.iter().cycle() {
-        let Err(error) = create_at(connector.to(*server), keys, &mut created, start + TIMEOUT)
-        else {
+        let (member, prefix) = (settings.connector.to(*server), &settings.key_prefix);
+        let Err(error) = create_at(member, prefix, keys, &mut created, start + TIMEOUT) else {
             return Ok(());
         };
         let failure = format!("{server}: {error}");
@@ -58,6 +60,7 @@ pub(super) fn create(
 /// Creates znodes at `server`, resuming after the `created` znodes of earlier attempts.
 fn create_at(
     server: Destination,
+    prefix: &KeyPrefix,
     keys: u64,
     created: &mut u64,
     give_up: Instant,
@@ -70,7 +73,7 @@ fn create_at(
             return Err(io::ErrorKind::TimedOut.into());
         }
         let batch = *created..*created + BATCH_SIZE;
-        let names = batch.clone().map(|key| format!("key:{key:012}"));
+        let names = batch.clone().map(|key| prefix.key(key));
         let reply = client.ask(|out, number| messages::create_all(out, number, names))?;
         accept(reply.error)?;
         accept(messages::multi_error(&mut reply.content()?).map_err(invalid)?)?;
