@@ -7,6 +7,7 @@
 mod agent;
 mod artifact;
 mod breakdowns;
+mod builds;
 mod candidates;
 mod catch_up;
 mod compose;

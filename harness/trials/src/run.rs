@@ -8,12 +8,14 @@
 //! - `background_load`: warns if the machines are busy before the run starts;
 //! - `environment`: the content of `environment.json`;
 //! - `cell_settings`: the settings of each cell, so that a resumed run measures the same;
+//! - `builds`: the checksums and versions of the servers' programs, so that all trials measure the same build;
 //! - `control_server`: serves `exec`, `logs` and `inject` of other processes;
 //! - `progress`: the output to the terminal;
 //! - `report`: statistics, tables and figures;
 //! - `verdict`: pass, fail or undecided.
 
 mod background_load;
+mod builds;
 mod cell_settings;
 mod conditions;
 mod control_server;
@@ -120,6 +122,9 @@ pub enum RunError {
         /// Why the run cannot be resumed.
         reason: String,
     },
+    /// A server program was replaced between two trials.
+    #[error("a server program was changed during the run, and one result would mix two builds:{}\nthe trials so far are kept; put the earlier build back, and continue with --resume", listed(.0))]
+    BuildChanged(BTreeSet<String>),
     /// Standard output is closed or full.
     #[error("cannot write to standard output")]
     Output(#[source] io::Error),

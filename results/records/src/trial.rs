@@ -166,6 +166,9 @@ pub struct TrialRecord {
     /// The CPUs that the servers had without a fault. Earlier versions did not store them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub server_cpus: Option<crate::ServerCpus>,
+    /// The checksum and the size of each program that the members were started from. Earlier versions did not store them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub programs: BTreeMap<String, String>,
     /// The receiver of each fault that is on a single link. The events of such a fault name the sender.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub links: BTreeMap<FaultName, NodeName>,
@@ -223,6 +226,7 @@ impl TrialRecord {
             clients: None,
             timeout: None,
             server_cpus: None,
+            programs: BTreeMap::new(),
             roles: BTreeMap::new(),
             last_roles: BTreeMap::new(),
             quorum_test: None,

@@ -161,12 +161,20 @@ impl Search {
         write_json(&own.path().join(FILE), self)
     }
 
-    pub(crate) fn all_of(run: &RunDir) -> Result<Vec<Search>, ResultsError> {
+    /// Lists the directories of a run's searches, including those that have not ended.
+    ///
+    /// # Errors
+    /// Fails if they cannot be listed.
+    pub fn paths(run: &RunDir) -> Result<Vec<PathBuf>, ResultsError> {
         let folder = run.path().join(FOLDER);
         if !folder.exists() {
             return Ok(Vec::new());
         }
-        let files = subdirectories(&folder)?
+        subdirectories(&folder)
+    }
+
+    pub(crate) fn all_of(run: &RunDir) -> Result<Vec<Search>, ResultsError> {
+        let files = Search::paths(run)?
             .into_iter()
             .map(|search| search.join(FILE));
         files

@@ -105,4 +105,12 @@ fn a_rebuilt_node_and_a_resumed_run_have_the_files() {
         .says(&["start.sh to h1"])
         .never_says(&["when the run began"]);
     assert_eq!(reasons(&out)[1], None);
+
+    // The script is uploaded again, and would be another build of the server.
+    fs::remove_dir_all(out.join("trials/own/2")).unwrap();
+    fs::write(&script, START).unwrap();
+    hosts
+        .depbench(&["run", "--resume", out.to_str().unwrap()])
+        .expect(3)
+        .says(&["start.sh on h1 had the checksum"]);
 }

@@ -13,6 +13,8 @@ use targets::{Layout, MemberAddress, Target, TargetSpec};
 use tokio::time::timeout;
 use vocab::ids::NodeName;
 
+const OWN_VERSION: &str = env!("CARGO_PKG_VERSION");
+
 /// How long a program may take to print its version.
 const PROGRAM_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -78,8 +80,7 @@ impl Programs {
             return Ok(Err(format!("target {target} on {node}: {missing}")));
         }
         let Some(argv) = target.version_command() else {
-            let own = env!("CARGO_PKG_VERSION").to_owned();
-            return Ok(Ok(needed.is_empty().then_some(own)));
+            return Ok(Ok(needed.is_empty().then(|| OWN_VERSION.to_owned())));
         };
         let asked = (argv, server.name().clone());
         if let Some(answer) = self.versions.get(&asked) {
@@ -285,7 +286,22 @@ impl Versions {
 
     fn insert(&mut self, cell: (String, String), version: String, nodes: Vec<NodeName>) {
         let versions = self.0.entry(cell).or_default();
-        versions.entry(version).or_default().extend(nodes);
+        let known = versions.entry(version).or_default();
+        for node in nodes {
+            // A cluster that is brought up again reports its nodes again.
+            if !known.contains(&node) {
+                known.push(node);
+            }
+        }
+    }
+
+    /// Returns the versions that the programs of some targets have printed. The built-in stores have that of depbench instead.
+    pub(crate) fn printed_by(&self, is_wanted: impl Fn(&str) -> bool) -> Versions {
+        let mut printed = self.clone();
+        printed.0.retain(|(target, _), versions| {
+            is_wanted(target) && !versions.contains_key(OWN_VERSION)
+        });
+        printed
     }
 
     /// Returns the versions by target, and also by cell if a target's cells use different programs.

@@ -12,8 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
-use clusters::Rebuilt;
 use clusters::runtime::StopSignals;
+use clusters::{ClusterError, NodeError, Rebuilt};
 use experiment::{Cell, Experiment};
 use nix::fcntl::Flock;
 use results::{
@@ -23,6 +23,7 @@ use vocab::ids::{CellId, NodeName};
 use vocab::time::Wall;
 
 use self::live_cluster::{LiveCluster, Place};
+use super::builds::{self, Checksums, MeasuredBuilds};
 use super::execute::{CustomRun, RunRequest};
 use super::lock::lock_run;
 use super::progress::ProgressDisplay;
@@ -48,6 +49,7 @@ pub(super) struct RunSession<'a> {
     lock: Option<Flock<File>>,
     /// The versions of the targets' programs.
     programs: Versions,
+    builds: MeasuredBuilds,
     /// Cells that are skipped, and why.
     impossible: BTreeMap<CellId, String>,
     /// Whether the machines were checked for other load.
@@ -77,6 +79,7 @@ impl<'a> RunSession<'a> {
             dir: None,
             lock: None,
             programs: Versions::default(),
+            builds: MeasuredBuilds::default(),
             impossible: BTreeMap::new(),
             looked: false,
             lacks_budgets: false,
@@ -108,6 +111,24 @@ impl<'a> RunSession<'a> {
         Ok(dir)
     }
 
+    /// Returns the checksums of the programs that a cell is about to start, unless they are another build than before.
+    async fn admit(&mut self, place: Place, cell: &Cell) -> Result<Checksums, RunError> {
+        let checksums = self.checksums(place, cell).await?;
+        self.builds.admit(&checksums)?;
+        Ok(checksums)
+    }
+
+    async fn checksums(&self, place: Place, cell: &Cell) -> Result<Checksums, RunError> {
+        if self.impossible.contains_key(&cell.id) {
+            return Ok(Checksums::new());
+        }
+        match builds::of_members(self.cluster(place), cell).await {
+            // The trial cannot start without this node, and is repeated with another agent.
+            Err(NodeError::Lost { .. }) => Ok(Checksums::new()),
+            checksums => Ok(checksums.map_err(ClusterError::from)?),
+        }
+    }
+
     /// Measures `cell`, which is the planned one with the load that a search found.
     async fn trial(
         &mut self,
@@ -119,12 +140,20 @@ impl<'a> RunSession<'a> {
         progress: &mut ProgressDisplay,
     ) -> Result<(), RunError> {
         progress.watch_steal(dir.environment());
+        let programs = self.admit(Place::MAIN, cell).await?;
         let trial = Trial {
             rebuilt: self.take_rebuilt(Place::MAIN),
             ..self.trial_on(Place::MAIN, planned, cell, afterwards)
         };
         let (attempt, ended) = self
-            .last_attempt(dir, planned, trial, stopping, &RefCell::new(progress))
+            .last_attempt(
+                dir,
+                planned,
+                trial,
+                &programs,
+                stopping,
+                &RefCell::new(progress),
+            )
             .await?;
         Ok(attempt.files.finish(attempt.validity, ended)?)
     }
@@ -135,6 +164,7 @@ impl<'a> RunSession<'a> {
         dir: &RunDir,
         planned: &PlannedTrial,
         mut trial: Trial<'_>,
+        programs: &Checksums,
         stopping: Option<StoppingRule>,
         progress: &RefCell<&mut ProgressDisplay>,
     ) -> Result<(Attempt, Wall), RunError> {
@@ -148,8 +178,10 @@ impl<'a> RunSession<'a> {
             }
         } else {
             loop {
-                let attempt =
-                    measure(&trial, files, &mut |live| progress.borrow_mut().live(&live)).await?;
+                let attempt = measure(&trial, programs, files, &mut |live| {
+                    progress.borrow_mut().live(&live)
+                })
+                .await?;
                 trial.rebuilt.clear();
                 match attempt.reason_to_repeat {
                     Some(reason) => {
@@ -222,9 +254,11 @@ impl<'a> RunSession<'a> {
 
 async fn measure(
     trial: &Trial<'_>,
+    programs: &Checksums,
     mut files: TrialWriter,
     live: &mut dyn FnMut(TrialUpdate<'_>),
 ) -> Result<Attempt, RunError> {
+    files.programs(programs.clone());
     files.fault_phases(trial.cell.faults.iter().map(|fault| fault.during));
     match trial::run(trial, files, live).await {
         Ok(finished) => Ok(finished),

@@ -162,6 +162,11 @@ impl TrialWriter {
         self.record.clients = Some(clients);
     }
 
+    /// Records the checksums of the members' programs.
+    pub fn programs(&mut self, checksums: std::collections::BTreeMap<String, String>) {
+        self.record.programs = checksums;
+    }
+
     /// Records the outcome of the test after the load. It is stored with the end of the trial.
     pub fn quorum_test(&mut self, outcome: Option<crate::QuorumTest>) {
         self.record.quorum_test = outcome;

@@ -41,6 +41,10 @@ impl RunSession<'_> {
         progress: &mut ProgressDisplay,
     ) -> Result<(), RunError> {
         let (dir, progress) = (self.results()?, RefCell::new(progress));
+        let mut programs = Vec::new();
+        for (lane, planned) in group.iter().enumerate() {
+            programs.push(self.admit(Place::Lane(lane), &planned.cell).await?);
+        }
         let rebuilt =
             Vec::from_iter((0..group.len()).map(|lane| self.take_rebuilt(Place::Lane(lane))));
         let trials = group
@@ -50,7 +54,8 @@ impl RunSession<'_> {
             .map(|(lane, (planned, rebuilt))| {
                 let trial =
                     self.trial_on(Place::Lane(lane), planned, &planned.cell, AfterTrial::Down);
-                self.last_attempt(&dir, planned, Trial { rebuilt, ..trial }, None, &progress)
+                let trial = Trial { rebuilt, ..trial };
+                self.last_attempt(&dir, planned, trial, &programs[lane], None, &progress)
             });
         // Syncing a trial's files blocks the thread, and would delay the faults of the others.
         for (attempt, ended) in try_join_all(trials).await? {

@@ -9,6 +9,7 @@ use vocab::time::Wall;
 
 use super::RunSession;
 use crate::preflight::{Preflight, layer_for};
+use crate::run::builds::Checksums;
 use crate::run::control_server::ControlServer;
 use crate::run::execute::RunSource;
 use crate::run::progress::ProgressDisplay;
@@ -147,6 +148,7 @@ impl RunSession<'_> {
         }
         self.impossible.extend(preflight.impossible);
         self.programs.extend(preflight.programs);
+        self.check_resumed_builds(place, cells()).await?;
         if let Some(dir) = &mut self.dir {
             let versions = environment::versions(experiment, &self.programs);
             let others = environment::add_versions(dir, versions)?;
@@ -157,6 +159,24 @@ impl RunSession<'_> {
         self.listen(index).await;
         progress.cluster_is_up();
         Ok(())
+    }
+
+    /// Refuses other builds than those of the stored trials, before any cell of this cluster is measured.
+    async fn check_resumed_builds(
+        &self,
+        place: Place,
+        cells: impl Iterator<Item = &Cell>,
+    ) -> Result<(), RunError> {
+        let (mut asked, mut checksums) = (Vec::new(), Checksums::new());
+        for cell in cells.filter(|cell| self.builds.has_resumed(cell.target.target().name())) {
+            let members = (&cell.target, cell.servers());
+            if !asked.contains(&members) {
+                asked.push(members);
+                checksums.extend(self.checksums(place, cell).await?);
+            }
+        }
+        self.builds
+            .check_resumed(self.path, &self.programs, &checksums)
     }
 
     /// Starts to serve requests of other processes for the present nodes. If that fails, the run continues without.

@@ -7,6 +7,7 @@ use super::RunSession;
 use super::executor::ClusterExecutor;
 use crate::engine::{self, ExperimentStrategy, Outcomes, Strategy};
 use crate::plan::{LikelyTime, Plan, PlannedTrial};
+use crate::run::builds::MeasuredBuilds;
 use crate::run::execute::RunSource;
 use crate::run::lock::lock_run;
 use crate::run::progress::{ProgressDisplay, minutes};
@@ -54,6 +55,7 @@ impl RunSession<'_> {
         self.lock = Some(lock_run(dir.path())?);
         let complete = dir.completed_trials()?;
         cell_settings::check(&dir, &complete, self.experiment)?;
+        self.builds = MeasuredBuilds::of_stored(&dir)?;
         progress.resumed(dir.path());
         let (outcomes, discarded) = Outcomes::resumed(self.experiment, &complete);
         for alone in discarded {

@@ -16,6 +16,7 @@ use super::live_cluster::Place;
 use crate::engine::Group;
 use crate::plan::PlannedTrial;
 use crate::run::RunError;
+use crate::run::builds::Checksums;
 use crate::run::progress::ProgressDisplay;
 use crate::trial::{AfterTrial, Attempt, StartLine, TrialUpdate};
 
@@ -87,11 +88,15 @@ impl RunSession<'_> {
         afterwards: AfterTrial,
         progress: &mut ProgressDisplay,
     ) -> Result<(), RunError> {
+        let programs = [
+            self.admit(Place::Twin(0), pair[0].1).await?,
+            self.admit(Place::Twin(1), pair[1].1).await?,
+        ];
         let begin = |(planned, _)| self.begin(dir, planned, self.experiment.spec.measure);
         let mut files = pair.into_iter().map(begin).collect::<Result<_, _>>()?;
         let ended = loop {
             let ended = self
-                .twin_attempts(pair, files, afterwards, progress)
+                .twin_attempts(pair, &programs, files, afterwards, progress)
                 .await?;
             let broken = ended
                 .iter()
@@ -123,6 +128,7 @@ impl RunSession<'_> {
     async fn twin_attempts(
         &mut self,
         pair: [(&PlannedTrial, &Cell); 2],
+        programs: &[Checksums; 2],
         files: Vec<TrialWriter>,
         afterwards: AfterTrial,
         progress: &mut ProgressDisplay,
@@ -141,7 +147,7 @@ impl RunSession<'_> {
                         shown.borrow_mut().live(&update);
                     }
                 };
-                super::measure(&trial, files, &mut live).await
+                super::measure(&trial, &programs[index], files, &mut live).await
             }
         });
         let ended = futures_util::future::join_all(sides).await;
