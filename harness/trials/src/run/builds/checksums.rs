@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use clusters::secrets::mask;
-use clusters::spec::ClusterSpec;
+use clusters::spec::{ClusterSpec, SshNode};
 use clusters::{CONTROLLER_ROOT, Cluster, Node, NodeError};
 use experiment::Cell;
 use targets::{Layout, MemberAddress, MemberCommand, Target};
@@ -72,7 +72,7 @@ fn machine_of<'a>(server: &Node, cluster: &'a ClusterSpec) -> Option<&'a str> {
         .nodes
         .iter()
         .find(|node| node.name.as_str() == server.name().as_str());
-    machine.map(|machine| machine.destination())
+    machine.map(SshNode::destination)
 }
 
 /// The files that may be programs of one member.
