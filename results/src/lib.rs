@@ -26,7 +26,7 @@ pub use records::{
 };
 pub use records::{Environment, Machine, NodeClock, NodeEnvironment, ProgramVersion};
 pub use records::{Goal, ResultsError, RunDir, StoppingRule, TrialDir, TrialWriter};
-pub use records::{create_file, replace_file, write_atomically, write_json};
+pub use records::{create_file, replace_file, write_atomically, write_json, write_named_file};
 pub use sheet;
 pub use verdict::{
     Absence, AbsenceResult, Analysis, Assertion, Blocks, CandidateComparison, CandidateMetric,

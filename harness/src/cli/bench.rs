@@ -139,7 +139,7 @@ impl FaultsArgs {
         let fidelity = fidelity::measure(self.hold, &self.types, report)?;
         if let Some(path) = &self.csv {
             let _handover = Handover::of_new(path);
-            results::write_atomically(path, fidelity.csv().as_ref())?;
+            results::write_named_file(path, fidelity.csv().as_ref())?;
         }
         Ok(fidelity)
     }

@@ -46,7 +46,7 @@ impl CalibrateArgs {
             let text = with_bounds(&text, &lines);
             // A file that would no longer be valid is left as it is.
             experiment::from_bytes(&name, text.clone().into_bytes())?;
-            results::write_atomically(&file, text.as_bytes())?;
+            results::write_named_file(&file, text.as_bytes())?;
         }
         // The output may be appended to a file that lacks a final newline.
         output::print(&format!("\n{yaml}"))?;

@@ -71,7 +71,7 @@ impl HistoryArgs {
         }
         let _handover = Handover::of_new(&self.out);
         let path = self.out.display();
-        results::write_atomically(&self.out, &history.sheet.csv())?;
+        results::write_named_file(&self.out, &history.sheet.csv())?;
         output::print(&format!(
             "wrote {path}; runs: {}\n",
             history.sheet.rows.len()

@@ -73,7 +73,7 @@ fn write(file: &Path, text: &str, replace: bool) -> Result<(), CliError> {
     let path = file.display().to_string();
     let _handover = Handover::of_new(file);
     if replace {
-        results::write_atomically(file, text.as_bytes())?;
+        results::write_named_file(file, text.as_bytes())?;
     } else {
         results::create_file(file, text.as_bytes()).map_err(|error| match error.kind() {
             io::ErrorKind::AlreadyExists => CliError::Exists(path.clone()),

@@ -18,5 +18,5 @@ pub use run_dir::RunDir;
 pub use trial_dir::TrialDir;
 pub use trial_writer::TrialWriter;
 
-pub use atomic_file::{create_file, read_json, write_atomically, write_json};
+pub use atomic_file::{create_file, read_json, write_atomically, write_json, write_named_file};
 pub use run_dir::subdirectories;

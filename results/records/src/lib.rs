@@ -29,7 +29,7 @@ pub use canary::CanaryReading;
 pub use contents::TrialContents;
 pub use disk::{
     LogLine, RunDir, TrialDir, TrialWriter, create_file, read_json, replace_file, subdirectories,
-    write_atomically, write_json,
+    write_atomically, write_json, write_named_file,
 };
 pub use environment::{Environment, Machine, NodeClock, NodeEnvironment, ProgramVersion};
 pub use error::ResultsError;

@@ -25,8 +25,8 @@ enum Durability {
 
 /// Replaces or creates the file at `path`, so that a reader sees either the old or the new content.
 ///
-/// The file keeps its mode, and its owner and group as far as this process may give them. A symbolic link is followed. A device,
-/// a pipe or an open file such as `/dev/stdout` cannot be replaced, and is written to.
+/// The file keeps its mode, and its owner and group as far as this process may give them. A symbolic link is itself replaced,
+/// because one in a run from somebody else may lead to any file.
 ///
 /// # Errors
 /// Fails if the file or its directory cannot be written. The old file is then left unchanged.
@@ -37,6 +37,12 @@ pub fn replace_file(path: &Path, content: &[u8]) -> Result<(), ResultsError> {
 /// Like [`replace_file`], but also atomic if the machine crashes. It is for files that cannot be computed again.
 pub fn write_atomically(path: &Path, content: &[u8]) -> Result<(), ResultsError> {
     replace(path, content, Durability::Synced).map_err(ResultsError::write(path))
+}
+
+/// Like [`write_atomically`], but for a path that the user has named, so a symbolic link is followed. A device, a pipe or an open
+/// file such as `/dev/stdout` cannot be replaced, and is written to.
+pub fn write_named_file(path: &Path, content: &[u8]) -> Result<(), ResultsError> {
+    write_through_links(path, content).map_err(ResultsError::write(path))
 }
 
 /// Creates a file with all of its content, or not at all.
@@ -53,6 +59,12 @@ pub fn create_file(path: &Path, content: &[u8]) -> io::Result<()> {
 }
 
 fn replace(path: &Path, content: &[u8], durability: Durability) -> io::Result<()> {
+    let old = path.symlink_metadata().ok().filter(Metadata::is_file);
+    draft(path, content, old.as_ref(), durability)?.persist(path)?;
+    Ok(())
+}
+
+fn write_through_links(path: &Path, content: &[u8]) -> io::Result<()> {
     // Opening the file leaves it to the kernel whether this process may write to it and follow its links.
     let mut old = match File::options().append(true).open(path) {
         Ok(file) => Some((file.metadata()?, file)),
@@ -70,11 +82,7 @@ fn replace(path: &Path, content: &[u8], durability: Durability) -> io::Result<()
                 file.write_all(content)
             }
         }
-        (old, Some(name)) => {
-            let old = old.as_ref().map(|(old, _)| old);
-            draft(&name, content, old, durability)?.persist(&name)?;
-            Ok(())
-        }
+        (_, Some(name)) => replace(&name, content, Durability::Synced),
         (_, None) => Err(io::ErrorKind::NotFound.into()),
     }
 }
@@ -165,21 +173,32 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_is_replaced_behind_its_links_and_keeps_its_mode() {
+    fn a_named_file_is_replaced_behind_its_links_and_keeps_its_mode() {
         let dir = tempfile::tempdir().unwrap();
         let [file, link, outer] = ["file", "link", "outer"].map(|name| dir.path().join(name));
         symlink("file", &link).unwrap();
         symlink(&link, &outer).unwrap();
-        replace_file(&outer, b"old").unwrap();
+        write_named_file(&outer, b"old").unwrap();
         fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).unwrap();
         let reader = File::open(&file).unwrap();
 
-        write_atomically(&outer, b"new").unwrap();
+        write_named_file(&outer, b"new").unwrap();
         assert!(outer.is_symlink() && link.is_symlink());
         assert_eq!(fs::read(&file).unwrap(), b"new");
         assert_eq!(file.metadata().unwrap().mode() & 0o777, 0o640);
         assert_eq!(io::read_to_string(reader).unwrap(), "old");
         assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 3);
+    }
+
+    #[test]
+    fn a_link_in_a_run_does_not_lead_a_report_to_another_file() {
+        let dir = tempfile::tempdir().unwrap();
+        let [precious, report] = ["precious", "report.html"].map(|name| dir.path().join(name));
+        fs::write(&precious, "mine").unwrap();
+        symlink(&precious, &report).unwrap();
+        replace_file(&report, b"page").unwrap();
+        assert_eq!(fs::read(&precious).unwrap(), b"mine");
+        assert_eq!(fs::read(&report).unwrap(), b"page");
     }
 
     #[test]
@@ -201,7 +220,7 @@ mod tests {
         let mut log = NamedTempFile::new().unwrap();
         log.write_all(b"earlier ").unwrap();
         for open in [writer.as_raw_fd(), log.as_raw_fd()] {
-            write_atomically(Path::new(&format!("/dev/fd/{open}")), b"text").unwrap();
+            write_named_file(Path::new(&format!("/dev/fd/{open}")), b"text").unwrap();
         }
         let mut piped = [0; 4];
         reader.read_exact(&mut piped).unwrap();
