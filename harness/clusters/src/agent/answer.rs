@@ -20,7 +20,7 @@ use super::resources::{NodeResources, PendingResources};
 use super::serve::Agent;
 use super::shutdown::ShutdownReason;
 use super::stdio::Channel;
-use super::uploads::UploadCache;
+use super::uploads::Uploads;
 use super::wire::{AgentRequest, AgentResponse, LogPiece, MAX_PAYLOAD, ProcessNumber, RequestId};
 
 /// More frequent samples would mostly measure the sampling itself.
@@ -94,14 +94,12 @@ impl Agent {
                 files::put(&path, offset, mode, payload).map(done)?
             }
             AgentRequest::Install { path, entry } => {
-                let cache = UploadCache::of(&self.setup.options);
-                let install = move || cache.install(&path, entry).map(AgentResponse::Installed);
+                let uploads = Uploads {
+                    node_dir: self.setup.options.dir.clone(),
+                };
+                let install = move || uploads.install(&path, entry).map(AgentResponse::Installed);
                 self.respond_later(id, on_a_thread(install));
                 None
-            }
-            AgentRequest::EvictUploads => {
-                UploadCache::of(&self.setup.options).evict();
-                Some(AgentResponse::Done)
             }
             AgentRequest::Signal { process, signal } => {
                 self.processes.signal(process, signal).map(done)?

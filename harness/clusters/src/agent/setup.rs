@@ -74,6 +74,7 @@ impl AgentSetup {
                 )
             })?;
         }
+        super::uploads::remove_old_cache(&options);
         Ok(AgentSetup { options, guardian })
     }
 }

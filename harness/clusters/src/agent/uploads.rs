@@ -1,45 +1,38 @@
-//! Keeps the files that the controller has uploaded, by their checksums, and gives each node its own copies.
+//! Gives a node its copies of the files that the controller has uploaded.
 //!
-//! The copies and unfinished uploads lie in the node's directory, so they are removed with it whatever dies. Only the cache
-//! outlives a run.
+//! They may be keys, so nothing is kept for later runs. All of them lie in the node's directory, which the journal removes
+//! whatever dies.
 
-use std::fs::{self, DirBuilder, File, Permissions};
+use std::fs::{self, File, Permissions};
 use std::io;
-use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Component, Path, PathBuf};
-use std::time::{Duration, SystemTime};
 
 use super::options::AgentOptions;
 use super::wire::{Checksum, UploadEntry};
-
-/// How long an unused file stays in the cache.
-const MAX_IDLE: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// Returns the directory on a node that mirrors the controller's root directory.
 pub(crate) fn mirror_dir(node_dir: &Path) -> PathBuf {
     node_dir.join("controller")
 }
 
-/// Returns the path to which the controller writes content that the cache lacks.
+/// Returns the path to which the controller writes the content of a file.
 pub(crate) fn incoming_file(node_dir: &Path, checksum: Checksum) -> PathBuf {
     node_dir.join("incoming").join(checksum.to_string())
 }
 
-/// The cache of a machine, as one node uses it.
-pub(super) struct UploadCache {
-    dir: PathBuf,
-    node_dir: PathBuf,
+/// Removes the folder in which depbench 0.6.0 and earlier left every upload.
+pub(super) fn remove_old_cache(options: &AgentOptions) {
+    let _usually_missing = fs::remove_dir_all(options.journal.with_file_name("depbench-uploads"));
 }
 
-impl UploadCache {
-    pub(super) fn of(options: &AgentOptions) -> UploadCache {
-        UploadCache {
-            dir: options.journal.with_file_name("depbench-uploads"),
-            node_dir: options.dir.clone(),
-        }
-    }
+/// The uploads of one node.
+pub(super) struct Uploads {
+    pub(super) node_dir: PathBuf,
+}
 
-    /// Makes the node's copy of the controller's `path`. Returns false if its content is missing or damaged.
+impl Uploads {
+    /// Makes the node's copy of the controller's `path`. Returns false if its content does not have the checksum.
     pub(super) fn install(&self, path: &Path, entry: UploadEntry) -> Result<bool, String> {
         let installed = self.make_parents(path).and_then(|copy| match entry {
             UploadEntry::Directory => fs::create_dir_all(copy).map(|()| true),
@@ -76,18 +69,9 @@ impl UploadCache {
         Ok(copy)
     }
 
-    /// Copies a file out of the cache. A hard link would be faster, but would let a server change what later runs get.
+    /// Copies a file's content, which other paths may have too. A hard link would let a change of one show in the others.
     fn copy(&self, checksum: Checksum, to: &Path, is_executable: bool) -> io::Result<bool> {
-        DirBuilder::new()
-            .recursive(true)
-            .mode(0o700)
-            .create(&self.dir)?;
-        let cached = self.dir.join(checksum.to_string());
-        if_found(fs::rename(incoming_file(&self.node_dir, checksum), &cached))?;
-        let Some(mut content) = if_found(File::open(&cached))? else {
-            return Ok(false);
-        };
-        content.set_modified(SystemTime::now())?;
+        let mut content = File::open(incoming_file(&self.node_dir, checksum))?;
         // Two spellings of one path may be installed at the same time.
         let mut copy = tempfile::NamedTempFile::new_in(&self.node_dir)?;
         io::copy(&mut content, copy.as_file_mut())?;
@@ -105,24 +89,6 @@ impl UploadCache {
         copy.sync_all()?;
         Ok(true)
     }
-
-    /// Removes the files that no run has used for [`MAX_IDLE`].
-    pub(super) fn evict(&self) {
-        for entry in fs::read_dir(&self.dir).into_iter().flatten().flatten() {
-            let used = entry.metadata().and_then(|metadata| metadata.modified());
-            if used.is_ok_and(|used| used.elapsed().is_ok_and(|idle| idle > MAX_IDLE)) {
-                // Another agent of this machine may have been faster.
-                let _gone = fs::remove_file(entry.path());
-            }
-        }
-    }
-}
-
-fn if_found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
-    match result {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        result => result.map(Some),
-    }
 }
 
 #[cfg(test)]
@@ -130,11 +96,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn installs_only_intact_and_recent_content_and_only_below_the_node() {
+    fn installs_only_intact_content_and_only_below_the_node() {
         let state = tempfile::tempdir().unwrap();
-        let [dir, node_dir, source] =
-            ["cache", "node", "source"].map(|name| state.path().join(name));
-        let cache = UploadCache { dir, node_dir };
+        let [node_dir, source] = ["node", "source"].map(|name| state.path().join(name));
+        let uploads = Uploads { node_dir };
         fs::write(&source, "abc").unwrap();
         let checksum = Checksum::of(&source).unwrap();
         assert!(checksum.to_string().starts_with("ba7816bf8f01cfea"));
@@ -143,16 +108,15 @@ mod tests {
             bytes: 3,
             is_executable: false,
         };
-        let install = |path: &str| cache.install(Path::new(path), entry);
-        let incoming = incoming_file(&cache.node_dir, checksum);
+        let install = |path: &str| uploads.install(Path::new(path), entry);
+        let incoming = incoming_file(&uploads.node_dir, checksum);
         let send = |content| crate::agent::files::put(&incoming, 0, 0o600, content).unwrap();
 
-        assert_eq!(install("/lab/a"), Ok(false));
         send(b"abd");
         assert_eq!(install("/lab/a"), Ok(false));
         send(b"abc");
         assert_eq!(install("/other/../bin/a"), Ok(true));
-        let copy = mirror_dir(&cache.node_dir).join("other/../bin/a");
+        let copy = mirror_dir(&uploads.node_dir).join("other/../bin/a");
         assert_eq!(fs::read(&copy).unwrap(), b"abc");
         assert!(
             install("/lab/../../a")
@@ -161,13 +125,6 @@ mod tests {
         );
 
         fs::write(copy, "changed by a server").unwrap();
-        cache.evict();
         assert_eq!(install("/lab/b"), Ok(true));
-        let cached = File::open(cache.dir.join(checksum.to_string())).unwrap();
-        cached
-            .set_modified(SystemTime::now() - 2 * MAX_IDLE)
-            .unwrap();
-        cache.evict();
-        assert_eq!(install("/lab/c"), Ok(false));
     }
 }

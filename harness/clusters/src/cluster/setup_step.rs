@@ -43,7 +43,7 @@ pub enum SetupStep {
     },
     /// The upload of this program to a machine is complete.
     UploadFinished(NodeName),
-    /// The user's files that a machine lacks are about to be sent to it.
+    /// The user's files are about to be sent to a node.
     SendingFiles {
         /// The node that is being set up.
         node: NodeName,

@@ -8,7 +8,7 @@ use nix::unistd::Pid;
 use super::hosts::{Hosts, change};
 use super::reasons;
 use crate::support::lab::LIGHT;
-use crate::support::needs_program;
+use crate::support::{needs_program, wait_until};
 
 const START: &str = "exec redis-server --bind $1 --protected-mode no\n";
 
@@ -25,27 +25,51 @@ fn hosts() -> Option<Hosts> {
     Hosts::up(2).filter(|_| needs_program("the user's files", "redis-server"))
 }
 
-/// The contents of the files that a host has received, sorted.
-fn received(hosts: &Hosts, host: usize) -> Vec<String> {
-    let files = fs::read_dir(hosts.state(host).join("depbench-uploads"))
-        .into_iter()
-        .flatten();
-    let mut contents =
-        Vec::from_iter(files.map(|file| fs::read_to_string(file.unwrap().path()).unwrap()));
-    contents.sort();
-    contents
+/// The files in a host's state directory that contain `text`.
+fn files_with(hosts: &Hosts, host: usize, text: &str) -> String {
+    let state = hosts.state(host);
+    let arguments = ["-rlF", "-D", "skip", text, state.to_str().unwrap()];
+    hosts.run("/bin/grep", &arguments).out
 }
 
 #[test]
-fn only_named_files_are_sent_and_only_once() {
+fn uploads_leave_with_a_run_even_if_it_is_killed() {
+    let Some(hosts) = hosts() else { return };
+    hosts.file("start.sh", &format!("grep -q HUSH-key $2 && {START}"));
+    hosts.file("private.key", "HUSH-key");
+    // The paths are hidden with the rest of the password's line.
+    let target = TARGET
+        .replace("exec sh", "TOKEN=a exec sh")
+        .replace("{address}", "{address} {folder}/private.key");
+    let rest = format!("{target}{LIGHT}phases: {{warmup: 0s, baseline: 60s}}\n");
+    let file = hosts.experiment("keys", &rest);
+    let of_earlier_version = hosts.state(1).join("depbench-uploads");
+    fs::create_dir_all(&of_earlier_version).unwrap();
+    fs::write(of_earlier_version.join("0123"), "HUSH-key").unwrap();
+    hosts.check(&file).expect(0).says(&["private.key"]);
+    assert_eq!(files_with(&hosts, 1, "HUSH-key"), "");
+
+    let mut run = hosts.start_run(&file);
+    run.wait_until("the server runs", || hosts.runs(1, "redis-server"));
+    assert!(files_with(&hosts, 1, "HUSH-key").contains("/private.key"));
+    assert_eq!(files_with(&hosts, 2, "HUSH-key"), "");
+    run.kill();
+    wait_until("the key is gone", || {
+        files_with(&hosts, 1, "HUSH-key").is_empty()
+    });
+}
+
+#[test]
+fn only_named_files_are_sent() {
     let Some(hosts) = hosts() else { return };
     let file = hosts.experiment("files", TARGET);
     hosts.file("start.sh", START);
     hosts.file("private.key", "secret");
-    hosts.check(&file).expect(0).says(&["start.sh to h1"]);
-    assert_eq!(received(&hosts, 1), [START]);
-    assert!(received(&hosts, 2).is_empty());
-    hosts.check(&file).expect(0).never_says(&["uploading"]);
+    hosts
+        .check(&file)
+        .expect(0)
+        .says(&["start.sh to h1"])
+        .never_says(&["private.key", "start.sh to h2"]);
 
     // The new version needs a file of many chunks that no command names.
     hosts.file("start.sh", ". \"${0%/*}/lib/rest.sh\"\n");
@@ -69,8 +93,7 @@ fn an_absolute_folder_refers_to_the_remote_machines() {
         &format!("mkdir -p {folder} && echo '{START}' >{folder}/start.sh"),
     );
     let file = hosts.experiment("theirs", &format!("{TARGET}      folder: {folder}\n"));
-    hosts.check(&file).expect(0);
-    assert!(received(&hosts, 1).is_empty());
+    hosts.check(&file).expect(0).never_says(&["start.sh to"]);
 }
 
 #[test]
@@ -99,7 +122,6 @@ fn a_rebuilt_node_and_a_resumed_run_have_the_files() {
     assert_eq!(reasons(&out), [None, None]);
 
     fs::remove_dir_all(out.join("trials/own/2")).unwrap();
-    fs::remove_dir_all(hosts.state(1).join("depbench-uploads")).unwrap();
     hosts
         .depbench(&["run", "--resume", out.to_str().unwrap()])
         .says(&["start.sh to h1"])

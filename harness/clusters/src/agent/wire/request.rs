@@ -50,15 +50,13 @@ pub enum AgentRequest {
         /// Permissions of a new file.
         mode: u32,
     },
-    /// Give the node its copy of one of the controller's files, if the machine has received that content now or earlier.
+    /// Give the node its copy of one of the controller's files, whose content it has received.
     Install {
         /// The absolute path on the controller.
         path: PathBuf,
         /// The file or directory at that path.
         entry: super::UploadEntry,
     },
-    /// Remove the uploads that no run has used for a long time.
-    EvictUploads,
     /// Read one payload of a file from `offset`.
     GetFile {
         /// A path in the node's file system.
@@ -223,7 +221,7 @@ pub enum AgentResponse {
     Clock(Monotonic),
     /// The response to [`AgentRequest::Prepare`].
     Prepared(Prepared),
-    /// The response to [`AgentRequest::Install`]; false if the content must be sent first.
+    /// The response to [`AgentRequest::Install`]; false if the content does not have its checksum.
     Installed(bool),
     /// The response to [`AgentRequest::GetFile`]. The payload holds the bytes, and is short at the end of the file.
     Chunk,

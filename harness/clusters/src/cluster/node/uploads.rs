@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 
-use super::{Node, SLOW_REQUEST_TIMEOUT};
+use super::Node;
 use crate::agent::uploads::{incoming_file, mirror_dir};
 use crate::agent::wire::{AgentRequest, AgentResponse, Checksum, MAX_PAYLOAD, UploadEntry};
 use crate::cluster::user_files::Manifest;
@@ -42,7 +42,7 @@ impl Node {
         }
     }
 
-    /// Gives the node a copy of everything in `manifest`, and sends only the content that its machine lacks.
+    /// Gives the node a copy of everything in `manifest`.
     pub(in crate::cluster) async fn upload(
         &self,
         manifest: &Manifest,
@@ -57,14 +57,8 @@ impl Node {
             let reason = "files cannot be uploaded to a state directory with a double quote, a backslash or a control character in its path: set another `login.state_dir`";
             return Err(self.refused(reason.to_owned()));
         }
-        let missing = self.install(manifest).await?;
-        self.done(AgentRequest::EvictUploads, SLOW_REQUEST_TIMEOUT)
-            .await?;
-        if missing.is_empty() {
-            return Ok(());
-        }
-        self.send_all(&missing, progress).await?;
-        match self.install(&missing).await?.keys().next() {
+        self.send_all(manifest, progress).await?;
+        match self.install(manifest).await?.keys().next() {
             None => Ok(()),
             Some(path) => Err(self.refused(format!(
                 "{} has changed since its checksum was taken: try again when nothing writes to it",
@@ -73,7 +67,7 @@ impl Node {
         }
     }
 
-    /// Returns the entries whose content the machine lacks.
+    /// Returns the entries whose content has arrived with another checksum.
     async fn install(&self, manifest: &Manifest) -> Result<Manifest, NodeError> {
         let answers = stream::iter(manifest).map(async |(path, &entry)| {
             let request = AgentRequest::Install {
@@ -87,11 +81,11 @@ impl Node {
                 other => Err(self.unexpected_response(&other)),
             }
         });
-        let missing: Vec<_> = answers
+        let changed: Vec<_> = answers
             .buffer_unordered(MAX_FILES_IN_FLIGHT)
             .try_collect()
             .await?;
-        Ok(missing.into_iter().flatten().collect())
+        Ok(changed.into_iter().flatten().collect())
     }
 
     async fn send_all(
@@ -105,10 +99,13 @@ impl Node {
             } => Some((checksum, (path, bytes))),
             UploadEntry::Directory => None,
         }));
+        if contents.is_empty() {
+            return Ok(());
+        }
         let total: u64 = contents.values().map(|(_, bytes)| bytes).sum();
         progress(SetupStep::SendingFiles {
             node: self.name().clone(),
-            files: files.keys().cloned().collect(),
+            files: contents.values().map(|(path, _)| (*path).clone()).collect(),
             total,
         });
         let done = Cell::new(0);

@@ -20,13 +20,10 @@ impl Ssh {
         self.make_manifests(nodes).await?;
         let progress = RefCell::new(progress);
         let progress = |step| progress.borrow_mut()(step);
-        // Servers and clients are handled in turn, so that a machine with both roles receives each file once.
-        for kind in [NodeKind::Server, NodeKind::Client] {
-            let uploads = nodes
-                .of(kind)
-                .map(|node| node.upload(&self.manifests[node.name()], &progress));
-            try_join_all(uploads).await?;
-        }
+        let uploads = nodes
+            .all()
+            .map(|node| node.upload(&self.manifests[node.name()], &progress));
+        try_join_all(uploads).await?;
         Ok(())
     }
 
