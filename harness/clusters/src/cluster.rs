@@ -37,6 +37,7 @@ use tokio::sync::broadcast;
 use vocab::ids::NodeName;
 
 pub use crate::agent::wire::NodeEvent;
+use crate::secrets::sharing::SecretsOffer;
 pub use adopted::Adopted;
 pub use clock::ClockOffset;
 pub use error::{ClusterError, NodeError};
@@ -61,6 +62,8 @@ const EVENT_CAPACITY: usize = 8192;
 pub struct Cluster {
     provider: Provider,
     node_set: NodeSet,
+    /// Without it, `depbench logs` refuses to show this cluster's logs.
+    _secrets: Option<SecretsOffer>,
 }
 
 /// The outcome of rebuilding a node whose agent was lost.
@@ -119,6 +122,7 @@ impl Cluster {
         // The types are erased, so that the providers are compiled once and not for each caller.
         let progress: &mut dyn FnMut(SetupStep) = &mut progress;
         let stop: Pin<&mut dyn Future<Output = ()>> = pin!(stop);
+        let secrets = SecretsOffer::for_run(&settings.run).ok();
         let (provider, node_set) = match spec {
             ClusterSpec::Local(spec) => {
                 let (local, node_set) = local::up(spec, settings, progress, stop).await?;
@@ -129,7 +133,11 @@ impl Cluster {
                 (Provider::Ssh(ssh), node_set)
             }
         };
-        Ok(Cluster { provider, node_set })
+        Ok(Cluster {
+            provider,
+            node_set,
+            _secrets: secrets,
+        })
     }
 
     /// Looks up a node by name.

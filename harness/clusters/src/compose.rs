@@ -12,6 +12,7 @@ mod files;
 mod images;
 mod keys;
 mod login;
+mod passwords;
 mod plan;
 mod project;
 mod service;

@@ -4,21 +4,29 @@
 //! is derived from it can therefore be stored and printed as it is. The values are filled in on the way to a node, and text that
 //! comes back from a node is masked. Finished result files are never searched, so no password can damage them.
 //!
-//! - `detect`: recognises the obvious secrets in a text;
-//! - `extract`: replaces them by references throughout a document;
+//! - `detect`: guesses from a label that a secret follows;
+//! - `search` and `spellings`: find secrets by their value;
+//! - `field` and `extract`: replace both kinds by references throughout a document;
 //! - `values`: fills references in;
-//! - `masking`: hides the values in what programs say.
+//! - `masking`: hides both kinds in what programs say;
+//! - `sharing`: lets another process mask the logs of a running cluster.
 
 mod detect;
 mod extract;
+mod field;
 mod masking;
+mod search;
+pub(crate) mod sharing;
+mod spellings;
 mod values;
 
+use std::convert::Infallible;
 use std::ops::Range;
 
-pub use detect::blank_out;
-pub use extract::{Field, extract, json_fields, redact, redact_json};
-pub use masking::{mask, mask_bytes, register};
+pub(crate) use detect::{is_secret_name, name_from};
+pub use extract::{extract, redact, redact_json};
+pub use field::{Field, json_fields};
+pub use masking::{blank_out, mask, mask_bytes, mask_known, register, register_guesses};
 pub use values::{Secret, SecretValues};
 
 /// The text that is shown instead of a secret.
@@ -57,12 +65,27 @@ fn splice<T: AsRef<str>>(text: &str, parts: impl IntoIterator<Item = (Range<usiz
     spliced + &text[done..]
 }
 
-/// Shorter values occur in any log by chance.
-const MIN_DISTINCT_LENGTH: usize = 6;
+/// Sorts ranges, and joins those that overlap or touch.
+fn merged(ranges: impl IntoIterator<Item = Range<usize>>) -> Vec<Range<usize>> {
+    let mut ranges = Vec::from_iter(ranges);
+    ranges.sort_by_key(|range| range.start);
+    ranges.dedup_by(|next, last| {
+        let is_joined = next.start <= last.end;
+        if is_joined {
+            last.end = last.end.max(next.end);
+        }
+        is_joined
+    });
+    ranges
+}
 
-/// Returns whether a value could also be an ordinary word or number, like `postgres` or `1`.
-fn is_ordinary(value: &str) -> bool {
-    let is_uniform =
-        value.bytes().all(|c| c.is_ascii_lowercase()) || value.bytes().all(|c| c.is_ascii_digit());
-    value.len() < MIN_DISTINCT_LENGTH || is_uniform && value.len() < 2 * MIN_DISTINCT_LENGTH
+/// Returns the range of each placeholder in a text.
+fn placeholders(text: &str) -> Vec<Range<usize>> {
+    let mut all = Vec::new();
+    let Ok(_) = vocab::placeholders::fill(text, |found| {
+        let end = text.len() - found.rest.len();
+        all.push(end - found.name.len() - "{}".len()..end);
+        Ok::<_, Infallible>(String::new())
+    });
+    all
 }

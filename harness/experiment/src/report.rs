@@ -1,7 +1,7 @@
 use std::collections::HashSet;
 use std::fmt::{self, Write as _};
 
-use clusters::secrets::blank_out;
+use clusters::secrets::{blank_out, mask_known, register_guesses};
 use vocab::terminal::is_terminal_control;
 
 use super::diagnostic::Diagnostic;
@@ -37,6 +37,13 @@ impl Diagnostics {
         problems.retain(|problem| seen.insert((problem.span, problem.message.clone())));
         problems.sort_by_key(|problem| problem.span.start);
         problems.truncate(MAX_ERRORS);
+        register_guesses(source.text());
+        for problem in &mut problems {
+            let more = problem.label.iter_mut().chain(&mut problem.help);
+            for text in more.chain([&mut problem.message]) {
+                *text = mask_known(text);
+            }
+        }
         Diagnostics { source, problems }
     }
 

@@ -3,10 +3,10 @@
 mod check;
 mod inline;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 
-use clusters::secrets::{self, Secret, SecretValues};
+use clusters::secrets::{Secret, SecretValues};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems};
@@ -27,9 +27,9 @@ pub enum SecretSource {
     Env(String),
     /// The file at this path, without its final line breaks. A relative path starts at the experiment file.
     File(String),
-    /// depbench writes this into the results, for a secret that was spelt out in the experiment.
+    /// depbench writes this in place of a secret that was spelt out in an experiment or a Compose project.
     Inline {
-        /// The original experiment file, unless the secret came from the command line.
+        /// The original experiment or Compose file, unless the secret came from the command line.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         experiment: Option<String>,
     },
@@ -56,9 +56,9 @@ impl SecretSource {
             }
             SecretSource::Inline { experiment } => {
                 let variable = format!("DEPBENCH_SECRET_{}", name.to_uppercase());
-                let original = || inline::of_file(experiment.as_ref()?).remove(name);
+                let original = || inline::of_original(experiment.as_ref()?).remove(name);
                 return std::env::var(&variable).ok().or_else(original).map(Secret::Inline).ok_or_else(|| {
-                    format!("results do not store it, and it is not in the original experiment file; set the variable {variable}")
+                    format!("depbench has not stored it, and it is not in the original file; set the variable {variable}")
                 });
             }
         };
@@ -83,16 +83,6 @@ pub(super) fn load(
     mut inline: BTreeMap<String, String>,
     problems: &mut Problems,
 ) {
-    let mut public = serde_json::json!(experiment.spec);
-    // The runs of earlier versions have their secrets in the stored experiment.
-    let stored = secrets::extract(
-        secrets::json_fields(&mut public, FieldPath::root()),
-        BTreeSet::new(),
-    );
-    let public = public.to_string();
-    for value in stored.values() {
-        secrets::register(value, &public);
-    }
     let mut values = Vec::new();
     for (name, source) in &experiment.spec.secrets {
         match inline
@@ -100,16 +90,14 @@ pub(super) fn load(
             .map(Secret::Inline)
             .map_or_else(|| source.read(name), Ok)
         {
-            Ok(secret) => {
-                let (Secret::Inline(value) | Secret::External(value)) = &secret;
-                secrets::register(value, &public);
-                values.push((name.clone(), secret));
-            }
+            Ok(secret) => values.push((name.clone(), secret)),
             Err(reason) => problems.add(
                 FieldPath::root().key("secrets").key(name),
                 format!("the secret `{name}` has no value: {reason}"),
             ),
         }
     }
-    SecretValues::from_iter(values).make_current();
+    let values = SecretValues::from_iter(values);
+    values.register(serde_json::json!(experiment.spec));
+    values.make_current();
 }

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use clusters::compose::{Discovery, Project, StartFailure, discover};
 use clusters::runtime::{self, StopSignals};
+use clusters::secrets::references;
 use clusters::spec::{BudgetSpec, ClusterSpec, DiskSpec, LocalSpec, ModeSpec, PinSpec};
 use clusters::{Cluster, Settings, run_of};
 use experiment::{Experiment, ExperimentError, LoadOptions, LoadPurpose, is_compose_file, load_as};
@@ -70,6 +71,11 @@ fn derive(file: &Path) -> Result<PathBuf, CliError> {
         }
     }
     project.selection(&spec).map_err(unclear)?;
+    // `experiment` adds entries to it.
+    read::<Map<String, Value>>(
+        "secrets",
+        additions.get("secrets").filter(|all| !all.is_null()),
+    )?;
     let (port, within) = (
         read("port", additions.get("port"))?,
         read("start_within", additions.get("start_within"))?,
@@ -211,6 +217,12 @@ fn experiment(
                 .into_owned();
         }
     }
+    // Each run reads the passwords from the project again.
+    for (_, name) in references(&target.to_string()) {
+        if project.hidden.contains_key(name) {
+            document["secrets"][name] = json!({"inline": {"experiment": spec.file}});
+        }
+    }
     target["compose"] = json!(spec);
     document["targets"] = json!([{"command": target}]);
     document
@@ -222,7 +234,7 @@ fn save(name: &str, text: &str) -> io::Result<PathBuf> {
     for number in 2.. {
         let _handover = Handover::of_new(&path);
         fs::create_dir_all("runs")?;
-        // It may hold a password.
+        // It may hold a secret that nothing marks as one.
         match OpenOptions::new()
             .write(true)
             .create_new(true)

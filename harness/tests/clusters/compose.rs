@@ -5,6 +5,7 @@ mod like_docker;
 use std::fs;
 use std::process::Command;
 
+use crate::secrets::public_text;
 use crate::support::lab::Lab;
 use crate::support::leftovers::{pids, texts};
 use crate::support::program::{Ended, Program};
@@ -180,7 +181,7 @@ fn the_owners_files_volumes_and_containers_survive_a_run_that_is_killed() {
     let has = |text| {
         project
             .lab
-            .command("grep", &["-rqF", text, "out"])
+            .command("grep", &["-rqF", text, "out", "runs"])
             .status()
             .unwrap()
             .success()
@@ -189,6 +190,40 @@ fn the_owners_files_volumes_and_containers_survive_a_run_that_is_killed() {
     assert_eq!(fs::read_to_string(kept).unwrap(), "mine");
     assert_eq!(docker(&["exec", &own, "cat", "kept"]).unwrap(), "mine");
     docker(&["rm", "--force", &own]).unwrap();
+    project.assert_clean();
+}
+
+#[test]
+fn the_derived_experiment_reads_its_passwords_from_the_project() {
+    let Some(project) = Project::new("compose-login", "redis") else {
+        return;
+    };
+    let variables = project.lab.path().join(".env");
+    let others = fs::read_to_string(&variables).unwrap();
+    let set = |suffix: &str| {
+        let own = format!("DB_PASSWORD='k7;HUSH,{suffix}'\nAPI_TOKEN='(HUSH) {suffix}'\n");
+        fs::write(&variables, others.clone() + &own).unwrap();
+    };
+    set("first");
+    let file = "x-depbench:
+  driver: redis
+  login: {password: '${DB_PASSWORD}'}
+  ready: {command: [sh, -c, 'echo length $${#0}', '${API_TOKEN}']}
+services: {a: {image: $IMAGE, command: [redis-server, --requirepass, '${DB_PASSWORD}']}}";
+    project.check(file).expect(0).never_says(&["HUSH"]);
+    let saved = public_text(&project.lab.path().join("runs"));
+    assert!(
+        !saved.contains("HUSH") && !saved.contains("first"),
+        "{saved}"
+    );
+
+    set("second");
+    let again = project.start(&format!("check runs/{}.yaml", project.lab.name()));
+    again
+        .end()
+        .expect(0)
+        .says(&["said `length 13`"])
+        .never_says(&["HUSH", "first"]);
     project.assert_clean();
 }
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use crate::support::lab::Lab;
+use crate::support::lab::{LIGHT, Lab};
 use crate::support::program::{Ended, Program};
 use crate::support::store::install_store;
 use crate::support::{PROGRAM, needs_program};
@@ -166,5 +166,60 @@ fn failures_are_explained_without_secrets() {
         let change = format!("--set=targets.store.{change}");
         depbench(&lab, &["check", "experiment.yaml", SET, &change], &[ODD]).says(&[message]);
     }
+    lab.assert_clean();
+}
+
+#[test]
+fn no_part_of_a_password_with_punctuation_is_in_results_or_live_logs() {
+    if !needs_program("punctuation", "redis-server") {
+        return;
+    }
+    let lab = Lab::new("punctuation");
+    fs::write(lab.path().join("declared.txt"), "Wd5 (Hn38)&\"Ys61\n").unwrap();
+    let run = lab.keep(&format!(
+        r#"cluster: {{local: {{servers: 1, budget: none, pin: none, disk: shared}}}}
+secrets: {{declared: {{file: declared.txt}}}}
+targets:
+  - command:
+      name: store
+      driver: redis
+      port: 23119
+      durability: memory
+      login: {{password: "k7;Rt92mQzz81vw"}}
+      files:
+        redis.conf: |
+          bind {{address}}
+          port {{port}}
+          requirepass k7;Rt92mQzz81vw
+          masterauth p,Xc47]Lb05
+        start: |
+          #!/bin/sh
+          TOKEN='Gv29'\''Jq74' awk '/requirepass|masterauth/ {{print "uses", $2, ENVIRON["TOKEN"]}}' "{{data}}/redis.conf"
+          DB_PASSWORD=Fk83 sh -c 'echo "got $0 as" $(printf %s "$0" | base64)' '{{secret:declared}}'
+          echo "Root Token: $(echo yM16 | tr My Zb)"
+          exec redis-server "{{data}}/redis.conf"
+      start: ["{{data}}/start"]
+{LIGHT}phases: {{warmup: 0s, baseline: 1s}}
+"#
+    ));
+    let node = format!("{}/s1", lab.results().environment().run);
+    let live = lab.depbench(&["logs", &node]).end();
+    live.expect(0);
+    let (ended, stored) = (run.interrupt(), public_text(&lab.out()));
+    for log in [&live.out, &stored] {
+        for line in ["uses *** ***\n", "got *** as ***", "Root Token: ***\n"] {
+            assert!(log.contains(line), "no {line} in {}", live.out);
+        }
+    }
+    // Pictures and histograms could hold any four characters by chance.
+    let text = format!("{live}{ended}{stored}");
+    let words = text
+        .split_whitespace()
+        .filter(|word| word.len() < 100 && word.is_ascii());
+    let text = Vec::from_iter(words).join(" ");
+    for part in "k7;R Rt92 81vw Xc47 Lb05 Gv29 Jq74 Fk83 Hn38 Ys61 V2Q1 bZ16".split(' ') {
+        assert!(!text.contains(part), "{part}");
+    }
+    assert!(!stored.contains("Rt92mQzz"));
     lab.assert_clean();
 }

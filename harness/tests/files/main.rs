@@ -21,6 +21,7 @@ mod loader_never_panics;
 mod papers;
 mod questions;
 mod replacing;
+mod secrets;
 mod spellings;
 mod sweeps;
 #[expect(

@@ -405,7 +405,7 @@ impl Node {
     ) -> Result<(Process, tokio::sync::mpsc::Receiver<Vec<u8>>), NodeError> {
         let secrets = SecretValues::current();
         for text in spawn.argv.iter_mut().chain(spawn.env.values_mut()) {
-            *text = secrets.fill(&self.with_own_paths(text));
+            *text = self.with_own_paths(&secrets.fill(text));
         }
         let (sink, output, exit) = ProcessSink::new();
         let name = spawn.name.clone();

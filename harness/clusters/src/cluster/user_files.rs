@@ -12,6 +12,7 @@ use targets::{Layout, MemberAddress, TargetSpec};
 use workloads::CommandLoad;
 
 use super::{Node, NodeKind};
+use crate::secrets::SecretValues;
 
 pub(super) use manifest::{Manifest, ManifestBuilder};
 
@@ -41,6 +42,9 @@ impl CellCommands {
             NodeKind::Server => self.server_texts(node, servers),
             NodeKind::Client | NodeKind::Hub => self.client_texts(),
         };
+        // A path may be hidden with the rest of a line that has a password.
+        let secrets = SecretValues::current();
+        let texts = Vec::from_iter(texts.iter().map(|text| secrets.fill(text)));
         texts.iter().flat_map(|text| paths_in(text)).collect()
     }
 

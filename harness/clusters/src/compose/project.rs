@@ -1,6 +1,6 @@
 //! Reads a Compose file through Compose itself, which knows its variables, includes and short forms.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -8,7 +8,6 @@ use node::tool::{Tool, ToolCall};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use targets::ComposeSpec;
-use vocab::problem::FieldPath;
 use vocab::terminal::not_one_of;
 
 use super::keys::{self, Keys};
@@ -23,14 +22,17 @@ const MAX_SERVICES: usize = 50;
 static READ: Mutex<BTreeMap<PathBuf, Arc<Project>>> = Mutex::new(BTreeMap::new());
 
 /// A resolved Compose file.
-#[derive(Debug, Default, Deserialize)]
+#[derive(Default, Deserialize)]
 #[serde(default)]
 pub struct Project {
     /// The name that Compose gives it.
     pub name: String,
-    /// The fields of the target that its owner has added for depbench.
+    /// The fields of the target that its owner has added for depbench, with references in place of their secrets.
     #[serde(rename = "x-depbench")]
     pub additions: Map<String, Value>,
+    /// The values of the references in `additions` and in [`Project::login`], by name.
+    #[serde(skip)]
+    pub hidden: BTreeMap<String, String>,
     pub(super) services: BTreeMap<String, Service>,
     pub(super) networks: BTreeMap<String, Value>,
     pub(super) secrets: BTreeMap<String, Content>,
@@ -60,9 +62,9 @@ impl Project {
             return Ok(Arc::clone(project));
         }
         let mut project = Project::resolve(file, None)?;
-        project.read_variables(file)?;
+        let passwords = project.read_variables(file)?;
+        project.hide_secrets(passwords);
         let project = Arc::new(project);
-        project.register_secrets();
         read.insert(file.to_owned(), Arc::clone(&project));
         Ok(project)
     }
@@ -70,37 +72,41 @@ impl Project {
     /// Lets Compose merge the files and replace their variables.
     fn resolve(file: &Path, extra: Option<&Path>) -> Result<Project, String> {
         let mut call = compose()?;
-        for file in [Some(file), override_of(file).as_deref(), extra]
-            .into_iter()
-            .flatten()
-        {
+        for file in files_of(file).iter().map(PathBuf::as_path).chain(extra) {
             call = call.args(["--file", &file.to_string_lossy()]);
         }
         let printed = call.args(["config", "--format", "json"]).run();
         Project::parse(&printed.map_err(|error| {
-            format!("Compose cannot read {}: {}", file.display(), error.stderr())
+            let reason = secrets::mask(&error.stderr().to_string());
+            format!("Compose cannot read {}: {reason}", file.display())
         })?)
     }
 
-    /// Fills in the secrets and configs that come from variables. Only Compose knows those in `.env`, so it gets a file that asks for them.
-    fn read_variables(&mut self, file: &Path) -> Result<(), String> {
+    /// Fills in the secrets and configs that come from variables, and returns the values of the variables that hold passwords.
+    /// Only Compose knows those in `.env`, so it gets a file that asks for them.
+    fn read_variables(&mut self, file: &Path) -> Result<Vec<String>, String> {
         const KEY: &str = "x-depbench-variables";
+        let passwords = self.password_variables(&files_of(file));
         let contents = self.secrets.values_mut().chain(self.configs.values_mut());
         let wanted = Vec::from_iter(contents.filter(|content| content.environment.is_some()));
-        if wanted.is_empty() {
-            return Ok(());
-        }
         let names = wanted.iter().flat_map(|content| &content.environment);
+        let names = names.chain(&passwords);
         let questions = Vec::from_iter(names.map(|name| format!("${{{name}+=}}${{{name}-}}")));
+        if questions.is_empty() {
+            return Ok(Vec::new());
+        }
         let extra = tempfile::NamedTempFile::new().map_err(cannot("create a temporary file"))?;
         std::fs::write(&extra, json!({KEY: questions}).to_string())
             .map_err(cannot("write a temporary file"))?;
         let answers = Project::resolve(file, Some(extra.path()))?.document;
-        for (index, content) in wanted.into_iter().enumerate() {
+        let mut answers = (0..questions.len()).map(|index| {
             let answer = answers[KEY][index].as_str().unwrap_or_default();
-            content.content = answer.strip_prefix('=').map(str::to_owned);
+            answer.strip_prefix('=').map(str::to_owned)
+        });
+        for content in wanted {
+            content.content = answers.next().flatten();
         }
-        Ok(())
+        Ok(answers.flatten().collect())
     }
 
     pub(super) fn parse(printed: &str) -> Result<Project, String> {
@@ -165,32 +171,6 @@ impl Project {
                     .keys()
                     .find_map(|name| of("networks", &keys::NETWORK, name))
             })
-    }
-
-    /// Servers print their settings, and their logs become part of the results.
-    fn register_secrets(&self) {
-        const MAX_SECRET_BYTES: u64 = 64 << 10;
-        let services = self.services.values().map(|service| {
-            json!({"env": service.environment, "start": service.entrypoint, "command": service.command, "run": service.healthcheck.test})
-        });
-        let mut settings = json!({"targets": Vec::from_iter(services)});
-        let found = secrets::extract(
-            secrets::json_fields(&mut settings, FieldPath::default()),
-            BTreeSet::new(),
-        );
-        let declared = self
-            .secrets
-            .values()
-            .filter_map(|secret| match &secret.file {
-                Some(file) if file.is_file() && file.metadata().ok()?.len() <= MAX_SECRET_BYTES => {
-                    std::fs::read_to_string(file).ok()
-                }
-                _ => secret.content.clone(),
-            });
-        let public = format!("{settings} {:?}", self.services.keys());
-        for value in found.into_values().chain(declared) {
-            secrets::register(&value, &public);
-        }
     }
 
     /// The names of the services that run, beginning with the members in their order.
@@ -272,6 +252,11 @@ fn compose() -> Result<ToolCall, String> {
     candidates.into_iter().find(is_recent).ok_or_else(|| {
         "a Compose file needs Compose 2 or newer; install it so that `docker compose` or `docker-compose` runs it".to_owned()
     })
+}
+
+/// The files that Compose reads for this one.
+fn files_of(file: &Path) -> Vec<PathBuf> {
+    Vec::from_iter([file.to_owned()].into_iter().chain(override_of(file)))
 }
 
 fn override_of(file: &Path) -> Option<PathBuf> {

@@ -1,32 +1,36 @@
-//! Hides the values of secrets in what programs print and answer.
+//! Hides secrets in what programs print and answer, and in the lines of a file that a message quotes.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use super::values::{json_escaped, percent_encoded};
-use super::{MASK, MIN_DISTINCT_LENGTH, detect, is_ordinary, splice};
+use super::detect::{self, Syntax};
+use super::search::{Clue, Extent, Finder};
+use super::{MASK, merged, splice};
 
 /// Every secret that this process has seen. Logs outlive trials, so none is ever removed.
-static KNOWN: Mutex<Masker> = Mutex::new(Masker::new());
+static KNOWN: Mutex<Finder> = Mutex::new(Finder::new());
 
-/// Registers a value for masking. `public` is the text of the experiment as the results show it.
-pub fn register(value: &str, public: &str) {
-    KNOWN
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner)
-        .add(value, public);
+pub(super) fn known() -> MutexGuard<'static, Finder> {
+    KNOWN.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Hides the known secrets in a text that a program wrote.
+/// Registers a value for masking.
+pub fn register(value: &str) {
+    known().add(Clue::of_value(value, ""));
+}
+
+/// Hides the known secrets in a text that a program wrote, and whatever it calls a password or the like. The number of lines
+/// stays the same.
 pub fn mask(text: &str) -> String {
-    KNOWN
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner)
-        .mask(text)
+    masked(text, secret_ranges(&known(), text))
 }
 
-/// Masks the known secrets in a log, which need not be UTF-8.
+/// Hides only the known secrets, for a sentence of depbench's own that may quote one.
+pub fn mask_known(text: &str) -> String {
+    masked(text, known().find(text, Extent::Part))
+}
+
+/// Like [`mask`], for a log that need not be UTF-8.
 pub fn mask_bytes(log: &[u8]) -> Vec<u8> {
     let mut masked = Vec::with_capacity(log.len());
     for chunk in log.utf8_chunks() {
@@ -36,126 +40,37 @@ pub fn mask_bytes(log: &[u8]) -> Vec<u8> {
     masked
 }
 
-struct Masker {
-    /// Values that are masked wherever they occur.
-    distinct: BTreeSet<String>,
-    /// Values that are masked only where they are called a password or the like. Hiding each `1` or `postgres` would
-    /// ruin a log, and the gaps would give the value away.
-    ambiguous: BTreeSet<String>,
+/// Registers what looks like a secret in the text of a file, which may be too wrong to be read field by field.
+pub fn register_guesses(file: &str) {
+    let guesses = detect::in_text(file, Syntax::Unknown);
+    let clues = guesses
+        .iter()
+        .flat_map(|guess| Clue::of_guess(guess, &file[guess.range()], file));
+    known().add(clues);
 }
 
-impl Masker {
-    const fn new() -> Masker {
-        Masker {
-            distinct: BTreeSet::new(),
-            ambiguous: BTreeSet::new(),
-        }
-    }
-
-    fn add(&mut self, value: &str, public: &str) {
-        // Messages quote single lines.
-        for line in value.lines().map(str::trim).filter(|line| !line.is_empty()) {
-            let set =
-                if line.len() < MIN_DISTINCT_LENGTH || is_ordinary(line) && public.contains(line) {
-                    &mut self.ambiguous
-                } else {
-                    &mut self.distinct
-                };
-            let decoded = percent_encoding::percent_decode_str(line).decode_utf8_lossy();
-            set.extend([
-                line.to_owned(),
-                percent_encoded(line),
-                decoded.into_owned(),
-                json_escaped(line),
-                line.escape_debug().to_string(),
-            ]);
-        }
-    }
-
-    fn mask(&self, text: &str) -> String {
-        let mut ranges = Vec::from_iter(
-            self.distinct
-                .iter()
-                .flat_map(|value| occurrences(text, value)),
-        );
-        if self.ambiguous.iter().any(|value| text.contains(value)) {
-            let announced = detect::in_text(text).into_iter().map(|found| found.range);
-            ranges.extend(announced.filter(|range| self.ambiguous.contains(&text[range.clone()])));
-        }
-        splice(text, ranges.into_iter().map(|range| (range, MASK)))
-    }
+/// Overwrites the secrets in a line, and leaves everything else at its offset.
+pub fn blank_out(line: &str) -> String {
+    let ranges = secret_ranges(&known(), line).into_iter();
+    splice(
+        line,
+        ranges.map(|range| (range.clone(), "*".repeat(range.len()))),
+    )
 }
 
-/// Finds the occurrences of a value, whether complete or cut off by the end of a quotation.
-fn occurrences<'a>(text: &'a str, value: &'a str) -> impl Iterator<Item = Range<usize>> + 'a {
-    let literal = text
-        .match_indices(value)
-        .map(|(start, _)| start..start + value.len());
-    let first = value.chars().take(1).chain(['%', '\\', '&']);
-    let starts = first.flat_map(|first| text.match_indices(first));
-    let spelled = starts.filter_map(move |(start, _)| {
-        let (mut end, mut matched) = (start, 0);
-        for wanted in value.chars() {
-            let Some(length) = spelling(&text[end..], wanted) else {
-                break;
-            };
-            (end, matched) = (end + length, matched + wanted.len_utf8());
-        }
-        let is_cut = end == text.len() || text[end..].starts_with(['…', '`']);
-        let enough = if is_cut {
-            MIN_DISTINCT_LENGTH
-        } else {
-            3 * MIN_DISTINCT_LENGTH
-        };
-        (matched >= enough.min(value.len())).then_some(start..end)
+pub(super) fn masked(text: &str, ranges: Vec<Range<usize>>) -> String {
+    let masks = ranges.into_iter().map(|range| {
+        let lines = text[range.clone()].split('\n').map(|_| MASK);
+        (range, Vec::from_iter(lines).join("\n"))
     });
-    literal.chain(spelled)
+    splice(text, masks)
 }
 
-/// The length of this character at the start of a text. Encoders for URLs, JSON and HTML differ in which characters they escape,
-/// so each may have any of these forms.
-fn spelling(text: &str, wanted: char) -> Option<usize> {
-    if text.starts_with(['%', '\\', '&', '+']) && !wanted.is_ascii_alphanumeric() {
-        let named = match wanted {
-            ' ' => "+",
-            '&' => "&amp;",
-            '<' => "&lt;",
-            '>' => "&gt;",
-            '"' => "&quot;",
-            _ => "",
-        };
-        let code = u32::from(wanted);
-        let forms = [
-            Vec::from_iter(
-                wanted
-                    .to_string()
-                    .bytes()
-                    .map(|byte| format!("%{byte:02x}")),
-            )
-            .concat(),
-            Vec::from_iter(
-                wanted
-                    .encode_utf16(&mut [0; 2])
-                    .iter()
-                    .map(|unit| format!("\\u{unit:04x}")),
-            )
-            .concat(),
-            format!("\\{wanted}"),
-            format!("&#{code};"),
-            format!("&#x{code:x};"),
-            named.to_owned(),
-        ];
-        let begins = |form: &&String| {
-            !form.is_empty()
-                && text
-                    .get(..form.len())
-                    .is_some_and(|start| start.eq_ignore_ascii_case(form))
-        };
-        if let Some(form) = forms.iter().find(begins) {
-            return Some(form.len());
-        }
-    }
-    text.starts_with(wanted).then(|| wanted.len_utf8())
+fn secret_ranges(finder: &Finder, text: &str) -> Vec<Range<usize>> {
+    let known = finder.find(text, Extent::Part);
+    let guesses = detect::in_text(text, Syntax::Unknown);
+    let guessed = guesses.iter().map(|guess| guess.range_beside(text, &known));
+    merged(guessed.chain(known.iter().cloned()))
 }
 
 #[cfg(test)]
@@ -164,24 +79,52 @@ mod tests {
 
     #[test]
     fn hides_secrets_without_ruining_the_log() {
-        let mut masker = Masker::new();
-        for value in ["1", "postgres", "swordfish", "made\"up/token"] {
-            masker.add(value, "driver: postgres");
+        let mut finder = Finder::new();
+        for value in [
+            "1",
+            "postgres",
+            "swordfish",
+            "made\"up/token",
+            "4711",
+            "k7;x",
+            "my-redis-server;Rt92ä'm",
+        ] {
+            finder.add(Clue::of_value(value, "driver: postgres"));
         }
         for (text, expected) in [
             (
-                "postgres 1 got password=1 and token: postgres",
-                "postgres 1 got password=*** and token: ***",
+                "postgres 1 got password=1\nand token: postgres",
+                "postgres 1 got password=***\nand token: ***",
             ),
             ("xswordfish!", "x***!"),
+            (
+                "AUTH 4711 or k7;x, not 147110",
+                "AUTH *** or ***, not 147110",
+            ),
             (r#"made\"up/token made%22up%2Ftoken"#, "*** ***"),
             (
                 r#"made%22up/token made\"up\/token made\u0022up%2ftoken made&quot;up/token."#,
                 "*** *** *** ***.",
             ),
             ("made it with made\"up/t", "made it with ***"),
+            (
+                "redis-server: Rt92ä'm: not found",
+                "redis-server: ***: not found",
+            ),
+            (r"'my-redis-server;Rt92\xc3\xa4''m' ok", "'***' ok"),
+            (
+                "c3dvcmRmaXNo eHN3b3JkZmlzaA== 73776f726466697368",
+                "*** eH***A== ***",
+            ),
+            ("db --token swordfish --port 1", "db --token *** --port 1"),
+            ("db --token swordfish;x --port 1", "db --token ***"),
+            ("Root Token: made by the store\nup", "Root Token: ***\nup"),
+            (
+                "PRIVATE KEY-----\nab\ncd\n-----END",
+                "PRIVATE KEY-----\n***\n***\n-----END",
+            ),
         ] {
-            assert_eq!(masker.mask(text), expected);
+            assert_eq!(masked(text, secret_ranges(&finder, text)), expected);
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The values of secrets, and how they are filled into what is sent to a node.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::{Mutex, PoisonError};
 
@@ -8,6 +8,8 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use vocab::problem::FieldPath;
 use workloads::DriverSettings;
 
+use super::extract::{extract, is_unlabelled};
+use super::field::Filling;
 use super::{json_fields, references, splice};
 
 /// The secrets of the one experiment that a controller uses at a time. They are stored separately, so that no copy of
@@ -45,6 +47,28 @@ impl SecretValues {
     /// Makes these the secrets of the experiment in use.
     pub fn make_current(self) {
         *CURRENT.lock().unwrap_or_else(PoisonError::into_inner) = self;
+    }
+
+    /// Registers for masking these values, and all that is guessed in the `settings` of their experiment as it was written.
+    pub fn register(&self, mut settings: serde_json::Value) {
+        let mut fields = json_fields(&mut settings, FieldPath::root());
+        for field in &mut fields {
+            let is_escaped = field.filling() == Filling::BeforeSecrets;
+            let inline =
+                references(field.text).filter_map(|(range, name)| match self.0.get(name)? {
+                    Secret::Inline(value) if is_escaped => {
+                        Some((range, without_placeholders(value)))
+                    }
+                    Secret::Inline(value) => Some((range, value.clone())),
+                    Secret::External(_) => None,
+                });
+            *field.text = splice(field.text, inline);
+        }
+        let declared = self.0.iter().filter_map(|(name, secret)| match secret {
+            Secret::Inline(_) if is_unlabelled(name) => None,
+            Secret::Inline(value) | Secret::External(value) => Some(value.clone()),
+        });
+        extract(fields, BTreeSet::new(), declared.collect());
     }
 
     /// Adds more values, which replace those of the same name.
@@ -100,7 +124,7 @@ impl SecretValues {
     }
 }
 
-pub(super) fn percent_encoded(value: &str) -> String {
+fn percent_encoded(value: &str) -> String {
     const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
         .remove(b'-')
         .remove(b'.')
@@ -109,13 +133,13 @@ pub(super) fn percent_encoded(value: &str) -> String {
     utf8_percent_encode(value, RESERVED).collect()
 }
 
-pub(super) fn json_escaped(value: &str) -> String {
+fn json_escaped(value: &str) -> String {
     let quoted = serde_json::json!(value).to_string();
     quoted[1..quoted.len() - 1].to_owned()
 }
 
-/// The worker fills in `{key}` and `{value}` later, and must find neither in a secret.
-fn without_placeholders(value: &str) -> String {
+/// Escapes what looks like a placeholder. The worker fills in `{key}` and `{value}` later, and must find neither in a secret.
+pub(super) fn without_placeholders(value: &str) -> String {
     let pieces = value.split_inclusive('}').map(|piece| {
         let Ok(piece) = vocab::placeholders::fill(piece, |found| {
             Ok::<_, Infallible>(["{{", found.name, "}}"].concat())

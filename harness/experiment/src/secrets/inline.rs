@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use clusters::secrets::{self, Field};
+use clusters::compose::Project;
+use clusters::secrets::{self, Field, Secret};
 use vocab::problem::FieldPath;
 
+use super::SecretSource;
 use crate::document::{
     MapEntry, Meaning, Scalar, Source, SourceSpan, YamlNode, YamlValue, decode, parse,
 };
-use crate::load::{MAX_FILE_BYTES, read_up_to};
+use crate::load::{MAX_FILE_BYTES, is_compose_file, read_up_to};
 use crate::paths::absolute;
 
 /// The handling of secrets that are written literally in an experiment.
@@ -27,15 +29,7 @@ pub(crate) fn settle(
     file: &str,
     inline: InlineSecrets,
 ) -> BTreeMap<String, String> {
-    let folder = Path::new(file).parent().unwrap_or(Path::new(""));
-    let declared = root
-        .get_mut("secrets")
-        .map(|all| fields(all, FieldPath::root()));
-    for field in declared.into_iter().flatten() {
-        if matches!(field.keys()[..], [_, "file"]) {
-            *field.text = absolute(field.text, folder);
-        }
-    }
+    settle_files(root, file);
     let values = match inline {
         InlineSecrets::Extract => extract(root),
         InlineSecrets::Keep => BTreeMap::new(),
@@ -63,27 +57,63 @@ pub(crate) fn settle(
     values
 }
 
-/// The secrets that an experiment file spells out, as far as it can be read.
-pub(super) fn of_file(file: &str) -> BTreeMap<String, String> {
+fn settle_files(root: &mut YamlNode, file: &str) {
+    let folder = Path::new(file).parent().unwrap_or(Path::new(""));
+    for field in sources(root) {
+        if matches!(field.keys()[..], [_, "file"]) {
+            *field.text = absolute(field.text, folder);
+        }
+    }
+}
+
+/// The fields of the section `secrets`.
+fn sources(root: &mut YamlNode) -> Vec<Field<'_>> {
+    let all = root.get_mut("secrets");
+    all.map(|all| fields(all, FieldPath::root()))
+        .unwrap_or_default()
+}
+
+/// The secrets that an experiment file or a Compose project spells out, as far as it can be read.
+pub(super) fn of_original(file: &str) -> BTreeMap<String, String> {
+    if !is_compose_file(Path::new(file)) {
+        return of_file(file);
+    }
+    let project = Project::read(Path::new(file));
+    project
+        .map(|project| project.hidden.clone())
+        .unwrap_or_default()
+}
+
+fn of_file(file: &str) -> BTreeMap<String, String> {
     let read = || {
         // A pipe cannot be read a second time.
         let path = Some(Path::new(file)).filter(|path| path.is_file())?;
         let text = decode(read_up_to(path, MAX_FILE_BYTES).ok()?).ok()?;
-        parse(&Source::new(file, text)).0
+        let mut root = parse(&Source::new(file, text)).0?;
+        settle_files(&mut root, file);
+        Some(extract(&mut root))
     };
-    read().as_mut().map(extract).unwrap_or_default()
+    read().unwrap_or_default()
 }
 
 fn extract(root: &mut YamlNode) -> BTreeMap<String, String> {
-    let declared = root
-        .get("secrets")
-        .map(YamlNode::entries)
-        .unwrap_or_default();
-    let taken = declared
-        .iter()
-        .map(|entry| entry.key.text.clone())
-        .collect();
-    secrets::extract(fields(root, FieldPath::root()), taken)
+    // A declared secret may also be spelt out somewhere. One that cannot be read is reported when it is needed.
+    let declared = sources(root).into_iter().filter_map(|field| {
+        let source = match field.keys()[..] {
+            [_, "env"] => SecretSource::Env(field.text.clone()),
+            [_, "file"] if Path::new(field.text).is_file() => {
+                SecretSource::File(field.text.clone())
+            }
+            _ => return None,
+        };
+        let (Secret::Inline(value) | Secret::External(value)) = source.read("").ok()?;
+        Some(value)
+    });
+    let declared = declared.collect();
+    let entries = root.get("secrets").map(YamlNode::entries);
+    let names = entries.unwrap_or_default().iter();
+    let taken = names.map(|entry| entry.key.text.clone()).collect();
+    secrets::extract(fields(root, FieldPath::root()), taken, declared)
 }
 
 fn fields(node: &mut YamlNode, path: FieldPath) -> Vec<Field<'_>> {

@@ -85,20 +85,21 @@ impl DataPaths {
     }
 
     fn protect_script(&self, script: &str) -> String {
-        let (mut protected, mut quoting) = (String::new(), Quoting::default());
+        let (mut protected, secrets) = (String::new(), SecretValues::current());
         let mut rest = script;
-        while !rest.is_empty() {
+        while let Some(next) = rest.chars().next() {
             // The data may lie below the folder of the experiment.
             let found = self.0.iter().filter(|(_, path)| rest.starts_with(*path));
             let length = match found.max_by_key(|(_, path)| path.len()) {
                 Some((variable, path)) => {
+                    // The text that was hidden with a secret may open or close quotes.
+                    let quoting = Quoting::after(&secrets.fill(&protected));
                     protected.push_str(&quoting.reference(variable, path));
                     path.len()
                 }
                 None => {
-                    let length = quoting.advance(&protected, rest);
-                    protected.push_str(&rest[..length]);
-                    length
+                    protected.push(next);
+                    next.len_utf8()
                 }
             };
             rest = &rest[length..];
@@ -144,6 +145,14 @@ enum Part {
 }
 
 impl Quoting {
+    fn after(script: &str) -> Quoting {
+        let (mut quoting, mut read) = (Quoting::default(), 0);
+        while read < script.len() {
+            read += quoting.advance(&script[..read], &script[read..]);
+        }
+        quoting
+    }
+
     /// Returns the text that expands to `path` in the current quoting context.
     fn reference(&self, variable: &str, path: &str) -> String {
         match self.open.last() {
@@ -174,12 +183,7 @@ impl Quoting {
             | (Some(Part::Parentheses), ')')
             | (Some(Part::Backticks), '`') => drop(self.open.pop()),
             (Some(Part::SingleQuotes | Part::Comment), _) => {}
-            // A path begins with a slash and a secret with a brace, and both must be seen.
-            (_, '\\') => {
-                return 1 + second
-                    .filter(|next| !matches!(next, '/' | '{'))
-                    .map_or(0, char::len_utf8);
-            }
+            (_, '\\') => return 1 + second.map_or(0, char::len_utf8),
             (_, '`') => self.open.push(Part::Backticks),
             (_, '$') if second == Some('(') => {
                 self.open.push(Part::Parentheses);

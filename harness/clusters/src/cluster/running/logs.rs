@@ -13,6 +13,8 @@ use crate::agent::wire::LogPiece;
 use crate::cluster::process::Lines;
 use crate::control::ControlError;
 use crate::control::client::ControlClient;
+use crate::secrets::mask;
+use crate::secrets::sharing::learn_from;
 
 /// Whether to keep printing new output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,10 +28,10 @@ pub enum Follow {
 /// The interval at which logs are polled for new output.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Prints the logs of nodes, and prefixes each line with its node and log.
+/// Prints the logs of nodes with their secrets masked, and prefixes each line with its node and log.
 ///
 /// # Errors
-/// Fails if a log cannot be read, or `out` cannot be written.
+/// Fails if a log cannot be read, if a controller does not say what to mask, or if `out` cannot be written.
 pub async fn show_logs(
     nodes: &[LiveNode],
     follow: Follow,
@@ -37,12 +39,14 @@ pub async fn show_logs(
 ) -> Result<(), RunningError> {
     let mut sources = Vec::new();
     for node in nodes {
-        let name = node.purpose().node.to_string();
-        sources.push((name, LogSource::of(node)?, BTreeMap::<String, Tail>::new()));
+        let run = node.purpose().run.clone();
+        learn_from(&run).map_err(|source| ControlError { run, source })?;
+        let tails = BTreeMap::<String, Tail>::new();
+        sources.push((node.purpose(), LogSource::of(node)?, tails));
     }
     loop {
         let mut alive = false;
-        for (node, source, tails) in &mut sources {
+        for (NodeRef { run, node }, source, tails) in &mut sources {
             let logs = source.logs().await?;
             alive |= logs.is_some();
             for log in logs.into_iter().flatten() {
@@ -50,17 +54,20 @@ pub async fn show_logs(
             }
             for (log, tail) in tails {
                 while let Some(added) = source.read(log, tail.offset).await? {
-                    tail.show(&format!("{node}/{log}"), &added, out)?;
+                    // Each trial's `form` adds secrets. A controller that has ended adds none.
+                    let _ended = learn_from(run);
+                    tail.offset += added.extent();
+                    tail.lines.push(&added.marked());
+                    let lines = std::iter::from_fn(|| tail.lines.next());
+                    write_lines(&format!("{node}/{log}"), lines, out)?;
                 }
             }
         }
         out.flush().map_err(RunningError::Output)?;
         if follow == Follow::No || !alive {
-            for (node, _, tails) in sources {
+            for (NodeRef { node, .. }, _, tails) in sources {
                 for (log, mut tail) in tails {
-                    if let Some(line) = tail.lines.finish() {
-                        write_line(&format!("{node}/{log}"), &line, out)?;
-                    }
+                    write_lines(&format!("{node}/{log}"), tail.lines.finish(), out)?;
                 }
             }
             return out.flush().map_err(RunningError::Output);
@@ -150,23 +157,19 @@ struct Tail {
     lines: Lines,
 }
 
-impl Tail {
-    fn show(
-        &mut self,
-        name: &str,
-        added: &LogPiece,
-        out: &mut impl Write,
-    ) -> Result<(), RunningError> {
-        self.offset += added.extent();
-        self.lines.push(&added.marked());
-        while let Some(line) = self.lines.next() {
-            write_line(name, &line, out)?;
-        }
-        Ok(())
+/// Masks the lines together, because a private key has several.
+fn write_lines(
+    name: &str,
+    lines: impl IntoIterator<Item = Vec<u8>>,
+    out: &mut impl Write,
+) -> Result<(), RunningError> {
+    let mut text = String::new();
+    for line in lines {
+        text.extend([&String::from_utf8_lossy(&line), "\n"]);
     }
-}
-
-fn write_line(name: &str, line: &[u8], out: &mut impl Write) -> Result<(), RunningError> {
-    let line = String::from_utf8_lossy(line.strip_suffix(b"\r").unwrap_or(line));
-    writeln!(out, "{}", escape_control(&format!("{name}: {line}"))).map_err(RunningError::Output)
+    for line in mask(&text).lines() {
+        writeln!(out, "{}", escape_control(&format!("{name}: {line}")))
+            .map_err(RunningError::Output)?;
+    }
+    Ok(())
 }

@@ -86,7 +86,7 @@ impl Member {
         let fields = [&mut login.user, &mut login.password, &mut login.database];
         self.secrets().fill_all(fields.into_iter().flatten());
         if let Some(token) = login.basic_token().filter(|_| self.speaks_http()) {
-            register(&token, "");
+            register(&token);
         }
         // The login must not be sent in the clear just because the files have not been read yet.
         let tls = self
@@ -109,7 +109,7 @@ impl Member {
         }
         request.connector = credentials.into();
         if let Some(token) = request.basic_token() {
-            register(&token, "");
+            register(&token);
         }
     }
 

@@ -35,7 +35,7 @@ impl Deployment {
                     printed.len()
                 ))
             })?;
-            secrets::register(&value, "");
+            secrets::register(&value);
             values.push((name, Secret::External(value)));
         }
         for member in &self.members {
