@@ -4,17 +4,18 @@
 //! started in, in a session of its own, ignores the signals a terminal or a hang-up sends, and waits; the **agent**
 //! (the only one in which `start` returns) enters the namespaces asked for and goes on. Both hold the owner's lock.
 //!
-//! However the agent ends, the guardian kills its descendants, undoes the entries of the journal, and exits with the agent's
-//! status. The guardian is a subreaper, so orphaned processes do not escape. If the guardian is killed, the agent notices it
+//! However the agent ends, the guardian kills its descendants, undoes the entries of the journal, and looks for what still carries
+//! their mark. It writes a [`Receipt`], and exits with the agent's status. The guardian is a subreaper, so orphaned processes do not
+//! escape. If the guardian is killed, the agent notices it
 //! ([`GuardianHandle::is_alive`]). If both are killed, the next [`crate::journal::heal`] restores the machine.
 //!
 //! Neither is ever inside a limited cgroup of ours: only processes that are admitted to one are.
 
 mod plan;
+mod receipt;
 mod watch;
 
 use std::fs;
-use std::io;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::path::PathBuf;
 
@@ -25,6 +26,7 @@ use nix::unistd::{
 };
 
 pub use plan::NamespacePlan;
+pub use receipt::Receipt;
 use vocab::io::uninterrupted;
 
 use crate::cgroup::VacatedGroup;
@@ -53,20 +55,18 @@ pub struct GuardianHandle {
     _vacated: Option<VacatedGroup>,
 }
 
-/// The byte that announces a clean end.
-const GOODBYE: u8 = b'.';
-
 impl GuardianHandle {
-    /// Tells the guardian that the agent is about to end on purpose, having undone what it did.
-    ///
-    /// The guardian still undoes any remaining journal entries, but does not report the agent as lost. Its exit status
-    /// is the agent's.
-    ///
-    /// # Errors
-    /// `EPIPE` when the guardian is dead.
-    pub fn goodbye(self) -> io::Result<()> {
-        nix::unistd::write(&self.line, &[GOODBYE])?;
-        Ok(())
+    /// Ends the agent's part, after it has undone what it did. If the guardian is dead, the agent takes the last look at the machine
+    /// and writes the receipt itself.
+    pub fn goodbye(self) {
+        if !self.is_alive() {
+            // The agent remembers its changes of the network. From its own PID namespace it could not tell whose the others are.
+            let mut report = self.journal.heal_own();
+            if let Ok(report) = &mut report {
+                self.journal.sweep_own(report);
+            }
+            Receipt::issue(&self.journal, report);
+        }
     }
 
     /// Whether the guardian still watches. Without it the agent should undo its faults and end: if it were killed now,
@@ -111,7 +111,8 @@ pub fn start(options: &GuardianOptions) -> Result<GuardianHandle, GuardianError>
             outside.rejoin();
             GuardianWatch {
                 agent: child,
-                listening,
+                _listening: listening,
+                sweeps_network: options.namespaces.may_change_network(),
                 journal,
                 vacated,
             }
@@ -160,7 +161,7 @@ mod tests {
 
     #[test]
     fn a_signal_is_not_taken_for_the_guardians_end() {
-        let (_reader, writer) = io::pipe().unwrap();
+        let (_reader, writer) = std::io::pipe().unwrap();
         extern "C" fn ignore(_: libc::c_int) {}
         // SAFETY: the handler does nothing, and nothing else uses this signal.
         let waiter = unsafe {

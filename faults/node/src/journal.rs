@@ -15,6 +15,9 @@
 //! A fault must begin and end on time even while the disk stands still, so it uses [`Journal::in_memory`]. Such entries are files
 //! in `/dev/shm`. They outlive every process, and are lost in a reboot together with the kernel state that they describe.
 //!
+//! A journal can be deleted, or belong to another mount namespace. So the agent also remembers its entries, and the guardian and
+//! [`heal`] end by looking at the machine itself, for whatever carries the tag or the [`OwnerMark`] of a dead owner.
+//!
 //! # Why this is safe
 //!
 //! - No change exists without its entry. Before [`Journal::record`] returns, the entry is written to a temporary file,
@@ -22,7 +25,8 @@
 //! - An entry without its change is harmless, because an undo succeeds when it is repeated or finds nothing to undo. An undo
 //!   that fails keeps its entry for the next attempt.
 //! - A live owner is never healed. The agent and the guardian share a `flock`, which the programs that they start do not
-//!   inherit. [`heal`] must take that lock, and can do so only when both are dead.
+//!   inherit. [`heal`] must take that lock, and can do so only when both are dead. Without the journal, sockets with abstract
+//!   names show who is alive.
 //! - An old entry does not hit the wrong object. It names its boot and its namespaces, and identifies a process by its start
 //!   time as well as its ID. Links, cgroups and directories are removed only if their names or paths carry depbench's tag.
 //!
@@ -40,14 +44,19 @@
 //! # }
 //! ```
 
+mod beacon;
+mod claim;
 mod entry;
 mod heal;
 mod location;
+mod mark;
 mod marked;
 mod memory;
 mod owner;
+mod pending;
 mod perform;
 mod store;
+mod sweep;
 mod undo;
 
 use std::io::ErrorKind;
@@ -56,9 +65,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 pub use entry::{JournalEntry, JournalHeader, NodeRef};
-pub use heal::{HealReport, Healed, UndoOutcome, Unhealed, heal};
-pub use location::{OtherJournal, default_dir, other_journals};
+pub use heal::{HealReport, Healed, UndoOutcome, Unhealed, heal, heal_within};
+pub use location::{OtherJournal, default_dir, nodes_dir, other_journals, resolved};
+pub use mark::OwnerMark;
 pub use owner::OwnerName;
+pub use sweep::HealScope;
 pub use undo::{FileWrite, Undo};
 
 pub(crate) use owner::lock_if_free;
@@ -113,16 +124,21 @@ impl Journal {
         undo.check().map_err(JournalError::Refused)?;
         let sequence = self.owner.entries.fetch_add(1, Ordering::Relaxed) + 1;
         let header = JournalHeader::new(&self.owner, undo)?;
+        // Other networks are the agent's own. A claim would keep them from ending with it.
+        let is_shared = header.net_namespace == self.mark().network;
+        let claim = claim::name(&header.undo).filter(|_| is_shared);
+        let claim = claim.and_then(|name| self.owner.pending.claim(&name));
         let write = |dir: &Path| store::write(dir, sequence, &header);
         let is_volatile = self.prefers_memory && header.undo.lifetime() == Lifetime::Boot;
         let in_memory = || {
             let _locked = self.owner.lock_memory();
-            write(&memory::make(self.dir())?).ok()
+            write(&memory::make(self.mark())?).ok()
         };
         let path = match is_volatile.then(in_memory).flatten() {
             Some(path) => path,
             None => write(self.dir())?,
         };
+        self.owner.pending.add(&path, &header, claim);
         Ok(JournalEntry {
             path,
             header,
@@ -135,12 +151,17 @@ impl Journal {
         &self.owner.name
     }
 
+    /// Returns the mark by which this owner's changes are found if the journal is lost.
+    pub fn mark(&self) -> &OwnerMark {
+        &self.owner.mark
+    }
+
     /// Returns the owner's directory, which can hold unlinked files that live as long as the journaled changes.
     pub fn dir(&self) -> &Path {
         &self.owner.dir
     }
 
-    /// Performs all pending undos of this owner, latest first.
+    /// Performs all pending undos of this owner, latest first, including those that this process recorded in files that are gone.
     ///
     /// The owner calls this at the end of its work, and the guardian calls it after the agent has died.
     ///
@@ -148,8 +169,31 @@ impl Journal {
     /// Fails if the owner's directory cannot be read. Failed undos are listed in the report.
     pub fn heal_own(&self) -> Result<HealReport, JournalError> {
         let mut report = HealReport::default();
-        heal::heal_entries(self.dir(), self.owner(), &mut report)?;
+        let remembered = self.owner.pending.hand_over();
+        heal::heal_entries(self.dir(), remembered, &mut report)?;
+        let has_failed = |path: &Path| report.unhealed.iter().any(|entry| entry.path == path);
+        self.owner.pending.retain(has_failed);
         Ok(report)
+    }
+
+    /// Looks for what still carries this owner's mark, and undoes it. Call this when all its processes have ended.
+    pub(crate) fn sweep_own(&self, report: &mut HealReport) {
+        // Entries that remain must keep their directory in memory. The heal that undoes them also follows the marks.
+        if !store::list(self.dir()).is_ok_and(|entries| entries.is_empty()) {
+            return;
+        }
+        let owners = std::slice::from_ref(self.mark());
+        sweep::changes_of(owners, self.top(), HealScope::OneDirectory, report);
+    }
+
+    /// Looks for tagged parts of this network that no live owner claims, and removes them.
+    pub(crate) fn sweep_network(report: &mut HealReport) {
+        sweep::network(report);
+    }
+
+    /// The directory of the whole journal.
+    fn top(&self) -> &Path {
+        self.dir().parent().unwrap_or(self.dir())
     }
 
     /// The placeholder processes of adopted processes. They must live until the adoption is undone.
@@ -158,7 +202,11 @@ impl Journal {
         let undos = entries
             .iter()
             .filter_map(|path| Some(JournalHeader::read(path).ok()?.undo));
-        let adopted = undos.flat_map(|undo| match undo {
+        let mut undos: Vec<Undo> = undos.collect();
+        if self.mark().has_lost_journal() {
+            undos = sweep::undos_of(std::slice::from_ref(self.mark()), self.top());
+        }
+        let adopted = undos.into_iter().flat_map(|undo| match undo {
             Undo::ReleaseCgroup { processes } => processes,
             _ => Vec::new(),
         });

@@ -1,10 +1,13 @@
 //! Mounts, for the modules that make namespaces and disks.
 
-use std::path::Path;
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
 
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 
 use crate::error::{SystemError, cannot};
+use crate::tag;
 
 const NONE: Option<&str> = None;
 
@@ -33,6 +36,19 @@ pub(crate) fn mount_ext4(device: &Path, at: &Path) -> Result<(), SystemError> {
 /// Unmounts a file system; `EBUSY` while a file on it is open.
 pub(crate) fn unmount(at: &Path) -> Result<(), SystemError> {
     umount2(at, MntFlags::empty()).map_err(cannot(format!("unmount {}", at.display())))
+}
+
+/// The mount points of our FUSE file systems, as the process with this directory in `/proc` sees them.
+pub(crate) fn layers(process: &Path) -> io::Result<Vec<PathBuf>> {
+    let layer = |line: &str| {
+        let (mount, source) = line.split_once(" - ")?;
+        let at = mount.split(' ').nth(4)?;
+        let is_ours = source.split(' ').take(2).eq(["fuse", tag::LAYER]);
+        is_ours.then(|| PathBuf::from(unescape(at)))
+    };
+    let mounts = fs::read(process.join("mountinfo"))?;
+    let mounts = String::from_utf8_lossy(&mounts);
+    Ok(mounts.lines().filter_map(layer).collect())
 }
 
 /// Undoes the octal escapes of blanks in mountinfo.

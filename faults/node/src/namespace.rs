@@ -11,6 +11,7 @@ use nix::sched::{CloneFlags, unshare};
 use serde::{Deserialize, Serialize};
 
 use crate::identity::ProcessId;
+use crate::netns::NetNs;
 use crate::procfs::Stat;
 
 /// A kind of namespace that a node may have of its own.
@@ -58,6 +59,9 @@ impl fmt::Display for Namespace {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct NamespaceId(u64);
+
+/// The kernel's fixed number for the PID namespace that contains all others.
+const FIRST_PID_NAMESPACE: NamespaceId = NamespaceId(0xEFFF_FFFC);
 
 impl NamespaceId {
     /// The namespace of `kind` that the calling thread is in.
@@ -219,6 +223,17 @@ impl NetworkId {
             inode: NamespaceId::current(Namespace::Net)?,
             cookie: network_cookie()?,
         })
+    }
+
+    /// Whether no process is in this namespace any more. Only a caller that can inspect all processes of the machine can be sure.
+    pub(crate) fn has_ended(self) -> bool {
+        let sees_all = NamespaceId::current(Namespace::Pid).ok() == Some(FIRST_PID_NAMESPACE)
+            && NamespaceId::of_file(Path::new("/proc/1/ns/net")).is_ok();
+        let is_another = |path: PathBuf| {
+            let found = NetNs::open(&path).and_then(|network| network.id());
+            found.is_ok_and(|found| found != self)
+        };
+        sees_all && self.inode.find(Namespace::Net).is_none_or(is_another)
     }
 }
 

@@ -6,6 +6,7 @@
 use std::ffi::CString;
 use std::fs::{self, File};
 use std::io;
+use std::ops::Range;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
@@ -18,7 +19,7 @@ use vocab::units::Bytes;
 
 use crate::blockdev::DeviceNumber;
 use crate::error::cannot;
-use crate::journal::{Journal, JournalEntry, Undo};
+use crate::journal::{Journal, JournalEntry, OwnerMark, Undo};
 use crate::loopdisk::{self, LoopDevice, LoopDiskError};
 use crate::procfs;
 
@@ -34,12 +35,16 @@ const HEADER: u64 = 1024;
 const SIGNATURE: &[u8] = b"SWAPSPACE2";
 const VERSION: u32 = 1;
 
+/// The part of the first page that holds the owner's mark. It is meant for a list of bad pages, and there are none.
+const MARK: Range<usize> = 1536..4080;
+
 impl SwapDisk {
-    /// Makes swap space of `size` in a file in `dir`.
+    /// Makes swap space of `size` in a file in the journal.
     ///
     /// # Errors
     /// Fails if loop devices are inaccessible (root is needed), there is no room, or the file system has no direct I/O.
-    pub fn make(dir: &Path, size: Bytes) -> Result<SwapDisk, LoopDiskError> {
+    pub fn make(journal: &Journal, size: Bytes) -> Result<SwapDisk, LoopDiskError> {
+        let dir = journal.dir();
         let image = loopdisk::reserve(dir, size)?;
         let page = procfs::system(SysconfVar::PAGE_SIZE, 4096);
         let format = || -> io::Result<u64> {
@@ -47,6 +52,10 @@ impl SwapDisk {
             // Version, last page, number of bad pages.
             for (index, word) in [VERSION, last_page, 0].into_iter().enumerate() {
                 image.write_all_at(&word.to_ne_bytes(), HEADER + index as u64 * 4)?;
+            }
+            let mark = journal.mark().text();
+            if mark.len() <= MARK.len() {
+                image.write_all_at(mark.as_bytes(), MARK.start as u64)?;
             }
             image.write_all_at(SIGNATURE, page - SIGNATURE.len() as u64)?;
             image.sync_all()?;
@@ -107,6 +116,23 @@ fn own_swap_device(path: &Path) -> Option<DeviceNumber> {
         .ok()?;
     let number = DeviceNumber::of(device.metadata().ok()?.rdev());
     (found == SIGNATURE).then_some(number)
+}
+
+/// Returns the undos of our swap spaces that are in use, with their owners.
+pub(crate) fn marked() -> Vec<(OwnerMark, Undo)> {
+    let find = |line: &str| {
+        // The directory is not shown if the mount namespace that enabled the swap space has ended.
+        let name = line.split([' ', '\t', '\\']).next()?.rsplit('/').next()?;
+        let device = Some(Path::new("/dev").join(name)).filter(|path| is_loop(path))?;
+        let image = loopdisk::owned_image_inode(&device).ok()??;
+        let mut text = vec![0; MARK.len()];
+        let file = File::open(&device).ok()?;
+        file.read_exact_at(&mut text, MARK.start as u64).ok()?;
+        let owner = OwnerMark::parse(text.split(|byte| *byte == 0).next()?)?;
+        Some((owner, Undo::SwapOff { device, image }))
+    };
+    let swaps = fs::read_to_string("/proc/swaps").unwrap_or_default();
+    swaps.lines().filter_map(find).collect()
 }
 
 /// Disables swap space that [`SwapDisk::enable_swap`] enabled, if it is still in use.

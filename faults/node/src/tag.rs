@@ -12,6 +12,9 @@ pub const LAYER: &str = "depbench";
 /// Their descendants inherit it.
 pub const MARK: &str = "DEPBENCH_MARK";
 
+/// The variable beside [`MARK`] that holds the owner's [`crate::journal::OwnerMark`].
+pub const OWNER: &str = "DEPBENCH_OWNER";
+
 /// Whether `path` is absolute, has no `..`, and lies at or under a name that starts with our tag.
 pub fn is_tagged(path: &Path) -> bool {
     let plain = path

@@ -1,5 +1,6 @@
 //! Builds and runs the command lines of external tools, and reports their errors with a remedy.
 
+pub(crate) mod ip;
 pub mod iptables;
 pub mod tc;
 
@@ -24,6 +25,10 @@ pub enum Tool {
     Iptables,
     /// The packet filter for IP version 6.
     Ip6tables,
+    /// Lists all rules of the IPv4 packet filter.
+    IptablesSave,
+    /// Lists all rules of the IPv6 packet filter.
+    Ip6tablesSave,
     /// The packet filter's newer front end.
     Nft,
     /// Makes ext4 file systems.
@@ -66,6 +71,8 @@ impl Tool {
             Tool::Ip => ("ip", "iproute2 (Fedora: iproute)"),
             Tool::Iptables => ("iptables", "iptables"),
             Tool::Ip6tables => ("ip6tables", "iptables"),
+            Tool::IptablesSave => ("iptables-save", "iptables"),
+            Tool::Ip6tablesSave => ("ip6tables-save", "iptables"),
             Tool::Nft => ("nft", "nftables"),
             Tool::MkfsExt4 => ("mkfs.ext4", "e2fsprogs"),
             Tool::Blkid => ("blkid", "util-linux"),
@@ -206,6 +213,20 @@ pub enum ToolError {
 }
 
 impl ToolError {
+    /// Whether the program lacked the privilege.
+    pub(crate) fn is_denied(&self) -> bool {
+        self.says_any(&["Permission denied", "Operation not permitted"])
+    }
+
+    /// Whether the program is missing, or the kernel lacks what it manages.
+    pub(crate) fn is_unsupported(&self) -> bool {
+        matches!(self, ToolError::Missing { .. }) || self.says_any(&["not supported"])
+    }
+
+    fn says_any(&self, texts: &[&str]) -> bool {
+        texts.iter().any(|text| self.stderr().contains(text))
+    }
+
     /// Returns the program's standard error, which is empty if it never ran.
     pub fn stderr(&self) -> &str {
         match self {

@@ -6,18 +6,19 @@ use clap::Args;
 use clusters::runtime;
 use clusters::spec::ClusterSpec;
 use clusters::{StateDir, heal};
-use node::journal::{self, HealReport, JournalError};
+use node::journal::{self, HealReport, HealScope, JournalError};
 use trials::run::this_program;
 
 use super::check::by_cluster;
 use super::{CliError, Exit, output};
 use crate::selftest::soak;
-use leftovers::{HealScope, Leftovers};
+use leftovers::Leftovers;
 
 /// Undoes the changes that killed runs left behind, without touching active runs.
 ///
 /// A run normally cleans up after itself, however it ends. You need this command only if all of its processes were killed: the
-/// controller (`depbench run`), the agent on the node, and the guardian that cleans up after the agent.
+/// controller (`depbench run`), the agent on the node, and the guardian that cleans up after the agent. It also finds changes by
+/// their marks if the undo journal is lost, and fails if any remains.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  sudo depbench heal\n  depbench heal six-machines.yaml")]
 pub(super) struct HealArgs {
@@ -37,7 +38,7 @@ impl HealArgs {
                 let state = StateDir::at(&dir).map_err(CliError::system(what))?;
                 here(&state, HealScope::OneDirectory)
             }
-            (None, None) => here(&StateDir::of_this_user(), HealScope::by_environment()),
+            (None, None) => here(&StateDir::of_this_user(), scope_by_environment()),
         }
     }
 }
@@ -46,37 +47,45 @@ impl HealArgs {
 /// in the journal.
 pub(super) fn before_a_run() {
     let state = StateDir::of_this_user();
-    let reports = match undo(&state) {
+    let reports = match undo(&state, scope_by_environment()) {
         Ok(reports) => reports,
         Err(error) => {
             return output::print_error(&format!("warning: {error}; see `depbench heal`\n"));
         }
     };
     for report in &reports {
-        for healed in &report.healed {
+        for healed in report.successes() {
             output::print_error(&format!(
                 "note: cleaned up after an earlier run: {healed}\n"
             ));
         }
-        for unhealed in &report.unhealed {
+        for unhealed in report.problems() {
             output::print_error(&format!(
                 "warning: {unhealed}; `depbench heal` tries again\n"
             ));
         }
     }
-    for line in Leftovers::of(&state, HealScope::by_environment()).blocking {
+    for line in Leftovers::of(&state, scope_by_environment()).blocking {
         output::print_error(&format!("warning: {line}\n"));
     }
 }
 
-fn undo(state: &StateDir) -> Result<Vec<HealReport>, JournalError> {
+fn scope_by_environment() -> HealScope {
+    if std::env::var_os("DEPBENCH_STATE_DIR").is_some_and(|dir| !dir.is_empty()) {
+        HealScope::OneDirectory
+    } else {
+        HealScope::Machine
+    }
+}
+
+fn undo(state: &StateDir, scope: HealScope) -> Result<Vec<HealReport>, JournalError> {
     let mut reports = soak::heal_abandoned(state)?;
-    reports.push(journal::heal(&state.journal())?);
+    reports.push(journal::heal_within(&state.journal(), scope)?);
     Ok(reports)
 }
 
 fn here(state: &StateDir, scope: HealScope) -> Result<Exit, CliError> {
-    let reports = undo(state)?;
+    let reports = undo(state, scope)?;
     let journal = state.journal();
     for report in &reports {
         output::print(&match report.is_empty() {
@@ -90,7 +99,12 @@ fn here(state: &StateDir, scope: HealScope) -> Result<Exit, CliError> {
             _ => format!("{report}\n"),
         })?;
     }
-    let Leftovers { blocking, notes } = Leftovers::of(state, scope);
+    let Leftovers {
+        blocking,
+        mut notes,
+    } = Leftovers::of(state, scope);
+    let unchecked = reports.last().into_iter().flat_map(|last| &last.unchecked);
+    notes.extend(unchecked.map(|what| format!("not checked: {what}")));
     for line in blocking.iter().chain(&notes) {
         output::print_error(&format!("{line}\n"));
     }
@@ -105,8 +119,7 @@ fn clusters(file: &Path) -> Result<Exit, CliError> {
     for (cluster, _) in by_cluster(&experiment) {
         let machines = match cluster {
             ClusterSpec::Local(_) => {
-                complete &=
-                    here(&StateDir::of_this_user(), HealScope::by_environment())? == Exit::Pass;
+                complete &= here(&StateDir::of_this_user(), scope_by_environment())? == Exit::Pass;
                 continue;
             }
             ClusterSpec::Ssh(machines) => machines,

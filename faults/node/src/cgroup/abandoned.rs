@@ -20,6 +20,8 @@ pub struct Abandoned {
     pub account: u32,
     /// The journal directory of their owner, which says how to undo them; `None` if it is unknown.
     pub owner: Option<PathBuf>,
+    /// Whether they can be healed without that directory, which is not so if an earlier release made them.
+    pub is_marked: bool,
 }
 
 /// Finds abandoned cgroups of all accounts and state directories. Needs no privilege.
@@ -33,10 +35,14 @@ pub fn abandoned() -> Vec<Abandoned> {
     let dead = nodes.filter(|groups| !groups.iter().any(|group| is_in_use(group)));
     dead.filter_map(|groups| {
         let owner = groups.iter().find_map(|group| owner_of(group));
+        let is_marked = groups
+            .iter()
+            .any(|group| label::read(group, label::MARK).is_some());
         let group = groups.into_iter().next()?;
         Some(Abandoned {
             account: fs::metadata(&group).ok()?.uid(),
             owner,
+            is_marked,
             group,
         })
     })
@@ -72,7 +78,7 @@ fn collect(dir: &Path, tag: &str, found: &mut BTreeSet<PathBuf>) {
 
 /// The journal directory of the owner of a cgroup.
 fn owner_of(group: &Path) -> Option<PathBuf> {
-    label::read(group).map(|owner| PathBuf::from(OsStr::from_bytes(&owner)))
+    label::read(group, label::TEXT).map(|owner| PathBuf::from(OsStr::from_bytes(&owner)))
 }
 
 /// Whether its agent or guardian is alive.

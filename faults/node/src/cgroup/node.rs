@@ -13,7 +13,7 @@ use super::files::{read, write};
 use super::hierarchy::{CgroupMode, Hierarchies, missing};
 use super::quota::CpuBandwidth;
 use super::stat::{CgroupStat, Scope};
-use super::{Admission, CgroupController, CgroupError, CpuSet, label};
+use super::{Admission, CgroupController, CgroupError, CpuSet, label, mark};
 use crate::error::cannot;
 use crate::journal::{Journal, JournalEntry, NodeRef, Undo};
 use crate::tag;
@@ -129,7 +129,8 @@ impl NodeCgroup {
             );
             return Err(cannot(attempt)(io::Error::from(ErrorKind::AlreadyExists)).into());
         }
-        let entry = journal.record(undo(paths.clone(), &name)?)?;
+        let undo = undo(paths.clone(), &name)?;
+        let entry = journal.record(undo.clone())?;
         let group = NodeCgroup {
             inner: Arc::new(Inner {
                 hierarchies: hierarchies.clone(),
@@ -145,8 +146,10 @@ impl NodeCgroup {
         match group.build(spec) {
             Ok(()) => {
                 let in_use = paths.iter().filter_map(|path| {
-                    // The label is only informational, and older kernels do not support it.
-                    let _told = label::write(path, journal.dir().as_os_str().as_bytes());
+                    // Older kernels support neither label. Only the journal then says how to undo the group.
+                    let _marked = mark::write(path, journal.mark(), &undo);
+                    let _told =
+                        label::write(path, label::TEXT, journal.dir().as_os_str().as_bytes());
                     label::hold(path).ok()
                 });
                 group.inner.in_use.get_or_init(|| in_use.collect());

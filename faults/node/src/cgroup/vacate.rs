@@ -87,7 +87,7 @@ impl VacatedGroup {
             return Ok(());
         }
         // Record them first, so that only these controllers are disabled again.
-        label::write(waiting, missing.join(" ").as_bytes())?;
+        label::write(waiting, label::TEXT, missing.join(" ").as_bytes())?;
         fs::write(&control, switch('+', &missing))
     }
 
@@ -117,7 +117,7 @@ fn restore_processes_in(base: &Path) -> io::Result<()> {
     if taken.is_none() || contains_our_groups(base)? {
         return Ok(());
     }
-    let enabled = label::read(&waiting).unwrap_or_default();
+    let enabled = label::read(&waiting, label::TEXT).unwrap_or_default();
     let enabled = String::from_utf8_lossy(&enabled).into_owned();
     let enabled: Vec<&str> = enabled.split_whitespace().collect();
     if !enabled.is_empty() {

@@ -44,6 +44,11 @@ impl NamespacePlan {
         plan
     }
 
+    /// Whether the agent can make changes to the machine's own network.
+    pub(super) fn may_change_network(&self) -> bool {
+        !self.kinds.contains(&Namespace::Net) && nix::unistd::geteuid().is_root()
+    }
+
     fn flags(&self, of: &[Namespace]) -> CloneFlags {
         self.kinds
             .iter()

@@ -1,19 +1,17 @@
 //! The guardian's main loop, which waits for the agent to end and then cleans up.
 
 use std::fs::File;
-use std::io::{self, Write};
-use std::os::fd::{AsFd, OwnedFd};
+use std::os::fd::OwnedFd;
 use std::time::{Duration, Instant};
 
-use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signal::{SigHandler, Signal, signal};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::{Pid, dup2_stdin, dup2_stdout};
 
-use super::GOODBYE;
+use super::Receipt;
 use crate::cgroup::VacatedGroup;
 use crate::identity::ProcessId;
-use crate::journal::Journal;
+use crate::journal::{HealReport, Journal};
 use crate::procfs::ProcessTree;
 
 /// How long to wait for killed descendants of the agent to end, before and again after the journal is healed.
@@ -21,45 +19,37 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub(super) struct GuardianWatch {
     pub(super) agent: Pid,
-    /// The end of the pipe on which the agent says goodbye.
-    pub(super) listening: OwnedFd,
+    /// The end of the pipe by which the agent sees that this process lives.
+    pub(super) _listening: OwnedFd,
+    pub(super) sweeps_network: bool,
     pub(super) journal: Journal,
     pub(super) vacated: Option<VacatedGroup>,
 }
 
 impl GuardianWatch {
-    /// Waits for the agent to end, cleans up after it, and exits with its status.
+    /// Waits for the agent to end, cleans up after it, and exits with its status, or with a failure if something is left.
     pub(super) fn run(self) -> ! {
         detach();
         let status = self.wait_for_agent();
-        let ended_cleanly = self.received_goodbye();
         kill_descendants(&self.journal.placeholders());
-        let report = self.journal.heal_own();
+        let mut report = self.journal.heal_own();
         // Frozen and stopped processes can only exit now.
         kill_descendants(&self.journal.placeholders());
+        let mut unread = HealReport::default();
+        let found = report.as_mut().unwrap_or(&mut unread);
+        self.journal.sweep_own(found);
+        if self.sweeps_network {
+            Journal::sweep_network(found);
+        }
         if let Some(Err(error)) = self.vacated.map(VacatedGroup::leave) {
-            log(&format!(
+            found.left.push(format!(
                 "cannot move processes back to the cgroup that was vacated for the run: {error}"
             ));
         }
-        match report {
-            // The controller quotes standard error as the reason why the agent ended, so only failures belong there.
-            Ok(report) if report.is_complete() => {}
-            Ok(report) => log(&format!(
-                "agent of {} ended{}; {report}",
-                self.journal.owner(),
-                if ended_cleanly {
-                    ""
-                } else {
-                    " without a goodbye"
-                },
-            )),
-            Err(error) => log(&error.to_string()),
-        }
-        if let Err(error) = self.journal.close() {
-            log(&error.to_string());
-        }
-        std::process::exit(status)
+        std::process::exit(match Receipt::issue(&self.journal, report) {
+            Receipt::Undone => status,
+            Receipt::Incomplete => status.max(1),
+        })
     }
 
     fn wait_for_agent(&self) -> i32 {
@@ -75,22 +65,6 @@ impl GuardianWatch {
             }
         }
     }
-
-    fn received_goodbye(&self) -> bool {
-        // A fork of the agent may still hold the other end; it must not keep the guardian from healing.
-        let mut watched = [PollFd::new(self.listening.as_fd(), PollFlags::POLLIN)];
-        let has_ended_or_spoken =
-            poll(&mut watched, PollTimeout::ZERO).is_ok_and(|ready| ready > 0);
-        let mut byte = [0];
-        has_ended_or_spoken
-            && nix::unistd::read(&self.listening, &mut byte) == Ok(1)
-            && byte[0] == GOODBYE
-    }
-}
-
-/// Writes a line to standard error. Unlike `eprintln!` it does not panic when standard error is a closed pipe.
-fn log(text: &str) {
-    let _failed = writeln!(io::stderr(), "depbench guardian: {text}");
 }
 
 /// Detaches from the agent's standard input and output, from signals of its terminal, and from its working directory.

@@ -7,7 +7,7 @@ use vocab::ids::{NodeName, RunName};
 use vocab::time::Wall;
 
 use super::owner::{Owner, OwnerName};
-use super::perform::perform;
+use super::perform::{Site, perform};
 use super::undo::{Lifetime, Undo};
 use super::{JournalError, memory, store};
 use crate::identity::{BootId, ProcessId};
@@ -113,9 +113,11 @@ impl JournalEntry {
     /// # Errors
     /// Fails if the undo fails; it then stays in the journal for a later heal.
     pub fn undo(self) -> Result<(), JournalError> {
-        perform(&self.header).map_err(|reason| JournalError::Failed {
-            undo: self.header.undo.to_string(),
-            reason: reason.to_string(),
+        perform(&self.header.undo, Site::of(&self.header)).map_err(|reason| {
+            JournalError::Failed {
+                undo: self.header.undo.to_string(),
+                reason: reason.to_string(),
+            }
         })?;
         self.undone()
     }
@@ -123,6 +125,7 @@ impl JournalEntry {
     /// Forgets a change that was undone by other means, or never made.
     pub fn undone(self) -> Result<(), JournalError> {
         store::forget(&self.path)?;
+        self.owner.pending.remove(&self.path);
         let _locked = self.owner.lock_memory();
         memory::tidy(&self.owner.dir);
         Ok(())

@@ -1,4 +1,4 @@
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::fmt;
 use std::fs::{self, File};
 use std::io;
@@ -7,15 +7,18 @@ use std::time::{Duration, Instant};
 
 use nix::fcntl::Flock;
 
-use super::JournalError;
+use super::beacon::Beacon;
 use super::entry::{JournalHeader, NodeRef};
-use super::location::refuse_foreign;
+use super::location::{refuse_foreign, resolved};
 use super::owner::{OwnerName, enter_gate, remove_if_empty, take_lock};
-use super::perform::{Reason, perform};
-use super::store;
+use super::perform::{Reason, Site, in_network, perform};
+use super::sweep::{self, HealScope};
 use super::undo::Undo;
+use super::{JournalError, claim, store};
 use crate::cgroup;
+use crate::error::is_gone;
 use crate::identity::BootId;
+use crate::namespace::NetworkId;
 
 /// The outcome of a heal.
 #[derive(Debug, Default)]
@@ -26,32 +29,51 @@ pub struct HealReport {
     pub live: Vec<OwnerName>,
     /// The undos that failed and remain in the journal.
     pub unhealed: Vec<Unhealed>,
+    /// The changes that no journal listed, and that were found by their marks and undone.
+    pub swept: Vec<Undo>,
+    /// What was found by its mark and is still there, and what could not be inspected. Each line gives the reason.
+    pub left: Vec<String>,
+    /// What this account may neither inspect nor change.
+    pub unchecked: Vec<String>,
 }
 
 impl HealReport {
     /// Whether there was nothing at all to undo, and no owner is alive.
     pub fn is_empty(&self) -> bool {
-        self.healed.is_empty() && self.live.is_empty() && self.unhealed.is_empty()
+        self.successes().is_empty() && self.live.is_empty() && self.is_complete()
     }
 
     /// Whether nothing stale is left.
     pub fn is_complete(&self) -> bool {
-        self.unhealed.is_empty()
+        self.unhealed.is_empty() && self.left.is_empty()
+    }
+
+    /// A line for each change that was undone.
+    pub fn successes(&self) -> Vec<String> {
+        let swept = self.swept.iter();
+        let swept = swept.map(|undo| format!("healed: found by its mark: {undo}"));
+        let healed = self.healed.iter().map(ToString::to_string);
+        healed.chain(swept).collect()
+    }
+
+    /// A line for each reason why the heal is not complete.
+    pub fn problems(&self) -> Vec<String> {
+        let left = self.left.iter().map(|left| format!("not healed: {left}"));
+        let unhealed = self.unhealed.iter().map(ToString::to_string);
+        unhealed.chain(left).collect()
     }
 }
 
 impl fmt::Display for HealReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for healed in &self.healed {
-            writeln!(f, "{healed}")?;
-        }
-        for unhealed in &self.unhealed {
-            writeln!(f, "{unhealed}")?;
+        let (successes, problems) = (self.successes(), self.problems());
+        for line in successes.iter().chain(&problems) {
+            writeln!(f, "{line}")?;
         }
         for owner in &self.live {
             writeln!(f, "left alone: {owner} is alive")?;
         }
-        match (self.healed.len(), self.unhealed.len()) {
+        match (successes.len(), problems.len()) {
             (0, 0) if self.live.is_empty() => f.write_str("nothing to heal"),
             (0, 0) => f.write_str("nothing else to heal"),
             (done, 0) => write!(f, "{done} healed"),
@@ -96,6 +118,8 @@ pub enum UndoOutcome {
 /// An entry that stays in the journal.
 #[derive(Debug)]
 pub struct Unhealed {
+    /// The owner that recorded the entry.
+    pub owner: OwnerName,
     /// The entry's file, which is kept for the next attempt.
     pub path: PathBuf,
     /// The error that prevented the undo.
@@ -108,21 +132,61 @@ impl fmt::Display for Unhealed {
     }
 }
 
-/// Undoes everything that dead owners left in the journal at `dir`, latest first, and never anything of a live owner.
+/// Undoes everything that dead owners of the journal at `dir` have left, latest first, and never anything of a live owner. It
+/// then looks for their marks on the machine, even if the journal does not exist.
 ///
-/// Heals may run at the same time; each stale owner is healed by one of them. A journal that does not exist has
-/// nothing to heal.
+/// Heals may run at the same time; each stale owner is healed by one of them.
 ///
 /// # Errors
 /// Fails if the journal cannot be read. Failed undos are listed in the report and stay in the journal.
 pub fn heal(dir: &Path) -> Result<HealReport, JournalError> {
-    heal_all(dir).map_err(|error| error.reading(dir))
+    heal_within(dir, HealScope::OneDirectory)
 }
 
-fn heal_all(dir: &Path) -> Result<HealReport, JournalError> {
+/// Like [`heal`], but may also follow the marks of other journals that are lost.
+///
+/// # Errors
+/// As for [`heal`].
+pub fn heal_within(dir: &Path, scope: HealScope) -> Result<HealReport, JournalError> {
+    // An agent that holds the lock of an owner but no beacon would pass for one of an earlier release.
+    let _beacon = Beacon::unique().map_err(JournalError::Identity)?;
     let mut report = HealReport::default();
+    let mut networks = heal_owners(dir, &mut report).map_err(|error| error.reading(dir))?;
+    sweep::lost_owners(&resolved(dir), scope, &mut report);
+    report.live.sort();
+    report.live.dedup();
+    sweep::network(&mut report);
+    let here = NetworkId::current().map_err(JournalError::Identity)?;
+    networks.remove(&here);
+    // A container may share its state directory with this machine, but neither its network nor its `/dev/shm`.
+    for network in networks {
+        let swept = in_network(network, || {
+            sweep::network(&mut report);
+            Ok(())
+        });
+        // The namespace may just be ending, and one that this account cannot enter holds nothing but a node of its own.
+        let is_out_of_reach =
+            |error: &io::Error| is_gone(error) || error.kind() == io::ErrorKind::PermissionDenied;
+        if let Err(error) = swept
+            && !error.downcast_ref().is_some_and(is_out_of_reach)
+        {
+            let what = format!("the network namespace {} of a dead run", network.inode);
+            report.left.push(format!("cannot inspect {what}: {error}"));
+        }
+    }
+    if let Err(error) = cgroup::restore_processes() {
+        report.left.push(format!(
+            "cannot move processes back to the cgroup that was vacated for the run: {error}"
+        ));
+    }
+    Ok(report)
+}
+
+/// Undoes the entries of all dead owners, and returns the networks in which they were made.
+fn heal_owners(dir: &Path, report: &mut HealReport) -> Result<HashSet<NetworkId>, JournalError> {
+    let mut networks = HashSet::new();
     if !dir.try_exists().map_err(JournalError::file("open", dir))? {
-        return Ok(report);
+        return Ok(networks);
     }
     refuse_foreign(dir)?;
     let begun = Instant::now();
@@ -130,22 +194,15 @@ fn heal_all(dir: &Path) -> Result<HealReport, JournalError> {
     loop {
         let found = scan_owners(dir)?;
         for (owner_dir, lock) in found.stale {
-            let owner = OwnerName::of_dir(&owner_dir);
-            if tried.insert(owner.clone()) {
-                heal_entries(&owner_dir, &owner, &mut report)?;
+            if tried.insert(owner_dir.clone()) {
+                networks.extend(heal_entries(&owner_dir, BTreeMap::new(), report)?);
                 remove_if_empty(&owner_dir)?;
             }
             drop(lock);
         }
         if found.dying.is_empty() || begun.elapsed() > LOCK_RELEASE_TIMEOUT {
             report.live = [found.live, found.dying].concat();
-            if let Err(error) = cgroup::restore_processes() {
-                report.unhealed.push(Unhealed {
-                    path: dir.to_owned(),
-                    reason: format!("cannot move processes back to the cgroup that was vacated for the run: {error}"),
-                });
-            }
-            return Ok(report);
+            return Ok(networks);
         }
         std::thread::sleep(Duration::from_millis(10));
     }
@@ -153,7 +210,7 @@ fn heal_all(dir: &Path) -> Result<HealReport, JournalError> {
 
 /// How long an owner's lock may stay held after its guardian was killed. The holder may be a child between fork and
 /// exec, or the agent, which undoes its changes before it exits and may be slow on a busy machine.
-const LOCK_RELEASE_TIMEOUT: Duration = Duration::from_secs(30);
+pub(super) const LOCK_RELEASE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The owners in a journal.
 #[derive(Default)]
@@ -188,39 +245,65 @@ fn scan_owners(journal: &Path) -> Result<Owners, JournalError> {
     Ok(owners)
 }
 
-/// Undoes the entries in the directory of an owner whose lock the caller holds.
+/// Undoes the entries in the directory of an owner whose lock the caller holds, and the `remembered` ones, whose files may be gone.
+/// Returns the networks of this boot in which they were made.
 pub(super) fn heal_entries(
     dir: &Path,
-    owner: &OwnerName,
+    mut remembered: BTreeMap<PathBuf, JournalHeader>,
     report: &mut HealReport,
-) -> Result<(), JournalError> {
+) -> Result<HashSet<NetworkId>, JournalError> {
     let boot = BootId::current().map_err(JournalError::Identity)?;
     store::sweep_unfinished(dir)?;
-    for path in store::list(dir)? {
-        match heal_entry(&path, &boot) {
-            Ok((header, outcome)) => report.healed.push(Healed {
-                owner: owner.clone(),
-                purpose: header.purpose,
-                undo: header.undo,
-                outcome,
-            }),
+    let mut paths = store::list(dir)?;
+    paths.retain(|path| !remembered.contains_key(path));
+    paths.extend(remembered.keys().cloned());
+    store::put_latest_first(&mut paths);
+    let mut networks = HashSet::new();
+    for path in paths {
+        match heal_entry(&path, remembered.remove(&path), &boot) {
+            Ok((header, outcome)) => {
+                networks.extend((header.boot == boot).then_some(header.net_namespace));
+                report.healed.push(Healed {
+                    owner: OwnerName::of_dir(dir),
+                    purpose: header.purpose,
+                    undo: header.undo,
+                    outcome,
+                });
+            }
             Err(reason) => report.unhealed.push(Unhealed {
+                owner: OwnerName::of_dir(dir),
                 path,
                 reason: reason.to_string(),
             }),
         }
     }
-    Ok(())
+    Ok(networks)
 }
 
-fn heal_entry(path: &Path, boot: &BootId) -> Result<(JournalHeader, UndoOutcome), Reason> {
-    let header = JournalHeader::read(path)?;
+fn heal_entry(
+    path: &Path,
+    remembered: Option<JournalHeader>,
+    boot: &BootId,
+) -> Result<(JournalHeader, UndoOutcome), Reason> {
+    let header = remembered.map_or_else(|| JournalHeader::read(path), Ok)?;
     let outcome = if header.ended_with_its_boot(boot) {
         UndoOutcome::EndedWithItsBoot
     } else {
-        perform(&header)?;
+        perform_unless_claimed(&header)?;
         UndoOutcome::Undone
     };
     store::forget(path)?;
     Ok((header, outcome))
+}
+
+/// A sweep may have removed the object of an entry, and a live run may have made another of the same name since.
+fn perform_unless_claimed(header: &JournalHeader) -> Result<(), Reason> {
+    let undo = || perform(&header.undo, Site::of(header));
+    let Some(name) = claim::name(&header.undo) else {
+        return undo();
+    };
+    in_network(header.net_namespace, || match claim::wait_for(&name)? {
+        Some(_claim) => undo(),
+        None => Err(format!("did not {}, because a live run uses it", header.undo).into()),
+    })
 }

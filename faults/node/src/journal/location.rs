@@ -25,6 +25,28 @@ pub fn default_dir() -> PathBuf {
     }
 }
 
+/// Returns the parent of the nodes' directories, which lies beside the journal.
+pub fn nodes_dir(journal: &Path) -> PathBuf {
+    journal.with_file_name("nodes")
+}
+
+/// Returns the path by which owners name a journal, even if it no longer exists.
+pub fn resolved(journal: &Path) -> PathBuf {
+    let journal = std::path::absolute(journal).unwrap_or_else(|_| journal.to_owned());
+    let resolve = |above: &Path| {
+        let rest = journal.strip_prefix(above).ok()?.components();
+        Some(
+            fs::canonicalize(above)
+                .ok()?
+                .components()
+                .chain(rest)
+                .collect(),
+        )
+    };
+    let found = journal.ancestors().find_map(resolve);
+    found.unwrap_or(journal)
+}
+
 /// Returns the journal's directory if `DEPBENCH_STATE_DIR` is not set.
 fn usual_dir() -> PathBuf {
     // Root in a user namespace has user ID 0, but cannot write here.

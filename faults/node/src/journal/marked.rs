@@ -1,10 +1,13 @@
 use std::fs;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
 
+use super::mark::OwnerMark;
 use super::perform::Reason;
 use crate::identity::ProcessId;
+use crate::namespace::{Namespace, NamespaceId, numbered};
 use crate::tag;
 
 /// How long killed processes may take to end; they may keep forking until they do.
@@ -33,6 +36,21 @@ pub(super) fn kill_all(mark: &str) -> Result<(), Reason> {
         }
         std::thread::sleep(Duration::from_millis(2));
     }
+}
+
+/// Returns the owner of each marked process in this PID namespace. The processes of a node with a namespace of its own end with
+/// their agent.
+pub(super) fn owners() -> Vec<OwnerMark> {
+    let here = NamespaceId::current(Namespace::Pid).ok();
+    let is_here = |process: &PathBuf| NamespaceId::of_file(&process.join("ns/pid")).ok() == here;
+    let start = format!("{}=", tag::OWNER);
+    let owner = |process: PathBuf| {
+        let environment = fs::read(process.join("environ")).ok()?;
+        let mut variables = environment.split(|byte| *byte == 0);
+        OwnerMark::parse(variables.find_map(|text| text.strip_prefix(start.as_bytes()))?)
+    };
+    let processes = numbered(Path::new("/proc")).filter(is_here);
+    processes.filter_map(owner).collect()
 }
 
 /// Returns the processes with `variable` in their initial environment. This excludes ended processes, which have no

@@ -9,11 +9,12 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 
+use super::mark::{self, OwnerMark};
 use super::owner::OwnerName;
 use crate::error::ignore_missing;
 use crate::tag;
 
-const PARENT: &str = "/dev/shm";
+pub(super) const PARENT: &str = "/dev/shm";
 const LINK: &str = "memory";
 
 /// Chooses the name of the directory, which is not created before it is needed.
@@ -34,15 +35,23 @@ pub(super) fn find(owner: &Path) -> Option<PathBuf> {
 }
 
 /// Like [`find`], but creates the directory if it is missing.
-pub(super) fn make(owner: &Path) -> Option<PathBuf> {
-    let dir = fs::read_link(owner.join(LINK)).ok()?;
-    let _found_or_not = DirBuilder::new().mode(0o700).create(dir);
-    find(owner)
+pub(super) fn make(owner: &OwnerMark) -> Option<PathBuf> {
+    let dir = fs::read_link(owner.dir.join(LINK)).ok()?;
+    if DirBuilder::new().mode(0o700).create(&dir).is_ok() {
+        owner.put_in(&dir);
+    }
+    find(&owner.dir)
 }
 
-/// Removes the directory if it is empty. Nothing else would find it once the user has deleted the state directory.
+/// Removes the directory if it holds no entry.
 pub(super) fn tidy(owner: &Path) {
-    let _still_used = find(owner).map(fs::remove_dir);
+    let is_unused = |dir: &PathBuf| {
+        let entries = fs::read_dir(dir).into_iter().flatten().flatten();
+        entries
+            .map(|entry| entry.file_name())
+            .all(|name| name == mark::FILE)
+    };
+    let _stays = find(owner).filter(is_unused).map(fs::remove_dir_all);
 }
 
 /// Removes the directory, and then the link.

@@ -11,8 +11,11 @@ use nix::fcntl::{Flock, FlockArg};
 use serde::{Deserialize, Serialize};
 
 use super::JournalError;
+use super::beacon::Beacon;
 use super::entry::NodeRef;
 use super::location::refuse_foreign;
+use super::mark::OwnerMark;
+use super::pending::Pending;
 use super::{memory, store};
 use crate::error::ignore_missing;
 use crate::identity::ProcessId;
@@ -69,7 +72,10 @@ pub(super) struct Owner {
     pub(super) purpose: NodeRef,
     /// How many entries it has written.
     pub(super) entries: AtomicU64,
+    pub(super) pending: Pending,
+    pub(super) mark: OwnerMark,
     memory: Mutex<()>,
+    _beacon: Beacon,
     _lock: File,
 }
 
@@ -89,6 +95,7 @@ impl Owner {
             "{}-{}-{}-{}",
             purpose.run, purpose.node, process.pid, process.start_ticks
         );
+        let beacon = Beacon::unique().map_err(JournalError::Identity)?;
         let dir = new_dir(journal, &base)?;
         let path = dir.join(LOCK);
         let lock = lock_file(OpenOptions::new().create_new(true), &path)
@@ -102,10 +109,13 @@ impl Owner {
         drop(gate);
         Ok(Owner {
             name: OwnerName::of_dir(&dir),
+            mark: OwnerMark::new(&dir, &beacon).map_err(JournalError::Identity)?,
             dir,
             purpose: purpose.clone(),
             entries: AtomicU64::new(0),
+            pending: Pending::default(),
             memory: Mutex::default(),
+            _beacon: beacon,
             _lock: lock,
         })
     }
@@ -120,6 +130,12 @@ impl Owner {
 /// in the agent that would free the guardian's lock as well.
 const LOCK: &str = "lock";
 const GATE: &str = "gate";
+
+/// Whether a link in `/proc/PID/fd` leads to the lock of an owner, which may have been deleted.
+pub(super) fn is_lock(open: &Path) -> bool {
+    let name = open.file_name().unwrap_or_default().to_string_lossy();
+    name.trim_end_matches(" (deleted)") == LOCK
+}
 
 /// Takes the journal-wide lock, which is held while owners are created or scanned. It keeps a heal from mistaking a
 /// half-created owner for a dead one.

@@ -18,6 +18,7 @@ use crate::devmapper;
 use crate::error::{ignore_missing, is_gone};
 use crate::identity::ProcessId;
 use crate::links::{LinkName, Links};
+use crate::mount;
 use crate::namespace::{Namespace, NamespaceId, NetworkId};
 use crate::netns::NetNs;
 use crate::swapdisk;
@@ -29,10 +30,40 @@ const NAMESPACE_EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) type Reason = Box<dyn Error + Send + Sync>;
 
-/// Performs the undo in `header`, in the namespaces in which the change was made.
-pub(super) fn perform(header: &JournalHeader) -> Result<(), Reason> {
-    let network = header.net_namespace;
-    match &header.undo {
+/// The namespaces in which a change was made, and the process that made it.
+#[derive(Clone, Copy)]
+pub(super) struct Site {
+    process: ProcessId,
+    pid_namespace: NamespaceId,
+    net_namespace: NetworkId,
+    mount_namespace: NamespaceId,
+}
+
+impl Site {
+    pub(super) fn of(header: &JournalHeader) -> Site {
+        Site {
+            process: header.process,
+            pid_namespace: header.pid_namespace,
+            net_namespace: header.net_namespace,
+            mount_namespace: header.mount_namespace,
+        }
+    }
+
+    /// The site of a change that the calling thread has found.
+    pub(super) fn here() -> io::Result<Site> {
+        Ok(Site {
+            process: ProcessId::current()?,
+            pid_namespace: NamespaceId::current(Namespace::Pid)?,
+            net_namespace: NetworkId::current()?,
+            mount_namespace: NamespaceId::current(Namespace::Mount)?,
+        })
+    }
+}
+
+/// Performs an undo in the namespaces in which the change was made.
+pub(super) fn perform(undo: &Undo, site: Site) -> Result<(), Reason> {
+    let network = site.net_namespace;
+    match undo {
         Undo::WriteFiles { writes } => writes.iter().try_for_each(write),
         Undo::RemoveCgroup { paths } => {
             let mut paths = paths.iter();
@@ -43,15 +74,15 @@ pub(super) fn perform(header: &JournalHeader) -> Result<(), Reason> {
             let released: Vec<_> = processes.iter().map(cgroup::release).collect();
             Ok(released.into_iter().collect::<io::Result<()>>()?)
         }
-        Undo::Resume { process } => signal(header, process, Signal::SIGCONT),
-        Undo::Kill { process } => signal(header, process, Signal::SIGKILL),
+        Undo::Resume { process } => signal(site, process, Signal::SIGCONT),
+        Undo::Kill { process } => signal(site, process, Signal::SIGKILL),
         Undo::KillMarked { mark } => marked::kill_all(mark),
         Undo::SwapOff { device, image } => swapdisk::swap_off(device, *image)
             .map_err(|error| format!("{}: {error}", device.display()).into()),
         Undo::RemoveDelay { name } => {
             devmapper::remove(name).map_err(|error| format!("{name}: {error}").into())
         }
-        Undo::Unmount { path } => unmount(header, path),
+        Undo::Unmount { path } => unmount(site, path),
         Undo::RemoveDir { path } => remove_dir(path),
         Undo::RemoveContainers { label } => remove_containers(label),
         Undo::DeleteQdisc {
@@ -115,30 +146,23 @@ fn remove_dir(path: &Path) -> Result<(), Reason> {
 }
 
 /// Unmounts a file system of ours even if files on it are open. If its mount namespace has ended, so has the mount.
-fn unmount(header: &JournalHeader, path: &Path) -> Result<(), Reason> {
-    if NamespaceId::current(Namespace::Mount)? != header.mount_namespace {
+fn unmount(site: Site, path: &Path) -> Result<(), Reason> {
+    if NamespaceId::current(Namespace::Mount)? != site.mount_namespace {
         let holder = || {
-            let found = header.mount_namespace.find(Namespace::Mount);
+            let found = site.mount_namespace.find(Namespace::Mount);
             found.filter(|namespace| may_have_layer(namespace, path))
         };
         return wait_for_namespace_exit(holder, path.display());
     }
-    let mounts = fs::read_to_string("/proc/thread-self/mountinfo")?;
-    if !mounts.lines().any(|line| is_layer_at(line, path)) {
+    if !has_layer(Path::new("/proc/thread-self"), path)? {
         return Ok(());
     }
     let flags = MntFlags::MNT_DETACH | MntFlags::UMOUNT_NOFOLLOW;
     Ok(umount2(path, flags).map_err(io::Error::from)?)
 }
 
-fn is_layer_at(mount: &str, path: &Path) -> bool {
-    let Some((mount, source)) = mount.split_once(" - ") else {
-        return false;
-    };
-    let at = mount.split(' ').nth(4).unwrap_or_default();
-    let mut source = source.split(' ');
-    let is_fuse = source.next() == Some("fuse");
-    is_fuse && source.next() == Some(tag::LAYER) && Path::new(at) == path
+fn has_layer(process: &Path, path: &Path) -> io::Result<bool> {
+    Ok(mount::layers(process)?.iter().any(|at| at == path))
 }
 
 /// Whether our file system may be mounted at `path` in the mount namespace that a file below `/proc` stands for.
@@ -146,8 +170,7 @@ fn may_have_layer(namespace: &Path, path: &Path) -> bool {
     // A process that only holds a descriptor of the namespace does not show its mounts.
     let process = namespace.ancestors().nth(2);
     let process = process.filter(|_| namespace.ends_with("ns/mnt"));
-    let mounts = process.and_then(|process| fs::read_to_string(process.join("mountinfo")).ok());
-    mounts.is_none_or(|mounts| mounts.lines().any(|line| is_layer_at(line, path)))
+    process.is_none_or(|process| has_layer(process, path).unwrap_or(true))
 }
 
 /// Waits until nothing holds the namespace of a change any more. The kernel gives the number of a namespace that has ended to
@@ -176,23 +199,23 @@ fn write(write: &FileWrite) -> Result<(), Reason> {
         .map_err(|error| format!("cannot write {content:?} to {}: {error}", path.display()).into())
 }
 
-fn signal(header: &JournalHeader, process: &ProcessId, signal: Signal) -> Result<(), Reason> {
-    if NamespaceId::current(Namespace::Pid)? == header.pid_namespace {
+fn signal(site: Site, process: &ProcessId, signal: Signal) -> Result<(), Reason> {
+    if NamespaceId::current(Namespace::Pid)? == site.pid_namespace {
         process.signal(signal)?;
         return Ok(());
     }
     // A PID namespace ends with its last process. All its processes are killed when the first one exits, but those that
     // wait for a disk take longer to die.
-    let namespace = header.pid_namespace;
+    let namespace = site.pid_namespace;
     let holder = || {
         let found = namespace.find(Namespace::Pid);
-        found.filter(|_| namespace.has_process_as_old_as(header.process))
+        found.filter(|_| namespace.has_process_as_old_as(site.process))
     };
     wait_for_namespace_exit(holder, process)
 }
 
 /// Runs `undo` in network namespace `id`. If that has ended, there is nothing left to undo.
-fn in_network(
+pub(super) fn in_network(
     id: NetworkId,
     undo: impl FnOnce() -> Result<(), Reason> + Send,
 ) -> Result<(), Reason> {

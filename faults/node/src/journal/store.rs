@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::JournalError;
 use super::entry::JournalHeader;
 use super::memory;
-use crate::error::ignore_missing;
+use crate::error::{ignore_missing, is_gone};
 
 /// Writes entry number `sequence` and returns its path once it is synced.
 pub(super) fn write(
@@ -44,9 +44,12 @@ pub(super) fn list(dir: &Path) -> Result<Vec<PathBuf>, JournalError> {
     if let Some(memory) = memory::find(dir) {
         entries.extend(files(&memory, "json")?);
     }
-    entries.sort_by(|one, other| one.file_name().cmp(&other.file_name()));
-    entries.reverse();
+    put_latest_first(&mut entries);
     Ok(entries)
+}
+
+pub(super) fn put_latest_first(entries: &mut [PathBuf]) {
+    entries.sort_by(|one, other| other.file_name().cmp(&one.file_name()));
 }
 
 /// Removes what a crash in the middle of [`write`] left behind; the change it was for was never made.
@@ -59,7 +62,11 @@ fn files(dir: &Path, extension: &str) -> Result<Vec<PathBuf>, JournalError> {
         let paths = entries.map(|entry| Ok(entry?.path()));
         paths.collect::<io::Result<Vec<_>>>()
     });
-    let mut paths = entries.map_err(JournalError::file("list", dir))?;
+    let mut paths = match entries {
+        // What the lost entries describe is found by its marks.
+        Err(error) if is_gone(&error) => Vec::new(),
+        entries => entries.map_err(JournalError::file("list", dir))?,
+    };
     paths.retain(|path| path.extension().is_some_and(|found| found == extension));
     Ok(paths)
 }

@@ -38,6 +38,11 @@ impl Stat {
         matches!(self.state, 'Z' | 'X')
     }
 
+    /// Returns whether a signal has stopped the process.
+    pub(crate) fn is_stopped(&self) -> bool {
+        self.state == 'T'
+    }
+
     pub(super) fn parse(text: &str) -> Option<Stat> {
         // The name in field 2 may hold blanks and parentheses.
         let (start, rest) = text.rsplit_once(')')?;

@@ -3,6 +3,7 @@
 mod name;
 mod nft;
 mod table;
+mod tagged;
 
 use std::fmt;
 
@@ -10,6 +11,8 @@ use serde::{Deserialize, Serialize};
 
 pub use name::ChainName;
 pub use table::delete_if_unused;
+
+pub(crate) use tagged::tagged;
 
 use super::{Tool, ToolCall, ToolError};
 

@@ -2,6 +2,7 @@
 
 mod filter;
 mod shaper;
+mod tagged;
 
 use std::fmt;
 
@@ -12,6 +13,8 @@ pub use filter::{
     pass_forwarded, show_classifiers, show_filters,
 };
 pub use shaper::{Netem, Spread, Tbf};
+
+pub(crate) use tagged::tagged;
 
 use super::{Tool, ToolCall};
 use crate::links::LinkName;

@@ -5,4 +5,5 @@
 mod cgroup;
 mod facts;
 mod loopdisk;
+mod marks;
 mod network;

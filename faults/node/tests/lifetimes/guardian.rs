@@ -9,6 +9,7 @@ use std::process::{Child, ChildStdin};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use node::cgroup::{CgroupMode, Hierarchies, groups_named};
+use node::guardian::Receipt;
 use node::identity::ProcessId;
 use node::journal::{self, NodeRef};
 use node::procfs::ProcessTree;
@@ -63,6 +64,12 @@ impl Cast {
         self.input.write_all(&[what]).unwrap();
     }
 
+    /// A complete undo needs no message.
+    fn assert_only_a_receipt(&mut self) {
+        let said = Receipt::split(&self.errors());
+        assert_eq!(said, (Some(Receipt::Undone), String::new()));
+    }
+
     fn errors(&mut self) -> String {
         let mut text = String::new();
         self.guardian
@@ -93,7 +100,7 @@ fn killed_and_healed(stage: &Stage, role: &str) {
     assert!(!cast.runaway.is_alive(), "what slipped away is dead");
     assert!(stage.owners().is_empty(), "{:?}", stage.owners());
     assert!(groups(stage).is_empty(), "{:?}", groups(stage));
-    assert_eq!(cast.errors(), "", "a complete undo needs no message");
+    cast.assert_only_a_receipt();
 }
 
 fn heals_after_a_killed_agent() {
@@ -133,7 +140,7 @@ fn an_agent_that_says_goodbye_exits_cleanly() {
     let mut cast = Cast::of(stage.command("shared").spawn().unwrap());
     cast.tell(b'g');
     assert_eq!(cast.guardian.wait().unwrap().code(), Some(7));
-    assert_eq!(cast.errors(), "");
+    cast.assert_only_a_receipt();
     assert!(!cast.runaway.is_alive() && stage.owners().is_empty());
 }
 

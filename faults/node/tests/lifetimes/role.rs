@@ -86,7 +86,7 @@ fn agent(dir: &Path, namespaces: NamespacePlan) -> ExitCode {
         match wait_for_input() {
             b'g' => {
                 stands.undo().unwrap();
-                side.goodbye().unwrap();
+                side.goodbye();
                 return ExitCode::from(7);
             }
             b'c' => {

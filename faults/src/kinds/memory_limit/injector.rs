@@ -61,7 +61,7 @@ impl MemoryLimitInjector {
         let servers = Servers::of(context);
         let used = spec.share.and_then(|_| servers.own_memory());
         let swap_size = used.map_or(SWAP_SIZE, swap_for);
-        let make_swap = || SwapDisk::make(context.journal.dir(), swap_size);
+        let make_swap = || SwapDisk::make(&context.journal, swap_size);
         Ok(MemoryLimitInjector {
             waker: None,
             since: Instant::now(),

@@ -8,7 +8,7 @@ use std::os::fd::AsFd;
 
 use nix::sched::{CloneFlags, setns};
 use node::guardian::{self, GuardianHandle, NamespacePlan};
-use node::journal;
+use node::journal::{self, NodeRef, Unhealed};
 use node::links::{LinkError, LinkName, Links};
 use node::netns::NetNs;
 use vocab::ids::NodeName;
@@ -39,7 +39,7 @@ pub(super) fn enter(options: &AgentOptions) -> Result<GuardianHandle, String> {
         link_to_hub(&options.purpose.node, uplink, &hub)?;
         return Ok(handle);
     }
-    heal_dead_runs(options);
+    heal_dead_runs(options)?;
     let handle = start_guardian()?;
     if let Isolation::Hub(_) = &options.isolation {
         let here = NetNs::current().and_then(|network| network.enable_forwarding());
@@ -50,13 +50,29 @@ pub(super) fn enter(options: &AgentOptions) -> Result<GuardianHandle, String> {
 
 /// Undoes the changes of runs whose processes are all dead, before new ones are made. For the nodes of one machine the hub
 /// does this.
-fn heal_dead_runs(options: &AgentOptions) {
-    match journal::heal(&options.journal) {
-        Ok(report) if report.is_complete() => {}
-        // The entry stays in the journal. A later step that it blocks reports its own error.
-        Ok(report) => log(&report.to_string()),
-        Err(error) => log(&error.to_string()),
+///
+/// # Errors
+/// Fails if the node would share the machine with a change that may still act on it. That is one of its own earlier agent, or one that
+/// was found on a machine whose network it uses.
+fn heal_dead_runs(options: &AgentOptions) -> Result<(), String> {
+    let report = match journal::heal(&options.journal) {
+        Ok(report) if report.is_complete() => return Ok(()),
+        Ok(report) => report,
+        Err(error) => {
+            log(&error.to_string());
+            return Ok(());
+        }
+    };
+    let NodeRef { run, node } = &options.purpose;
+    let earlier = format!("{run}-{node}-");
+    let is_own = |entry: &Unhealed| entry.owner.to_string().starts_with(&earlier);
+    let is_machine = matches!(options.isolation, Isolation::Machine { .. });
+    if report.unhealed.iter().any(is_own) || is_machine && !report.left.is_empty() {
+        return Err(report.problems().join("; "));
     }
+    // Other entries stay in the journal. A later step that they block reports its own error.
+    log(&report.to_string());
+    Ok(())
 }
 
 fn plan(isolation: &Isolation) -> NamespacePlan {

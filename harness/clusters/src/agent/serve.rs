@@ -238,13 +238,7 @@ impl Agent {
             let _gone = outbox.respond(id, Ok(response)).await;
         }
         outbox.drain(DRAIN_TIMEOUT).await;
-        let journal = guardian.journal.clone();
-        if guardian.goodbye().is_err() {
-            // Without a guardian the agent closes the journal itself.
-            if let Err(error) = journal.close() {
-                log(&error.to_string());
-            }
-        }
+        guardian.goodbye();
         if problems.is_empty() {
             ExitCode::SUCCESS
         } else {

@@ -75,6 +75,7 @@ impl AgentSetup {
             })?;
         }
         super::uploads::remove_old_cache(&options);
+        guardian.journal.mark().put_in(dir);
         Ok(AgentSetup { options, guardian })
     }
 }

@@ -51,7 +51,8 @@ impl ShutdownReason {
     }
 }
 
-/// Undoes all changes, dependants first. Returns the failures, which the guardian retries, and the guardian's handle.
+/// Undoes all changes, dependants first. The agent remembers them, so it needs no file of the journal. Returns the failures, which
+/// the guardian retries before it looks at the machine, and the guardian's handle.
 pub(super) fn undo(agent: Agent) -> (Vec<String>, GuardianHandle) {
     let Agent {
         setup: AgentSetup { options, guardian },
@@ -71,7 +72,7 @@ pub(super) fn undo(agent: Agent) -> (Vec<String>, GuardianHandle) {
     let resources = resources.into_iter();
     problems.extend(resources.flat_map(NodeResources::tear_down));
     match guardian.journal.heal_own() {
-        Ok(report) => problems.extend(report.unhealed.iter().map(ToString::to_string)),
+        Ok(report) => problems.extend(report.problems()),
         Err(error) => problems.push(error.to_string()),
     }
     (problems, guardian)

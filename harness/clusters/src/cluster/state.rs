@@ -36,7 +36,7 @@ impl StateDir {
 
     /// Returns the parent of the nodes' directories.
     pub fn nodes(&self) -> PathBuf {
-        self.0.join("nodes")
+        node::journal::nodes_dir(&self.journal())
     }
 
     /// The options of a node's agent that keeps its state here.

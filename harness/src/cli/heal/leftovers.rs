@@ -1,4 +1,4 @@
-//! Leftovers on this machine that are not in the journal of the healed state directory.
+//! Leftovers on this machine that need another `heal` command, or the user's hand.
 
 use std::fs;
 use std::path::Path;
@@ -6,26 +6,7 @@ use std::path::Path;
 use clusters::StateDir;
 use nix::unistd::geteuid;
 use node::cgroup::{self, Abandoned};
-use node::journal::{self, OtherJournal};
-
-/// The scope of a `heal` command.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum HealScope {
-    /// The whole machine: no state directory was named.
-    Machine,
-    /// One state directory; others are only mentioned.
-    OneDirectory,
-}
-
-impl HealScope {
-    pub(super) fn by_environment() -> HealScope {
-        if std::env::var_os("DEPBENCH_STATE_DIR").is_some_and(|dir| !dir.is_empty()) {
-            HealScope::OneDirectory
-        } else {
-            HealScope::Machine
-        }
-    }
-}
+use node::journal::{self, HealScope, OtherJournal};
 
 /// Messages about leftovers, each with its remedy.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -38,8 +19,7 @@ pub(super) struct Leftovers {
 
 impl Leftovers {
     pub(super) fn of(state: &StateDir, scope: HealScope) -> Leftovers {
-        let healed = state.journal();
-        let healed = fs::canonicalize(&healed).unwrap_or(healed);
+        let healed = journal::resolved(&state.journal());
         // Failures from the healed journal are already in its report.
         let is_told = |owner: &Path| owner.starts_with(&healed) && owner.exists();
         let mut abandoned = cgroup::abandoned();
@@ -47,6 +27,7 @@ impl Leftovers {
         Leftovers::told(
             &abandoned,
             &journal::other_journals(&healed),
+            &healed,
             scope,
             geteuid().as_raw(),
         )
@@ -55,6 +36,7 @@ impl Leftovers {
     fn told(
         abandoned: &[Abandoned],
         others: &[OtherJournal],
+        healed: &Path,
         scope: HealScope,
         me: u32,
     ) -> Leftovers {
@@ -63,22 +45,30 @@ impl Leftovers {
             group,
             account,
             owner,
+            is_marked,
         } in abandoned
         {
+            let journal = owner.as_deref().and_then(Path::parent);
+            let lost = owner
+                .as_deref()
+                .filter(|owner| matches!(fs::exists(owner), Ok(false)));
+            let remedy = match lost {
+                Some(owner) if !is_marked => format!(
+                    "{} is gone, so move them into another cgroup and remove this one by hand (`rmdir`)",
+                    owner.display()
+                ),
+                Some(_) => format!("{} where that run was started", hint(journal, *account, me)),
+                None => hint(journal, *account, me),
+            };
             let line = format!(
-                "not healed: {} still exists with its processes and limits, and was left by a run of {}: {}",
+                "not healed: {} still exists with its processes and limits, and was left by a run of {}: {remedy}",
                 group.display(),
                 name(*account),
-                match owner {
-                    Some(owner) if matches!(fs::exists(owner), Ok(false)) => format!(
-                        "{} is gone, so move them into another cgroup and remove this one by hand (`rmdir`)",
-                        owner.display()
-                    ),
-                    _ => hint(owner.as_deref().and_then(Path::parent), *account, me),
-                }
             );
+            // A marked group that remains is that of a container, whose state directory merely has the same path.
+            let is_asked_for = journal == Some(healed) && !is_marked;
             // Leftovers of another account always count.
-            if scope == HealScope::Machine || *account != me {
+            if scope == HealScope::Machine || is_asked_for || *account != me {
                 leftovers.blocking.push(line);
             } else {
                 leftovers.notes.push(line);
@@ -142,6 +132,7 @@ mod tests {
             group: "/sys/fs/cgroup/depbench-inject-1-pid-7".into(),
             account,
             owner: owner.map(Path::to_owned),
+            is_marked: false,
         }
     }
 
@@ -150,7 +141,9 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let owner = dir.path().join("journal/inject-1-pid-7-8-9");
         fs::create_dir_all(&owner).unwrap();
-        let told = |group: Abandoned, scope, me| Leftovers::told(&[group], &[], scope, me);
+        let told = |group: Abandoned, scope, me| {
+            Leftovers::told(&[group], &[], Path::new("/healed"), scope, me)
+        };
         let state = dir.path().display();
         for scope in [HealScope::Machine, HealScope::OneDirectory] {
             let Leftovers { blocking, notes } = told(group(0, Some(&owner)), scope, 1000);
@@ -169,6 +162,9 @@ mod tests {
         fs::remove_dir(&owner).unwrap();
         let gone = told(group(0, Some(&owner)), HealScope::Machine, 0);
         assert!(gone.blocking[0].contains("is gone"), "{gone:?}");
+        let (lost, journal) = ([group(0, Some(&owner))], owner.parent().unwrap());
+        let asked_for = Leftovers::told(&lost, &[], journal, HealScope::OneDirectory, 0);
+        assert_eq!(asked_for, gone);
     }
 
     #[test]
@@ -178,13 +174,25 @@ mod tests {
             account: 0,
             pending,
         };
-        let unread = Leftovers::told(&[], &[other(None)], HealScope::Machine, 1000);
+        let unread = Leftovers::told(
+            &[],
+            &[other(None)],
+            Path::new("/healed"),
+            HealScope::Machine,
+            1000,
+        );
         assert_eq!(unread.blocking.len(), 0);
         assert!(
             unread.notes[0]
                 .starts_with("not checked: /var/lib/depbench/journal, which only root may")
         );
-        let pending = Leftovers::told(&[], &[other(Some(3))], HealScope::Machine, 1000);
+        let pending = Leftovers::told(
+            &[],
+            &[other(Some(3))],
+            Path::new("/healed"),
+            HealScope::Machine,
+            1000,
+        );
         assert!(pending.blocking[0].contains("3 changes recorded in"));
     }
 }

@@ -34,7 +34,7 @@ impl Chain {
 const CHAIN: &str = "rules";
 
 impl IpVersion {
-    fn family(self) -> &'static str {
+    pub(super) fn family(self) -> &'static str {
         match self {
             IpVersion::V4 => "ip",
             IpVersion::V6 => "ip6",

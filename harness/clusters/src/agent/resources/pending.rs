@@ -235,6 +235,7 @@ impl PendingResources {
             admissions: admissions(self.groups.as_ref())?,
             env: vec![
                 (tag::MARK, setup.guardian.journal.owner().to_string()),
+                (tag::OWNER, setup.guardian.journal.mark().text()),
                 ("DEPBENCH_RUN", setup.options.purpose.run.to_string()),
                 ("DEPBENCH_NODE", setup.options.purpose.node.to_string()),
             ],
