@@ -279,7 +279,7 @@ impl Cluster {
         let kind = self.node(name)?.kind();
         let (node, rebuilt) = match (&mut self.provider, kind) {
             (Provider::Local(local), NodeKind::Hub) => {
-                self.node_set.shut_down().await?;
+                self.node_set.make_way().await?;
                 return match local.build(&mut |_| {}, stop).await {
                     Ok(node_set) => {
                         self.node_set = node_set;
@@ -290,12 +290,12 @@ impl Cluster {
                 };
             }
             (Provider::Local(local), _) => {
-                self.node_set.shut_down_one(name).await?;
+                self.node_set.make_way_for(name).await?;
                 let hub = self.node_set.of(NodeKind::Hub).next();
                 (local.rebuild(name, kind, hub).await?, Rebuilt::NewAgent)
             }
             (Provider::Ssh(ssh), _) => {
-                self.node_set.shut_down_one(name).await?;
+                self.node_set.make_way_for(name).await?;
                 let peers = self.node_set.all().map(Node::address).collect();
                 match ssh.rebuild(name, kind, peers, stop).await? {
                     Some(back) => back,

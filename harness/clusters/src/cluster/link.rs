@@ -20,7 +20,7 @@ use crate::agent::wire::{
 mod tasks;
 mod transport;
 
-pub(super) use tasks::start;
+pub(super) use tasks::{Ending, start};
 pub(super) use transport::Launch;
 
 /// The number of requests that can be queued for the agent.

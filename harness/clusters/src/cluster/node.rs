@@ -19,7 +19,7 @@ use vocab::units::Span;
 
 use super::clock::ClockOffset;
 use super::error::NodeError;
-use super::link::{AgentLink, ProcessSink};
+use super::link::{AgentLink, Ending, ProcessSink};
 use super::process::{Job, Process};
 use crate::agent::wire::{
     AgentRequest, AgentResponse, MAX_PAYLOAD, NodeRequirements, Observe, Prepared, ProcessNumber,
@@ -57,8 +57,8 @@ pub(super) struct Identity {
     pub(super) dir: PathBuf,
     /// The path of depbench on the node.
     pub(super) program: PathBuf,
-    /// Closes once the agent's process has ended.
-    pub(super) ended: watch::Receiver<()>,
+    /// Changes once, when the agent's process has ended.
+    pub(super) ended: watch::Receiver<Ending>,
 }
 
 /// The purpose of a node.
@@ -392,10 +392,10 @@ impl Node {
     }
 
     /// Resolves once the agent's process has ended.
-    pub(super) async fn ended(&self) {
+    pub(super) async fn ended(&self) -> Ending {
         let mut ended = self.identity.ended.clone();
-        // Nothing is ever sent.
         let _closed = ended.changed().await;
+        ended.borrow().clone()
     }
 
     async fn start(

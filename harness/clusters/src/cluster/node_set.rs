@@ -6,6 +6,7 @@ use tokio::time::timeout;
 use vocab::ids::NodeName;
 
 use super::error::{ClusterError, NodeError};
+use super::link::Ending;
 use super::node::{Node, NodeKind};
 
 /// How long an agent and its guardian may take to undo their changes.
@@ -13,7 +14,11 @@ const UNDO_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The nodes of a cluster: servers, clients, hub, each in the order of their numbers.
 #[derive(Default, Clone)]
-pub(super) struct NodeSet(BTreeMap<SortKey, Node>);
+pub(super) struct NodeSet {
+    nodes: BTreeMap<SortKey, Node>,
+    /// The nodes that ended without confirming their clean-up and have no successor yet, each with the message that says so.
+    unconfirmed: BTreeMap<NodeName, String>,
+}
 
 /// Sorts `s2` before `s10`.
 type SortKey = (NodeKind, usize, NodeName);
@@ -25,17 +30,21 @@ fn sort_key(node: &Node) -> SortKey {
 
 impl From<Node> for NodeSet {
     fn from(node: Node) -> NodeSet {
-        NodeSet(BTreeMap::from([(sort_key(&node), node)]))
+        let mut set = NodeSet::default();
+        set.add(node);
+        set
     }
 }
 
 impl NodeSet {
+    /// Adds a node. Its agent has only started because nothing of an earlier one with its name was left.
     pub(super) fn add(&mut self, node: Node) {
-        self.0.insert(sort_key(&node), node);
+        self.unconfirmed.remove(node.name());
+        self.nodes.insert(sort_key(&node), node);
     }
 
     pub(super) fn all(&self) -> impl Iterator<Item = &Node> {
-        self.0.values()
+        self.nodes.values()
     }
 
     pub(super) fn of(&self, kind: NodeKind) -> impl Iterator<Item = &Node> {
@@ -51,26 +60,63 @@ impl NodeSet {
             })
     }
 
-    /// Makes all agents undo their changes, the hub's last, and waits until they have ended.
+    /// Makes all agents undo their changes, and waits until they have ended. It succeeds only if each has confirmed that.
     pub(super) async fn shut_down(&mut self) -> Result<(), ClusterError> {
-        let (hubs, others): (Vec<_>, Vec<_>) = std::mem::take(&mut self.0)
-            .into_values()
-            .partition(|node| node.kind() == NodeKind::Hub);
-        let mut problems = shut_down(others).await;
-        problems.extend(shut_down(hubs).await);
+        let mut problems = self.end_all().await;
+        problems.extend(std::mem::take(&mut self.unconfirmed).into_values());
         settle(problems)
     }
 
-    /// Shuts down after `error`, and returns it instead of any error from the shutdown.
+    /// Shuts down after `error` and returns it, unless it is an interruption, which would claim that everything was undone.
     pub(super) async fn abandon(mut self, error: ClusterError) -> ClusterError {
-        let _also = self.shut_down().await;
-        error
+        match (self.shut_down().await, error) {
+            (Err(left), ClusterError::Interrupted) => left,
+            (_, error) => error,
+        }
     }
 
-    /// Shuts down one node.
-    pub(super) async fn shut_down_one(&mut self, name: &NodeName) -> Result<(), ClusterError> {
+    /// Shuts down all nodes, to be rebuilt. A missing confirmation counts only if they are not.
+    pub(super) async fn make_way(&mut self) -> Result<(), ClusterError> {
+        settle(self.end_all().await)
+    }
+
+    /// Like [`NodeSet::make_way`], for one node.
+    pub(super) async fn make_way_for(&mut self, name: &NodeName) -> Result<(), ClusterError> {
         let sort_key = sort_key(self.node(name)?);
-        settle(shut_down(self.0.remove(&sort_key).into_iter().collect()).await)
+        let node = self.nodes.remove(&sort_key);
+        settle(self.end(node.into_iter().collect()).await)
+    }
+
+    /// Ends all nodes, the hub last.
+    async fn end_all(&mut self) -> Vec<String> {
+        let (hubs, others): (Vec<_>, Vec<_>) = std::mem::take(&mut self.nodes)
+            .into_values()
+            .partition(|node| node.kind() == NodeKind::Hub);
+        let mut problems = self.end(others).await;
+        problems.extend(self.end(hubs).await);
+        problems
+    }
+
+    /// Ends these nodes, and returns what they could not undo.
+    async fn end(&mut self, nodes: Vec<Node>) -> Vec<String> {
+        let mut all = Vec::new();
+        let endings: JoinSet<_> = nodes.into_iter().map(end).collect();
+        for (node, mut problems, ending) in endings.join_all().await {
+            let name = node.name();
+            match ending {
+                Some(Ending::Undone) => {}
+                // This includes the agent's own problems.
+                Some(Ending::Incomplete(said)) => problems = vec![format!("node {name}: {said}")],
+                Some(Ending::Unconfirmed) => {
+                    self.unconfirmed.insert(name.clone(), unconfirmed(&node));
+                }
+                None => problems.push(format!(
+                    "node {name}: still cleaning up after {UNDO_TIMEOUT:?}"
+                )),
+            }
+            all.extend(problems);
+        }
+        all
     }
 }
 
@@ -82,31 +128,21 @@ fn settle(problems: Vec<String>) -> Result<(), ClusterError> {
     }
 }
 
-async fn shut_down(nodes: Vec<Node>) -> Vec<String> {
-    let mut goodbyes = JoinSet::new();
-    for node in nodes {
-        goodbyes.spawn(async move {
-            let mut problems = match node.lost() {
-                // The guardian of a lost agent already undoes its changes.
-                Some(_) => Vec::new(),
-                None => match node.goodbye().await {
-                    Ok(problems) => problems,
-                    Err(error @ NodeError::Lost { .. }) if node.agent_pid().is_none() => {
-                        vec![format!(
-                            "{error}; the node undoes everything by itself when its lease expires"
-                        )]
-                    }
-                    Err(error) => vec![error.to_string()],
-                },
-            };
-            if timeout(UNDO_TIMEOUT, node.ended()).await.is_err() {
-                problems.push(format!(
-                    "node {}: still cleaning up after {UNDO_TIMEOUT:?}",
-                    node.name()
-                ));
-            }
-            problems
-        });
-    }
-    goodbyes.join_all().await.into_iter().flatten().collect()
+/// Returns the node, the problems that its agent reported, and how it ended unless that took too long.
+async fn end(node: Node) -> (Node, Vec<String>, Option<Ending>) {
+    let problems = match node.goodbye().await {
+        Ok(problems) => problems,
+        // The guardian of a lost agent already undoes its changes.
+        Err(NodeError::Lost { .. }) => Vec::new(),
+        Err(error) => vec![error.to_string()],
+    };
+    let ending = timeout(UNDO_TIMEOUT, node.ended()).await.ok();
+    (node, problems, ending)
+}
+
+fn unconfirmed(node: &Node) -> String {
+    format!(
+        "{}; nothing confirms that it cleaned up, although a node that is only cut off does so by itself when its lease expires",
+        node.lost_error()
+    )
 }

@@ -191,7 +191,15 @@ fn waiting_for_a_host_that_is_lost_can_be_interrupted() {
     });
     run.signal(Signal::SIGINT);
     let ended = run.end();
-    ended.expect(130).says(&["run --resume "]);
+    // The host has lost its power, so nothing was undone there.
+    ended
+        .expect(4)
+        .says(&[
+            "interrupted",
+            &format!("node h{slow} lost its agent"),
+            "run --resume ",
+        ])
+        .never_says(&["everything was undone"]);
     assert_eq!(
         hosts.leftovers_except_on(slow),
         Vec::<PathBuf>::new(),

@@ -3,8 +3,10 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use node::guardian::Receipt;
 use tokio::io::AsyncReadExt;
 use tokio::sync::{broadcast, mpsc, watch};
+use tokio::task::JoinHandle;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 use vocab::terminal::escape_control;
 
@@ -24,19 +26,34 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long to wait for the exit status of an agent before it is reported as lost.
 const EXIT_STATUS_TIMEOUT: Duration = Duration::from_millis(200);
 
+/// How long the last line of standard error may arrive after the exit status, even on a busy machine.
+const RECEIPT_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// How much of an agent's standard error is kept for messages, in bytes.
 const KEPT_STDERR: usize = 2000;
 
 /// The number of heartbeats per lease, which allows a few to be late.
 const BEATS_PER_LEASE: u32 = 5;
 
+/// What is known about a node's machine after its agent and guardian have ended.
+#[derive(Debug, Clone, Default)]
+pub(in crate::cluster) enum Ending {
+    /// They have looked, and nothing is left.
+    Undone,
+    /// They have found something that they could not undo, and said this.
+    Incomplete(String),
+    /// They were killed or cut off before they told.
+    #[default]
+    Unconfirmed,
+}
+
 /// An agent that is ready.
 pub(in crate::cluster) struct StartedAgent {
     pub(in crate::cluster) link: AgentLink,
     /// The PID of the agent's guardian, if it runs on this machine.
     pub(in crate::cluster) guardian: Option<i32>,
-    /// Closes once the guardian has ended. All changes of the agent are undone then.
-    pub(in crate::cluster) ended: watch::Receiver<()>,
+    /// Changes once, when the guardian has ended.
+    pub(in crate::cluster) ended: watch::Receiver<Ending>,
 }
 
 /// Starts an agent and waits until it is ready.
@@ -85,14 +102,14 @@ pub(in crate::cluster) async fn start(
         events,
     });
     let (outgoing, queue) = mpsc::channel(MAX_QUEUED_REQUESTS);
-    let (gone, ended) = watch::channel(());
+    let (gone, ended) = watch::channel(Ending::default());
     let lease = options.lease.duration();
     tokio::spawn(write(stdin, queue, shared.lost.subscribe(), lease));
     tokio::spawn(read(
         stdout,
         process,
         Arc::clone(&shared),
-        stderr_tail,
+        (stderr_tail, listening),
         lease,
         launch.lost_hint(),
         gone,
@@ -139,10 +156,10 @@ async fn read(
     mut stdout: FromNode,
     mut process: AgentProcess,
     shared: Arc<LinkShared>,
-    stderr_tail: StderrTail,
+    (stderr_tail, listening): (StderrTail, JoinHandle<io::Result<()>>),
     lease: Duration,
     hint: &'static str,
-    gone: watch::Sender<()>,
+    gone: watch::Sender<Ending>,
 ) {
     let silence = lease.max(Duration::from_secs(1));
     let reason = loop {
@@ -155,6 +172,7 @@ async fn read(
             }
         }
     };
+    let is_cut_off = reason.is_some() && process.guardian().is_none();
     if reason.is_some() {
         // The agent's state is unknown. Killing it makes the guardian undo its changes.
         process.kill_agent();
@@ -170,7 +188,14 @@ async fn read(
         // The exit status adds no information.
         let _status = process.ended().await;
     }
-    drop(gone);
+    if !is_cut_off {
+        let _late = timeout(RECEIPT_TIMEOUT, listening).await;
+    }
+    gone.send_replace(match stderr_tail.split() {
+        (Some(Receipt::Undone), _) => Ending::Undone,
+        (Some(Receipt::Incomplete), words) => Ending::Incomplete(words),
+        (None, _) => Ending::Unconfirmed,
+    });
 }
 
 /// The tail of an agent's standard error.
@@ -192,12 +217,17 @@ impl StderrTail {
         }
     }
 
-    fn after(&self, reason: &str) -> String {
+    /// Returns the guardian's receipt, and the other text.
+    fn split(&self) -> (Option<Receipt>, String) {
         let kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let kept = String::from_utf8_lossy(&kept);
-        match kept.trim() {
+        let (receipt, words) = Receipt::split(&String::from_utf8_lossy(&kept));
+        (receipt, escape_control(words.trim()))
+    }
+
+    fn after(&self, reason: &str) -> String {
+        match self.split().1.as_str() {
             "" => reason.to_owned(),
-            words => format!("{reason}; it said: {}", escape_control(words)),
+            words => format!("{reason}; it said: {words}"),
         }
     }
 }

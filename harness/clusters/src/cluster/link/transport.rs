@@ -162,7 +162,7 @@ impl AgentPipes {
 }
 
 impl AgentProcess {
-    /// Waits until the process has ended; all changes of the agent are undone then. Cancel-safe.
+    /// Waits until the process has ended. Cancel-safe.
     pub(super) async fn ended(&mut self) -> String {
         if self.status.is_none() {
             self.status = Some(self.ended.as_mut().await);

@@ -105,11 +105,12 @@ impl Ssh {
         let spec = spec.expect("a node of this cluster").clone();
         let deadline = Instant::now() + self.spec.rejoin_within.duration();
         let mut stop = pin!(stop);
+        let mut interrupted = Ok(None);
         loop {
             let (ignored, _) = mpsc::unbounded_channel();
             let reached = tokio::select! {
                 biased;
-                () = &mut stop => return Ok(None),
+                () = &mut stop => return interrupted,
                 reached = self.reach(&spec, ignored) => reached,
             };
             let tried = match reached {
@@ -121,8 +122,10 @@ impl Ssh {
                         () = &mut stop => {
                             give_up.send_replace(true);
                             // Wait until the partly created node is removed.
-                            let _given_up = making.await;
-                            return Ok(None);
+                            return match making.await {
+                                Err(left @ ClusterError::Left { .. }) => Err(left),
+                                _ => interrupted,
+                            };
                         }
                         tried = &mut making => tried,
                     }
@@ -136,8 +139,13 @@ impl Ssh {
                     .map(|()| made),
                 failed => failed,
             };
+            if let Err(ClusterError::Node(error)) = &tried {
+                // The new agent may have been lost with its changes, too.
+                let problems = vec![error.to_string()];
+                interrupted = Err(ClusterError::Left { problems });
+            }
             match tried {
-                Err(ClusterError::Interrupted) => return Ok(None),
+                Err(ClusterError::Interrupted) => return interrupted,
                 Ok((node, host, found)) => {
                     let before = self.given.get(node.name()).map(|given| &given.boot);
                     let rebuilt = if before == Some(&host.survey.boot) {
@@ -154,7 +162,7 @@ impl Ssh {
                 }
                 Err(error) if Instant::now() > deadline => return Err(error),
                 Err(error) if is_transient(&error) => tokio::select! {
-                    () = &mut stop => return Ok(None),
+                    () = &mut stop => return interrupted,
                     () = sleep(RECONNECT_INTERVAL) => {}
                 },
                 Err(error) => return Err(error),
