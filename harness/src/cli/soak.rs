@@ -9,9 +9,9 @@ use crate::selftest::soak::{SoakRound, soak};
 ///
 /// Each round starts a node with a server, or uses a bystander process, and injects random faults. It then kills some or all of
 /// depbench's processes (the controller, the agents on the nodes, and the guardians that clean up after the agents), or cuts the
-/// connection between controller and agents. Afterwards it checks that cgroups, network links and queues, packet filter rules,
-/// mounts, loop devices, processes, files, kernel settings and the bystander are as they were before. If all processes were
-/// killed, `heal` must restore them.
+/// connection between controller and agents. In two of three rounds, it first deletes all or part of the undo journal. Afterwards it
+/// checks that cgroups, network links and queues, packet filter rules, mounts, loop devices, processes, files, kernel settings and the
+/// bystander are as they were before. If all processes were killed, `heal` must restore them.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  sudo depbench soak --rounds 300 --seed 7")]
 pub(super) struct SoakArgs {

@@ -5,12 +5,14 @@
 //! - `soak_dir`: the state directory of a soak;
 //! - `bystander`: an unrelated process, which must stay unharmed;
 //! - `kill`: which processes are killed, and in which order;
+//! - `loss`: which part of the journal is deleted before that;
 //! - `machine_state`: the state that is compared before and after;
 //! - `tally`: what became of each round.
 
 mod bystander;
 mod hold;
 mod kill;
+mod loss;
 mod machine_state;
 mod soak_dir;
 mod tally;
@@ -23,6 +25,7 @@ use std::time::{Duration, Instant};
 
 use clusters::run_of;
 use faults::FaultType;
+use node::cgroup;
 use node::journal;
 use trials::plan::ShuffleRng;
 use vocab::ids::RunName;
@@ -32,6 +35,7 @@ use super::ChildGuard;
 use bystander::Bystander;
 pub use hold::{Hold, hold};
 use kill::{Healer, KillTarget};
+use loss::Loss;
 use machine_state::{machine_state, wait_until_restored};
 use soak_dir::SoakDir;
 pub use soak_dir::heal_abandoned;
@@ -103,6 +107,12 @@ impl RoundContext<'_> {
         let controller = Controller::start(self, &faults, on_node)?;
         let injected = if early { None } else { controller.until_up() };
         std::thread::sleep(wait);
+        // A node that is being made has no marks yet, nor has a bystander outside of our cgroups.
+        let loss = Loss::of_round(
+            number,
+            !early && cgroup::are_marked(&self.tag()).unwrap_or(on_node),
+        );
+        loss.cause(self.home);
         let begun = Instant::now();
         kill::kill_target(target, controller.pid());
         if target.healer() == Healer::Heal {
@@ -126,10 +136,16 @@ impl RoundContext<'_> {
             faults: faults.iter().map(ToString::to_string).collect(),
             target,
             early,
+            loss,
             injected,
             healed,
             left,
         })
+    }
+
+    /// The beginning of the names of this round's cgroups and directories.
+    fn tag(&self) -> String {
+        format!("{}{}-", node::tag::PREFIX, self.run)
     }
 
     fn heal(&self) -> io::Result<()> {

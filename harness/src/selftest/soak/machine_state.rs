@@ -3,10 +3,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use node::cgroup;
 use node::links::LinkName;
 use node::tool::iptables::ChainName;
 use node::tool::{Tool, ToolCall};
-use node::{cgroup, tag};
 use vocab::ids::RunName;
 
 use super::kill::{is_dead, pids};
@@ -63,13 +63,16 @@ pub(super) fn machine_state(context: &RoundContext<'_>) -> MachineState {
         ..
     } = context;
     let mut found: BTreeSet<String> = bystander.condition().into_iter().collect();
-    let groups = cgroup::groups_named(&format!("{}{run}-", tag::PREFIX)).into_iter();
+    let groups = cgroup::groups_named(&context.tag()).into_iter();
     found.extend(groups.map(|path| format!("cgroup {}", path.display())));
     processes(run, &mut found);
     mounts(home, &mut found);
     loops(home, &mut found);
     rules(&mut found);
     files(home, &mut found);
+    let in_memory =
+        names(Path::new("/dev/shm")).filter(|(name, _)| name.starts_with(&context.tag()));
+    found.extend(in_memory.map(|(name, _)| format!("journal in memory {name}")));
     for setting in SETTINGS {
         if let Ok(value) = fs::read_to_string(format!("/proc/sys/{setting}")) {
             found.insert(format!("{setting} = {}", value.trim()));

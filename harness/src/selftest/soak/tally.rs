@@ -4,6 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use super::kill::{Healer, KillTarget};
+use super::loss::Loss;
 
 /// One round.
 #[derive(Debug, Clone)]
@@ -16,6 +17,7 @@ pub struct SoakRound {
     pub(super) target: KillTarget,
     /// Whether the kill came before all faults were injected.
     pub(super) early: bool,
+    pub(super) loss: Loss,
     /// How many faults were injected; `None` if the round did not wait for that.
     pub(super) injected: Option<usize>,
     /// How long it took until the machine was as before.
@@ -41,12 +43,13 @@ impl fmt::Display for SoakRound {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "round {:>3}  {:<7}  {:<38}  {}{}  ",
+            "round {:>3}  {:<7}  {:<38}  {}{}{}  ",
             self.number,
             self.victim,
             self.faults.join(", "),
             self.target,
-            if self.early { ", early" } else { "" }
+            if self.early { ", early" } else { "" },
+            self.loss.suffix()
         )?;
         if self.left.is_empty() {
             write!(f, "as before after {:.1} s", self.healed.as_secs_f64())
