@@ -1,5 +1,6 @@
 //! Tests that everything is cleaned up, whichever processes are killed.
 
+use std::fs;
 use std::process::Command;
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use nix::unistd::Pid;
 use tokio::time::timeout;
 use vocab::units::Span;
 
-use crate::support::live::{Live, kill_at_once};
+use crate::support::live::{Live, kill_at_once, parent};
 use crate::support::program::Program;
 use crate::support::state::TestState;
 use crate::support::{
@@ -151,6 +152,72 @@ fn heal_cleans_up_a_fully_killed_run_and_spares_a_live_one() {
         assert!(untouched, "a live run is not touched");
         assert!(!neighbour.leftovers().is_empty());
         live.assert_gone(&neighbour);
+    });
+}
+
+/// Deletes the journal of a state directory, with its entries in memory if `in_memory`.
+fn delete_journal(state: &TestState, in_memory: bool) {
+    let journal = state.state_dir().journal();
+    for owner in fs::read_dir(&journal).unwrap().filter(|_| in_memory) {
+        let link = owner.unwrap().path().join("memory");
+        let _unused = fs::read_link(link).and_then(fs::remove_dir_all);
+    }
+    fs::remove_dir_all(journal).unwrap();
+}
+
+#[test]
+fn without_a_journal_heal_spares_a_live_run_and_finds_a_dead_one_by_its_marks() {
+    in_every_mode("marks", async |mode| {
+        let state = TestState::new("marks");
+        let heal = || {
+            let report = ::node::journal::heal(&state.state_dir().journal()).unwrap();
+            assert!(report.is_complete(), "{report}");
+            report
+        };
+        let held = Held::start(&state, mode, LONG_LEASE);
+        let (agents, guardians) = (held.cluster.agents(), held.cluster.guardians());
+        delete_journal(&state, false);
+        let report = heal();
+        assert_eq!((report.swept.len(), report.live.len()), (0, agents.len()));
+
+        kill_at_once(&[agents, guardians, vec![held.controller.pid()]].concat());
+        heal();
+        held.assert_gone(&state);
+        let in_memory = fs::read_dir("/dev/shm").unwrap().flatten();
+        let mut names = in_memory.map(|entry| entry.file_name().into_string().unwrap());
+        let tag = format!("depbench-{}-", state.run());
+        assert_eq!(names.find(|name| name.starts_with(&tag)), None);
+    });
+}
+
+#[test]
+fn without_a_journal_agents_and_guardians_clean_up_on_their_own() {
+    in_every_mode("unlisted", async |mode| {
+        let state = TestState::new("unlisted");
+        let cluster = state.up_with_lease(small(2, 1, mode), LONG_LEASE).await;
+        make_slow(&cluster, Span::seconds(600)).await;
+        let live = Live::find(state.path(), state.run().as_str());
+        delete_journal(&state, true);
+        let (s1, s2) = (live.agent("s1"), live.agent("s2"));
+        kill_at_once(&[s1, parent(s2)]);
+        cluster.down().await.unwrap();
+        state.assert_clean_soon();
+    });
+}
+
+#[test]
+fn a_cluster_is_not_called_clean_if_nobody_was_left_to_look() {
+    in_every_mode("unseen", async |mode| {
+        let state = TestState::new("unseen");
+        let cluster = state.up_with_lease(small(2, 1, mode), LONG_LEASE).await;
+        let agent = Live::find(state.path(), state.run().as_str()).agent("s2");
+        kill_at_once(&[parent(agent), agent]);
+        let s2 = cluster.node(&node("s2")).unwrap();
+        timeout(WAIT_TIMEOUT, s2.until_lost()).await.unwrap();
+        let error = cluster.down().await.unwrap_err().to_string();
+        assert!(error.contains("node s2 lost its agent"), "{error}");
+        ::node::journal::heal(&state.state_dir().journal()).unwrap();
+        state.assert_clean_soon();
     });
 }
 

@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 
 use crate::support::bystander::Bystander;
 use crate::support::lab::Lab;
+use crate::support::leftovers::{pids, texts};
+use crate::support::live::{kill_at_once, parent};
 use crate::support::program::Program;
 use crate::support::{needs_program, skip, wait_for};
 
@@ -231,6 +233,34 @@ fn cleans_up_after_its_cgroup_is_removed_externally() {
     assert_eq!(bystander.condition(), before);
     lab.depbench(&["heal"]).end().expect(0);
     assert!(!group.parent().unwrap().exists(), "{}", group.display());
+}
+
+#[test]
+fn without_a_journal_heal_resumes_a_process_and_moves_it_back() {
+    let Some(lab) = Lab::as_root("inject-unlisted") else {
+        return;
+    };
+    let group = Group::make();
+    let bystander = Bystander::start();
+    if let Some(group) = &group {
+        group.admit(&bystander);
+    }
+    let before = bystander.condition();
+    let paused = inject(&lab, &bystander, &["process.pause"]);
+    bystander.until_stopped();
+    let node = format!("\"node\":\"pid-{}\"", bystander.pid());
+    let mut ours: Vec<i32> = pids()
+        .filter(|pid| texts(*pid, "cmdline").contains(&node))
+        .collect();
+    // The placeholder in the process's own cgroup is a fork of the agent, and outlives it.
+    ours.retain(|pid| parent(*pid) == paused.pid() || parent(parent(*pid)) == paused.pid());
+    ours.push(paused.pid());
+    kill_at_once(&ours);
+    assert!(bystander.condition().1, "nobody is left to resume it");
+
+    fs::remove_dir_all(lab.state()).unwrap();
+    lab.depbench(&["heal"]).end().expect(0);
+    bystander.until(&before);
 }
 
 #[test]

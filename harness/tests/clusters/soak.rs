@@ -27,6 +27,7 @@ fn a_short_soak_leaves_nothing() {
     soak.end()
         .expect(0)
         .says(&["round  10", "agents", "guardians", "depbench heal"])
+        .says(&["/dev/shm emptied", "journal deleted"])
         .says(&["cleaned up after an earlier run: healed: earlier/s1: remove directory"]);
     assert!(!left.exists());
 }

@@ -15,6 +15,7 @@ mod hosts;
 mod keys;
 mod lacking;
 mod lost;
+mod lost_journal;
 mod named;
 mod ports;
 mod reach;

@@ -106,7 +106,7 @@ pub fn kill_at_once(pids: &[i32]) {
     wait_until("they are dead", || pids.iter().all(|pid| is_dead(*pid)));
 }
 
-fn parent(pid: i32) -> i32 {
+pub fn parent(pid: i32) -> i32 {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap();
     let (_, fields) = stat.rsplit_once(')').unwrap();
     fields.split_whitespace().nth(1).unwrap().parse().unwrap()
