@@ -1,19 +1,13 @@
 //! The claims of runs on a machine, which keep one run from measuring the faults and the load of another.
 //!
-//! A claim is the name of an abstract socket that accepts no connections. Every account sees it, whatever its state directory
-//! and its mount namespace, and the kernel removes it with the last process that holds it.
+//! A claim is a beacon, so every account sees it, whatever its state directory, and it ends with the last process that holds it.
 
-use std::fs;
-use std::os::fd::{AsRawFd, OwnedFd};
 use std::time::{Duration, Instant};
 
-use nix::sys::socket::{AddressFamily, SockFlag, SockType, UnixAddr, bind, socket};
 use vocab::ids::RunName;
 
+use crate::beacon::{self, Beacon};
 use crate::error::{SystemError, cannot};
-use crate::identity::ProcessId;
-
-const PREFIX: &str = "depbench-claim/";
 
 /// How long another run may take to leave, so that one can be started right after another was killed.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -39,7 +33,7 @@ impl Extent {
 /// A claim, which lasts until this process and all that were forked from it have dropped it or ended.
 #[derive(Debug)]
 pub struct Claim {
-    _socket: OwnedFd,
+    _beacon: Beacon,
 }
 
 /// A machine could not be claimed.
@@ -61,42 +55,26 @@ impl Claim {
     /// # Errors
     /// Fails if another run has a claim, unless both claim only a part.
     pub fn take(run: &RunName, extent: Extent) -> Result<Claim, ClaimError> {
-        let claim = Claim::announce(run, extent)?;
+        let beacon = Beacon::unique(&format!("run/{}/{run}/", extent.word()));
+        let _beacon = beacon.map_err(cannot("claim this machine"))?;
         let deadline = Instant::now() + PATIENCE;
         loop {
-            let sockets = fs::read("/proc/self/net/unix").map_err(cannot("list the sockets"))?;
-            match rival(&String::from_utf8_lossy(&sockets), run, extent) {
-                None => return Ok(claim),
+            let beacons = beacon::all().map_err(cannot("list the claims on this machine"))?;
+            match beacons.values().find_map(|name| rival(name, run, extent)) {
+                None => return Ok(Claim { _beacon }),
                 Some(other) if Instant::now() > deadline => return Err(ClaimError::Taken(other)),
                 Some(_) => std::thread::sleep(Duration::from_millis(50)),
             }
         }
     }
-
-    fn announce(run: &RunName, extent: Extent) -> Result<Claim, SystemError> {
-        let attempt = || -> std::io::Result<Claim> {
-            let ProcessId { pid, start_ticks } = ProcessId::current()?;
-            let flags = SockFlag::SOCK_CLOEXEC;
-            let held = socket(AddressFamily::Unix, SockType::Stream, flags, None)?;
-            // A run has a claim for each of its agents and clusters.
-            let holder = format!("{pid}-{start_ticks}-{}", held.as_raw_fd());
-            let name = format!("{PREFIX}{}/{run}/{holder}", extent.word());
-            bind(held.as_raw_fd(), &UnixAddr::new_abstract(name.as_bytes())?)?;
-            Ok(Claim { _socket: held })
-        };
-        attempt().map_err(cannot("claim this machine"))
-    }
 }
 
-/// Finds a claim in the kernel's table of sockets that excludes ours.
-fn rival(sockets: &str, run: &RunName, extent: Extent) -> Option<RunName> {
-    sockets.lines().find_map(|row| {
-        let name = row.split_whitespace().nth(7)?.strip_prefix('@')?;
-        let mut parts = name.strip_prefix(PREFIX)?.split('/');
-        let (theirs, other): (_, RunName) = (parts.next()?, parts.next()?.parse().ok()?);
-        let can_share = extent == Extent::Part && theirs == Extent::Part.word();
-        (other != *run && !can_share).then_some(other)
-    })
+/// Returns the run whose claim this beacon is, if that excludes ours.
+fn rival(beacon: &str, run: &RunName, extent: Extent) -> Option<RunName> {
+    let mut parts = beacon.strip_prefix("run/")?.split('/');
+    let (theirs, other): (_, RunName) = (parts.next()?, parts.next()?.parse().ok()?);
+    let can_share = extent == Extent::Part && theirs == Extent::Part.word();
+    (other != *run && !can_share).then_some(other)
 }
 
 #[cfg(test)]
@@ -113,12 +91,9 @@ mod tests {
             (Part, "other", Part, false),
             (Whole, "own", Whole, false),
         ] {
-            let table = format!(
-                "0: 2 0 0 1 1 77 /run/x\n0: 2 0 0 1 1 78\n0: 2 0 0 1 1 79 @{PREFIX}{}/{other}/1-2-3\n",
-                theirs.word()
-            );
+            let beacon = format!("run/{}/{other}/1f", theirs.word());
             assert_eq!(
-                rival(&table, &"own".parse().unwrap(), ours),
+                rival(&beacon, &"own".parse().unwrap(), ours),
                 is_rival.then(|| other.parse().unwrap()),
                 "{theirs:?} {other} {ours:?}"
             );

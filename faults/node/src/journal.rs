@@ -44,7 +44,6 @@
 //! # }
 //! ```
 
-mod beacon;
 mod claim;
 mod entry;
 mod heal;

@@ -15,6 +15,7 @@
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+mod beacon;
 pub mod blockdev;
 pub mod cgroup;
 pub mod claim;

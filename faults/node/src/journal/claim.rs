@@ -6,8 +6,8 @@
 use std::io;
 use std::time::{Duration, Instant};
 
-use super::beacon::Beacon;
 use super::undo::Undo;
+use crate::beacon::Beacon;
 
 /// How long to wait for a claim. That is enough for a clean-up that holds it to run its programs on a busy machine.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(5);

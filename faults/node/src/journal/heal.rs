@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 
 use nix::fcntl::Flock;
 
-use super::beacon::Beacon;
 use super::entry::{JournalHeader, NodeRef};
 use super::location::{refuse_foreign, resolved};
 use super::owner::{OwnerName, enter_gate, remove_if_empty, take_lock};
@@ -15,6 +14,7 @@ use super::perform::{Reason, Site, in_network, perform};
 use super::sweep::{self, HealScope};
 use super::undo::Undo;
 use super::{JournalError, claim, store};
+use crate::beacon::Beacon;
 use crate::cgroup;
 use crate::error::is_gone;
 use crate::identity::BootId;
@@ -149,7 +149,7 @@ pub fn heal(dir: &Path) -> Result<HealReport, JournalError> {
 /// As for [`heal`].
 pub fn heal_within(dir: &Path, scope: HealScope) -> Result<HealReport, JournalError> {
     // An agent that holds the lock of an owner but no beacon would pass for one of an earlier release.
-    let _beacon = Beacon::unique().map_err(JournalError::Identity)?;
+    let _beacon = Beacon::unique("heal/").map_err(JournalError::Identity)?;
     let mut report = HealReport::default();
     let mut networks = heal_owners(dir, &mut report).map_err(|error| error.reading(dir))?;
     sweep::lost_owners(&resolved(dir), scope, &mut report);

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use nix::unistd::geteuid;
 use serde::{Deserialize, Serialize};
 
-use super::beacon::{self, Beacon};
 use super::owner::OwnerName;
+use crate::beacon::{self, Beacon};
 use crate::namespace::{Namespace, NamespaceId, NetworkId};
 
 /// The file that marks a directory.

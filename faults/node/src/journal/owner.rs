@@ -11,12 +11,12 @@ use nix::fcntl::{Flock, FlockArg};
 use serde::{Deserialize, Serialize};
 
 use super::JournalError;
-use super::beacon::Beacon;
 use super::entry::NodeRef;
 use super::location::refuse_foreign;
 use super::mark::OwnerMark;
 use super::pending::Pending;
 use super::{memory, store};
+use crate::beacon::Beacon;
 use crate::error::ignore_missing;
 use crate::identity::ProcessId;
 use crate::procfs::Stat;
@@ -95,7 +95,7 @@ impl Owner {
             "{}-{}-{}-{}",
             purpose.run, purpose.node, process.pid, process.start_ticks
         );
-        let beacon = Beacon::unique().map_err(JournalError::Identity)?;
+        let beacon = Beacon::unique("owner/").map_err(JournalError::Identity)?;
         let dir = new_dir(journal, &base)?;
         let path = dir.join(LOCK);
         let lock = lock_file(OpenOptions::new().create_new(true), &path)

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::beacon::Beacon;
 use super::claim;
 use super::entry::JournalHeader;
+use crate::beacon::Beacon;
 
 type Entries = BTreeMap<PathBuf, (JournalHeader, Option<Arc<Beacon>>)>;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::journal::beacon::{self, Beacon};
+use crate::beacon::{self, Beacon};
 use crate::journal::heal::HealReport;
 use crate::journal::undo::Undo;
 use crate::journal::{claim, owner};
@@ -100,9 +100,9 @@ fn agent_without_claims() -> Option<String> {
     let claims_nothing = |process: &PathBuf| {
         let descriptors = numbered(&process.join("fd"));
         let open: Vec<_> = descriptors.flat_map(fs::read_link).collect();
-        let beacons = beacon::descriptors();
+        let beacons = beacon::all().unwrap_or_default();
         open.iter().any(|file| owner::is_lock(file))
-            && !open.iter().any(|file| beacons.contains(file))
+            && !open.iter().any(|file| beacons.contains_key(file))
     };
     let agents = numbered(Path::new("/proc")).filter(is_agent_here);
     // The second look excludes an agent that was just ending.
