@@ -79,11 +79,9 @@ impl Uploads {
             return Ok(false);
         }
         let copy = copy.persist(to)?;
-        copy.set_permissions(Permissions::from_mode(if is_executable {
-            0o700
-        } else {
-            0o600
-        }))?;
+        // The node's directory is private. A server that is not root can read any file, but runs only those that everybody may run.
+        let mode = if is_executable { 0o711 } else { 0o600 };
+        copy.set_permissions(Permissions::from_mode(mode))?;
         // Otherwise the kernel would write them back during the first trial.
         content.sync_all()?;
         copy.sync_all()?;
