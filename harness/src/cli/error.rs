@@ -215,7 +215,7 @@ impl CliError {
                 print_colored_error(&report.render(stderr_color()));
             }
             error => {
-                let text = escape_control(&error_chain(error));
+                let text = escape_control(&clusters::secrets::mask_known(&error_chain(error)));
                 let hint = self
                     .ownership_hint()
                     .or_else(|| self.storage_hint())

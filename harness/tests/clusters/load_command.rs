@@ -57,3 +57,38 @@ fn only_its_own_keys_are_written_unless_others_are_named() {
     load(&["--key-prefix", "key:"]).expect(0).says(&[mine]);
     assert_ne!(ask(&["get", mine]), "mine\n");
 }
+
+#[test]
+fn a_password_that_the_server_repeats_is_masked() {
+    if !needs_program("the password of a load", "redis-server") {
+        return;
+    }
+    let (lab, address) = (Lab::new("echo"), reserve_address());
+    let (host, port) = (address.ip().to_string(), address.port().to_string());
+    // The error about an unknown command quotes its arguments.
+    let options = [
+        "--bind",
+        &host,
+        "--port",
+        &port,
+        "--rename-command",
+        "AUTH",
+        "",
+    ];
+    let mut server = Program::start(lab.command("redis-server", &options), lab.path());
+    server.wait_until("it listens", || TcpStream::connect(address).is_ok());
+    std::fs::write(lab.path().join("password"), "k7;Rt92mQzz81vw").unwrap();
+    let server = address.to_string();
+    let load = [
+        "load",
+        &server,
+        "--password-file=password",
+        "--warmup=0s",
+        "--for=1s",
+    ];
+    lab.depbench(&load)
+        .end()
+        .expect(4)
+        .says(&["unknown command", "***"])
+        .never_says(&["Rt92"]);
+}

@@ -64,6 +64,10 @@ impl CredentialOptions {
             password: text(&self.password_file)?.as_deref().map(first_line),
             database: self.database.clone(),
         };
+        // A server may repeat them in its errors.
+        for secret in login.password.iter().chain(&login.basic_token()) {
+            clusters::secrets::register(secret);
+        }
         let is_plain = !self.encrypts() && login.is_empty();
         let problem = if !is_plain && (has_sessions || !driver.has_logins()) {
             Some(

@@ -97,7 +97,8 @@ impl Printer {
                 )
             }
             LoadReport::Notice(notice) => {
-                writeln!(out, "{}", vocab::terminal::escape_control(&notice.detail))
+                let detail = clusters::secrets::mask(&notice.detail);
+                writeln!(out, "{}", vocab::terminal::escape_control(&detail))
             }
             LoadReport::Done(totals) => {
                 // The receiver lives as long as the load.
