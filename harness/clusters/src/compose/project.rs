@@ -77,7 +77,7 @@ impl Project {
         }
         let printed = call.args(["config", "--format", "json"]).run();
         Project::parse(&printed.map_err(|error| {
-            let reason = secrets::mask(&error.stderr().to_string());
+            let reason = secrets::mask(error.stderr());
             format!("Compose cannot read {}: {reason}", file.display())
         })?)
     }

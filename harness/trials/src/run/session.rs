@@ -179,7 +179,7 @@ impl<'a> RunSession<'a> {
         } else {
             loop {
                 let attempt = measure(&trial, programs, files, &mut |live| {
-                    progress.borrow_mut().live(&live)
+                    progress.borrow_mut().live(&live);
                 })
                 .await?;
                 trial.rebuilt.clear();
