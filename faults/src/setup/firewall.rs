@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use node::journal::{Journal, Undo};
 use node::procfs::{Listener, ephemeral_ports};
-use node::tool::iptables::{Chain, Hook, Table};
+use node::tool::iptables::{Chain, ChainName, FilterTool, Hook, Table};
 
 use crate::applied::AppliedChanges;
 use crate::error::FaultError;
@@ -50,6 +50,7 @@ impl Firewall {
             journal: journal.in_memory(),
             is_ours: BTreeMap::new(),
             current: None,
+            chains: Vec::new(),
         };
         let (stop, stopped) = mpsc::channel();
         let thread = thread::spawn(move || {
@@ -84,24 +85,28 @@ struct PortFilter {
     /// Whether each listener of the machine belongs to one of the node's programs.
     is_ours: BTreeMap<Listener, bool>,
     current: Option<(Policy, AppliedChanges)>,
+    /// The chains of the current policy, each with its name.
+    chains: Vec<(Chain, ChainName)>,
 }
 
 impl PortFilter {
-    /// Replaces the rules if the listeners have changed. The new ones are added first, so there is no moment without rules.
+    /// Replaces the rules if the listeners have changed, or a reload of the machine's firewall has removed them.
+    /// The new ones are added first, so there is no moment without rules.
     fn refresh(&mut self) -> Result<(), FaultError> {
         self.classify();
         let sockets = self.is_ours.iter();
         let sockets = sockets.map(|(socket, is_ours)| (socket.transport, socket.address, *is_ours));
         let policy = Policy::new(&self.nodes, self.ssh_port, ephemeral_ports(), sockets);
-        if matches!(&self.current, Some((current, _)) if *current == policy) {
+        if matches!(&self.current, Some((current, _)) if *current == policy)
+            && !self.chains.iter().any(is_lost)
+        {
             return Ok(());
         }
         let mut applied = AppliedChanges::new(&self.journal);
-        if let Err(error) = self.install(&policy, &mut applied) {
+        self.chains = self.install(&policy, &mut applied).inspect_err(|_| {
             // An undo that fails stays in the journal.
             let _kept = applied.undo();
-            return Err(error);
-        }
+        })?;
         let earlier = self.current.replace((policy, applied));
         earlier.map_or(Ok(()), |(_, mut earlier)| earlier.undo())
     }
@@ -122,18 +127,37 @@ impl PortFilter {
         self.is_ours.retain(|socket, _| present.contains(socket));
     }
 
-    fn install(&self, policy: &Policy, applied: &mut AppliedChanges) -> Result<(), FaultError> {
+    fn install(
+        &self,
+        policy: &Policy,
+        applied: &mut AppliedChanges,
+    ) -> Result<Vec<(Chain, ChainName)>, FaultError> {
         // The agents of one machine all have the process ID 1.
         let unique = RandomState::new().hash_one(()) as u32;
         let name = chain_name(&format!("in-{unique:x}"));
+        let mut chains = Vec::new();
         for version in versions() {
             let chain = Chain::new(TABLE, Hook::Input, name.clone()).of(version);
             if chain.creates_table() {
                 let table = TABLE;
                 let _stands = self.journal.record(Undo::DeleteTable { version, table })?;
             }
-            filter::install(&chain, applied, |tool| policy.rules(version, tool))?;
+            let chain = filter::install(&chain, applied, |tool| policy.rules(version, tool))?;
+            chains.push((chain, name.clone()));
         }
-        Ok(())
+        Ok(chains)
     }
+}
+
+/// Whether a chain was seen to be gone, empty or cut off from its hook.
+fn is_lost((chain, name): &(Chain, ChainName)) -> bool {
+    if *chain == chain.clone().by(FilterTool::Nft) {
+        // It has a table of its own, which is listed for its counters.
+        return chain
+            .dropped()
+            .is_err_and(|error| error.stderr().contains("No such file"));
+    }
+    let needed = [format!("-j {name}"), format!("-A {name} ")];
+    let shown = chain.show_table().run();
+    shown.is_ok_and(|shown| !needed.iter().all(|part| shown.contains(part)))
 }

@@ -96,6 +96,12 @@ fn only_the_nodes_reach_a_member(hosts: &Hosts) {
             assert!(!echoes(hosts, 3, &member), "{member}");
         }
     }
+    // A reload of the machine's firewall begins with this.
+    hosts.on(1, "nft flush ruleset");
+    wait_until("the rules are back", || {
+        hosts.on(1, "nft list ruleset").contains("DEPBENCH-")
+            && !echoes(hosts, 3, "tcp 10.78.0.11 4000")
+    });
     run.interrupt().expect(130);
     hosts.on(1, "pkill -f '^/usr/bin/python3 /tmp/echo.py'");
 }
