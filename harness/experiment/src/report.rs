@@ -38,6 +38,7 @@ impl Diagnostics {
         problems.sort_by_key(|problem| problem.span.start);
         problems.truncate(MAX_ERRORS);
         register_guesses(source.text());
+        crate::secrets::register_misplaced(&source);
         for problem in &mut problems {
             let more = problem.label.iter_mut().chain(&mut problem.help);
             for text in more.chain([&mut problem.message]) {

@@ -2,6 +2,9 @@
 
 mod check;
 mod inline;
+mod misplaced;
+
+pub(crate) use misplaced::register_misplaced;
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -201,3 +201,25 @@ fn a_file_that_cannot_be_parsed_is_quoted_without_its_password() {
         );
     }
 }
+
+#[test]
+fn a_password_in_the_wrong_place_is_not_quoted() {
+    for (number, wrong) in (0..).zip([
+        "secrets: {db: VALUE}",
+        "secrets: {db: {value: VALUE}}",
+        "secrets: {db: {inline: VALUE}}",
+        "targets: [{command: {login: {pasword: VALUE}}}]",
+        "targets: [{command: {login: 'app:VALUE'}}]",
+    ]) {
+        // A process never forgets a secret, so each case needs another.
+        let password = format!("Q{number}x{number}Z{number}k{number}W");
+        let file = format!("name: x\n{}\n", wrong.replace("VALUE", &password));
+        let shown = experiment::from_bytes("x.yaml", file.into())
+            .unwrap_err()
+            .to_string();
+        assert!(
+            shown.contains("***") && !shown.contains(&password[..4]),
+            "{shown}"
+        );
+    }
+}
