@@ -155,7 +155,11 @@ fn changes_for(figure: PaperFigure, all: &[PaperFigure], options: &LoadOptions) 
 
 fn write(path: &Path, text: &str) -> Result<Exit, CliError> {
     let _handover = Handover::of_new(path);
-    let written = results::create_file(path, text.as_bytes());
+    let written = results::create_file(path, text.as_bytes()).map_err(|error| match error.kind() {
+        // These are the system's words, which are plainer than those of the kind.
+        std::io::ErrorKind::AlreadyExists => nix::errno::Errno::EEXIST.into(),
+        _ => error,
+    });
     let path = path.display();
     written.map_err(CliError::system(format!("write {path}")))?;
     output::print(&format!(
