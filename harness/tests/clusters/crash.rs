@@ -162,7 +162,10 @@ fn delete_journal(state: &TestState, in_memory: bool) {
         let link = owner.unwrap().path().join("memory");
         let _unused = fs::read_link(link).and_then(fs::remove_dir_all);
     }
-    fs::remove_dir_all(journal).unwrap();
+    // A live fault may add an entry while its directory is being emptied.
+    crate::support::wait_until("the journal is gone", || {
+        fs::remove_dir_all(&journal).is_ok()
+    });
 }
 
 #[test]
