@@ -10,7 +10,8 @@ description: Slow replicas of DepFast-Copilot, with both fast quorums.
 cluster: {local: {servers: 5, machine: {link_latency: 2ms}}}
 targets: [{depfast-copilot: {durability: memory}}]
 workload: {clients: 1}
-phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}}
+phases: {warmup: 1s, baseline: 3s, fault: 5s}
+trials: 3
 faults: [{name: slow, type: {net.delay: {delay: 40ms}}, on: {role: follower}}]
 sweep: {targets.depfast-copilot.fast_quorum: [all-but-one, majority]}
 cases:

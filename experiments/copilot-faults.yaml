@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=depbench.schema.json
 #
 # This experiment slows, kills and pauses a follower or a pilot (one of the two leaders) of DepFast-Copilot, with three and
-# with five replicas. Writes are synced to disk, so that a killed replica can rejoin. Each trial switches its fault on and
-# off five times. The run fails if the cluster does not keep up with the offered load, or if a history is not linearizable.
+# with five replicas. Writes are synced to disk, so that a killed replica can rejoin. The run fails if the cluster does not keep up
+# with the offered load, or if a history is not linearizable.
 #
-# The run takes 25 minutes. To measure a single case, remove the others from the sweep.
+# The run takes about half an hour. To measure a single case, remove the others from the sweep.
 
 name: copilot-faults
 description: A durable DepFast-Copilot cluster that is offered 500 requests/s while one replica is slow, dead or stopped.
@@ -19,7 +19,8 @@ workload:
   sample_keys: 8
   keys: {uniform: {count: 1000}}
   mode: {open: {rate: 500/s, arrivals: constant}}
-phases: {warmup: 3s, baseline: 3s, paired: {windows: 5, on: 3s, off: 4s}}
+phases: {warmup: 3s, baseline: 3s, fault: 5s, recovery: 3s}
+trials: 3
 faults:
   - name: fault
     type: {cpu.quota: {share: 5%, of: usage}} # replaced by each value of the sweep
@@ -32,8 +33,8 @@ sweep:
     - cpu.quota: {share: 25%, of: usage}
     - cpu.contention: {weight: 15x}
     - net.delay: {delay: 40ms}
-    - memory.limit: {bytes: 8MB} # A server soon uses twice as much, including its page cache.
-    - memory.contention: {bytes: 256MiB, rate: 500MB/s}
+    - memory.limit: {share: 50%}
+    - memory.contention: {bytes: 32MiB, rate: 100MB/s}
     - process.kill: {restart: 2s}
     - process.pause: {}
 expect:

@@ -11,7 +11,7 @@ description: DepFast-Raft and etcd with five replicas, while the disks of two fo
 cluster: {local: {servers: 5, clients: 1}}
 targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
 workload: {clients: 64, connections: 16}
-phases: {warmup: 3s, baseline: 3s, paired: {on: 1s, off: 1s}}
+phases: {warmup: 3s, baseline: 3s, fault: 5s}
 faults:
   - name: flood
     type: {disk.contention: {}}

@@ -6,7 +6,7 @@
 # stalls.
 #
 # The figure's 32 clients saturate a primary that has only part of a core, and the resulting queue hides a stall. The sweep
-# therefore includes a light load too. The run takes about five minutes.
+# therefore includes a light load too. The run takes about six minutes.
 
 name: mongodb-causes
 description: MongoDB with a slow follower, with short stalls of the other follower, and with both.
@@ -14,7 +14,8 @@ description: MongoDB with a slow follower, with short stalls of the other follow
 cluster: {local: {servers: 3, budget: {at_most: 1cpu}, disk: {own: 2GiB}}}
 targets: [{mongodb: {}}]
 workload: {clients: 32, connections: 32, keys: {uniform: {count: 500000}}}
-phases: {warmup: 2s, baseline: 3s, paired: {on: 1400ms, off: 1400ms, washout: 400ms, windows: 6, hold: 8s}}
+phases: {warmup: 2s, baseline: 3s, fault: 8s}
+trials: 3
 faults:
   - &slow {name: slow, type: {net.delay: {delay: 400ms}}, on: {node: s2}}
   - &stalls {name: stalls, type: {process.pause: {for: 150ms, period: 500ms}}, on: {node: s3, allow_majority: true}}

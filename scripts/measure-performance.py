@@ -19,12 +19,12 @@ from performance.runner import NotMeasured, Runner
 
 SECTIONS = {
     "speed": tables.speed,
+    "large-values": tables.large_values,
     "slow-member": tables.slow_member,
     "faults": accuracy.measure,
     "servers": tables.servers,
     "generators": generators.measure,
     "questions": method.questions,
-    "gauge": method.gauge,
 }
 COMPARISONS = {"servers", "generators"}
 
@@ -48,7 +48,7 @@ def parse_options() -> argparse.Namespace:
     add("--old", type=program, help="an earlier release build to compare it with")
     add("--old-commit", help="the commit of that earlier build")
     add("--only", nargs="+", choices=SECTIONS, default=list(SECTIONS), help="the tables to measure (default: all)")
-    add("--effort", type=float, default=1.0, help="multiplies the numbers of runs, trials and windows (default: 1)")
+    add("--effort", type=float, default=1.0, help="multiplies the numbers of runs and trials (default: 1)")
     add("--resume", action="store_true", help="continue this build's runs, and repeat their invalid trials")
     add("--out", type=absolute, default="runs", metavar="DIR", help="where to keep the runs (default: runs)")
     options = parser.parse_args()

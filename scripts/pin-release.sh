@@ -2,7 +2,7 @@
 # Pins a release: builds a commit of this repository, runs it, and records what it offers in harness/tests/released/VERSION-COMMIT.
 # The tests in harness/tests/clusters/released then hold every later version to that record.
 #   sudo scripts/pin-release.sh COMMIT
-# It needs jq, iproute2 and the ports 27101 to 27203, and takes about five minutes after the build.
+# It needs jq, iproute2 and the ports 27101 to 27205, and takes about ten minutes after the build.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 if [ $# != 1 ] || [ "$(id -u)" != 0 ] || ! command -v jq >/dev/null; then
@@ -59,6 +59,10 @@ rm experiments/depbench.schema.json
 mkdir examples
 mv ansible experiments examples
 "$released/serve.sh"
+mkdir groups
+for group in raft-{killed,changed,rebuilt} copilot-{killed,replaced,rebuilt}; do
+    (cd groups && "$released/group.sh" "$group")
+done
 "$released/measure.sh"
 "$released/exit-codes.sh"
 
@@ -67,11 +71,11 @@ find results -type f \( -name '*.svg' -o -name '*.png' -o -name '*.pdf' -o -name
 find results examples -type f -exec sed -i -E \
     -e "s|$work/state|/var/lib/depbench|g; s|$work/bin|/usr/bin|g; s|$work/record|/srv|g" \
     -e 's/("host": ?")[^"]*/\1host/g' {} +
-if grep -rIlwF -e "$work" -e "$cache" -e "$(uname -n)" results raft copilot; then
+if grep -rIlwF -e "$work" -e "$cache" -e "$(uname -n)" results raft copilot groups; then
     echo "These files name this machine or its folders." >&2
     exit 1
 fi
-for folder in examples results raft copilot; do
+for folder in examples results raft copilot groups/*; do
     pack "$folder"
 done
 

@@ -108,8 +108,8 @@ run_groups() {
             run_doc_tests
             ;;
         overlapped)
-            # A cluster needs about a third of a CPU. More of them finish no sooner, and make each other's faults late.
-            run_profile overlapped --test-threads "$((3 * $(nproc)))" "${selection[@]}"
+            # A cluster needs up to half of a slow CPU. More of them starve each other, which makes their faults late.
+            run_profile overlapped --test-threads "$((2 * $(nproc)))" "${selection[@]}"
             ;;
         background) start_background "${selection[@]}" ;;
         *) run_profile "$profile" "${selection[@]}" ;;

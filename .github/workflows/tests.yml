@@ -49,17 +49,12 @@ jobs:
       DEPBENCH_TEST_ALL: "1"
     steps:
       - uses: actions/checkout@v5
-        with:
-          # The tests of upgrades build earlier releases.
-          fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
       # The tests of Compose files use the runner's engine, and need a client for it.
       - run: apt-get update && apt-get install -y --no-install-recommends docker.io
         if: matrix.group == 'clusters'
-      # The checkout belongs to the runner's account, and the tests read its history as root.
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/prepare-runner
       - run: scripts/test.sh ${{ matrix.group }}
       - uses: actions/upload-artifact@v4

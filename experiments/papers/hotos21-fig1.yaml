@@ -58,26 +58,23 @@ figures:
         relative: true
         by: [target]
         series: [fault]
-        claim: {says: The worst fault costs each system 17 to 41 % of its throughput., of: worst, at_least: 0.59x, at_most: 0.83x}
       - title: Mean latency
         draw: bars
         y: mean
         relative: true
         by: [target]
         series: [fault]
-        claim: {says: The worst fault raises the mean latency by 21 to 50 %., of: worst, at_least: 1.21x, at_most: 1.5x}
       - title: P99 latency
         draw: bars
         y: p99
         relative: true
         by: [target]
         series: [fault]
-        claim: {says: The worst fault raises the p99 by 1.6 to 3.46 times., of: worst, at_least: 1.6x, at_most: 3.46x}
     published:
       source: "Yoo et al., Fail-slow fault tolerance needs programming support, HotOS 2021, figure 1 and section 2.2"
       differences:
         - On one machine all nodes share a physical disk, so a disk with contention is limited to 10 MB/s and 120 operations/s, to spare the others.
-        - Only the ranges in its text are known, not the heights of its bars.
+        - Only the ranges in its text are known, not the heights of its bars. The worst fault costs each system 17 to 41 % of its throughput, raises its mean latency by 21 to 50 %, and makes its p99 1.6 to 3.46 times as long.
         - There YCSB kept the leader at about 75 % CPU. Here the paper scale searches for that rate if the servers have whole cores. Otherwise the load is a closed loop.
         - The paper gives no limits for disk and memory; these are those of ATC'22.
         - The paper does not say how long its faults lasted. Two of its three causes need a backlog, so only a fault of at least 60 s can refute a claim here.

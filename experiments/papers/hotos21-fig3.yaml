@@ -57,21 +57,18 @@ figures:
         relative: true
         by: [replicas]
         series: [fault]
-        claim: {says: No fault changes throughput by more than 5 %., at_least: 0.95x, at_most: 1.05x}
       - title: Mean latency
         draw: bars
         y: mean
         relative: true
         by: [replicas]
         series: [fault]
-        claim: {says: No fault changes latency by more than 5 %., at_least: 0.95x, at_most: 1.05x}
       - title: P99 latency
         draw: bars
         y: p99
         relative: true
         by: [replicas]
         series: [fault]
-        claim: {says: No fault changes latency by more than 5 %., at_least: 0.95x, at_most: 1.05x}
     published:
       source: "Yoo et al., Fail-slow fault tolerance needs programming support, HotOS 2021, figure 3 and section 3.4"
       differences:

@@ -30,7 +30,6 @@ figures:
         log: [y]
         by: [replicas]
         series: [target]
-        claim: {says: "Latency grows almost linearly in three of four systems; in ZooKeeper by 168.3 % from 3 to 9 replicas.", at_least: 2.683x, at_most: 2.683x}
     published:
       source: "Problems on providing efficient fault tolerance to programs, figure 1"
       differences:

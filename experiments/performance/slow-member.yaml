@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../depbench.schema.json
 #
-# What one slow member costs DepFast-Raft. It requires root. Allow 3 minutes on two cores.
+# What one slow member costs DepFast-Raft. It requires root. Allow 7 minutes on two cores.
 
 name: slow-member
 description: DepFast-Raft with a slow follower or leader.
@@ -10,8 +10,7 @@ cluster: {local: {servers: 3, disk: shared}}
 workload: {clients: 64, connections: 64, value: 16B, keys: {uniform: {count: 1000}}}
 targets:
   - depfast-raft: {}
-# Two seconds are enough to prove a fault, so a trial needs no hold and has a fixed length.
-phases: {warmup: 2s, baseline: 2s, paired: {on: 2s, off: 1s, hold: 0s, windows: 8}}
+phases: {warmup: 1s, baseline: 2s, fault: 5s}
 faults:
   - {name: slow, type: {cpu.quota: {share: 5%}}, on: {role: follower}}
 cases:
@@ -20,6 +19,5 @@ cases:
 sweep:
   faults.slow.on.role: [follower, leader]
   targets.depfast-raft.mitigation: [false, true]
-# This combination is in mitigated-leader.yaml.
-exclude: [{faults.slow.on.role: leader, targets.depfast-raft.mitigation: true}]
+trials: 5
 skip_impossible: true

@@ -2,12 +2,13 @@
 # The truth against which beside-a-twin.yaml is checked. It needs root.
 
 name: alone
-description: Three faults of figure 6 on one cluster, in long windows of random order.
+description: Three faults of figure 6 on one cluster.
 
 cluster: {local: {servers: 3, budget: {at_most: 1cpu}, budget_period: 5ms, disk: {own: 128MiB}}}
 targets: [{depfast-copilot: {durability: memory}}]
 workload: {clients: 40, connections: 40}
-phases: {warmup: 1s, baseline: 2s, paired: {on: 5s, off: 4s, washout: 500ms, windows: 10, hold: 0s}}
+phases: {warmup: 1s, baseline: 2s, fault: 5s}
+trials: 5
 faults: [{name: slow, type: {net.delay: {delay: 40ms}}, on: {role: follower}}]
 cases:
   - {labels: {fault: follower-network}, set: {}}

@@ -1,14 +1,9 @@
-//! Finds earlier runs and reads their metrics.
+//! Finds earlier runs.
 
 pub mod server;
 
 use std::fs;
 use std::path::{Path, PathBuf};
-
-use clusters::secrets::{redact, redact_json};
-use results::regression::RunMetrics;
-use results::{ResultsError, RunDir};
-use trials::run::RunReport;
 
 /// The maximum depth of the search for runs. Benchmarks keep their runs in subfolders.
 const MAX_DEPTH: u32 = 4;
@@ -32,31 +27,4 @@ pub fn runs_in(folder: &Path) -> Vec<PathBuf> {
     }
     runs.sort();
     runs
-}
-
-/// Reads the metrics from a `metrics.json`, or recomputes them for a run directory, whose recordings may be newer than
-/// that file.
-///
-/// # Errors
-/// Fails if the path is neither of these, or cannot be read.
-pub fn metrics(path: &Path) -> Result<RunMetrics, ResultsError> {
-    let mut run = if path.exists() && !path.is_dir() {
-        RunMetrics::read(path)?
-    } else {
-        let dir = RunDir::open(path)?;
-        RunReport::of(&dir)?.metrics(&dir)
-    };
-    // Earlier versions stored secrets.
-    for cell in &mut run.cells {
-        redact_json(&mut cell.settings);
-    }
-    let environment = &mut run.environment;
-    for text in environment
-        .versions
-        .values_mut()
-        .chain(&mut environment.command)
-    {
-        *text = redact(text);
-    }
-    Ok(run)
 }

@@ -1,9 +1,8 @@
 //! The `bench` commands.
 //!
-//! Three of them turn their options into ordinary experiments, run those, and print a summary from [`results::bench`]:
+//! Two of them turn their options into ordinary experiments, run those, and print a summary from [`results::bench`]:
 //!
 //! - [`systems`] compares systems under the same load on the same cores.
-//! - [`tolerance`] measures how faults affect the clients.
 //! - [`aa`] tests `compare` on two sides whose difference is known.
 //!
 //! The others need no cluster. [`generator`] checks the load generator, and [`limit`] measures the machine itself.
@@ -13,7 +12,6 @@ pub mod generator;
 pub mod limit;
 mod lineup;
 pub mod systems;
-pub mod tolerance;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -32,12 +32,6 @@ pub(crate) fn count(text: &str) -> Result<NonZeroU32, String> {
     whole(NonZeroU32::MIN..=NonZeroU32::MAX)(text)
 }
 
-/// Parses a ratio without a unit.
-pub(crate) fn ratio(text: &str) -> Result<f64, String> {
-    let ratio = text.parse().ok().filter(|ratio| *ratio >= 0.0);
-    ratio.ok_or_else(|| "expected a number that is not negative, such as 1.1".to_owned())
-}
-
 #[derive(Debug, Default, clap::Args)]
 pub(crate) struct Verbose {
     /// Print every second and event of a run, and the full tables and findings. Setting `DEPBENCH_VERBOSE=1` does the same.

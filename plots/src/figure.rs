@@ -100,13 +100,3 @@ pub(crate) fn field(value: impl Into<Option<f64>>) -> String {
         .map(|value| ((value * 1e6).round() / 1e6).to_string())
         .unwrap_or_default()
 }
-
-/// Names a phase in a legend as the tables do.
-fn phase_name(phase: Phase, cells: &[CellAnalysis]) -> String {
-    match phase {
-        Phase::Baseline if cells.iter().any(|cell| cell.tolerance.is_some()) => {
-            results::figure::Series::NO_FAULT.to_owned()
-        }
-        _ => phase.to_string(),
-    }
-}

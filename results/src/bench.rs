@@ -1,12 +1,9 @@
 //! The summaries that `depbench bench` prints after its runs. Each combines the analyses of several ordinary runs.
 
-mod budget;
 mod conditions;
 mod rounds;
 mod systems;
-mod tolerance;
 
 pub use conditions::Conditions;
 pub use rounds::{Round, Rounds};
 pub use systems::{AtRate, SystemComparison, SystemResult, WithClients};
-pub use tolerance::SystemTolerance;

@@ -1,23 +1,19 @@
-//! The numbers of a run as CSV: `trials.csv`, `summary.csv`, `effects.csv`, `crashes.csv`; of paired windows also
-//! `pairs.csv` and `tolerance.csv`.
+//! The numbers of a run as CSV: `trials.csv`, `summary.csv`, `effects.csv`, `crashes.csv`.
 
 mod estimates;
 mod locality;
 
 use evidence::{
-    CellPhase, Crashes, Effects, Metric, PairedRatios, PhaseSummary, Quantiles, Ratio, Recovery,
-    TrialAnalysis, WindowPair,
+    CellPhase, Crashes, Effects, Metric, PhaseSummary, Quantiles, Ratio, Recovery, TrialAnalysis,
 };
 use records::{Parameters, ResultsError, RunDir, write_atomically};
 use sheet::{Columns, Sheet, milliseconds, number, or_empty};
 use verdict::{Analysis, CellAnalysis};
-use vocab::ids::Phase;
 use vocab::numbers::MedianRange;
 use vocab::units::Span;
 
 /// Writes `trials.csv` (one line for each trial, phase and kind of operation), `effects.csv` (one for each trial) and
-/// `summary.csv` (one for each cell, phase and kind of operation, over the valid trials). Paired windows also give
-/// `pairs.csv` (one for each pair) and `tolerance.csv` (one for each cell, over the valid trials). `crashes.csv` has a line
+/// `summary.csv` (one for each cell, phase and kind of operation, over the valid trials). `crashes.csv` has a line
 /// for each cell that crashed.
 ///
 /// # Errors
@@ -35,14 +31,7 @@ pub fn write_tables(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsErro
     let crashes = cells().filter_map(|cell| Some((cell, cell.crashes()?)));
     write(run, "crashes.csv", &crash_columns(), crashes)?;
     estimates::write(run, analysis)?;
-    locality::write(run, analysis)?;
-    if trials().all(|trial| trial.pairs.is_empty()) {
-        return Ok(());
-    }
-    let pairs = trials().flat_map(|trial| trial.pairs.iter().map(move |pair| (trial, pair)));
-    write(run, "pairs.csv", &pair_columns(), pairs)?;
-    let tolerances = cells().filter_map(|cell| Some((cell, cell.tolerance.as_ref()?)));
-    write(run, "tolerance.csv", &tolerance_columns(), tolerances)
+    locality::write(run, analysis)
 }
 
 fn write<R>(
@@ -134,6 +123,7 @@ fn phase_columns<'a>() -> Columns<(&'a TrialAnalysis, &'a PhaseSummary)> {
         .with("crashed", |(trial, _)| {
             trial.record.crash.is_some().to_string()
         })
+        .with("not_served", |(_, summary)| summary.not_served.to_string())
 }
 
 fn effect_columns<'a>() -> Columns<(&'a TrialAnalysis, &'a Effects)> {
@@ -190,10 +180,8 @@ fn crashed_trials(cell: &CellAnalysis) -> String {
         .to_string()
 }
 
-/// The ratio of paired windows is not one to the baseline, and stands in `tolerance.csv`.
 fn to_baseline(&(cell, summary): &(&CellAnalysis, &CellPhase), metric: &Metric) -> Option<Ratio> {
-    let ratio = cell.comparison(summary.phase).ratio(metric, summary.ops);
-    ratio.filter(|_| cell.windows_in(summary.phase).is_none())
+    cell.comparison(summary.phase).ratio(metric, summary.ops)
 }
 
 fn summary_columns<'a>() -> Columns<(&'a CellAnalysis, &'a CellPhase)> {
@@ -245,72 +233,16 @@ fn summary_columns<'a>() -> Columns<(&'a CellAnalysis, &'a CellPhase)> {
         .with("control_trials", |(cell, _)| {
             cell.controls.len().to_string()
         })
-        .with("rps_ratio_measured", |row| {
-            measured(row, &Metric::Throughput)
+        .with_values("rps_ratio", |row| to_baseline(row, &Metric::Throughput))
+        .with_values("mean_ratio", |row| to_baseline(row, &Metric::Mean))
+        .with_values("p50_ratio", |row| to_baseline(row, &Metric::P50))
+        .with_values("p99_ratio", |row| to_baseline(row, &Metric::P99))
+        .with_values("p99_median_ratio", |row| {
+            to_baseline(row, &Metric::P99Median)
         })
-        .with("mean_ratio_measured", |row| measured(row, &Metric::Mean))
-        .with("p50_ratio_measured", |row| measured(row, &Metric::P50))
-        .with("p99_ratio_measured", |row| measured(row, &Metric::P99))
-}
-
-/// Formats a ratio as it was before the gauge and the control trials were allowed for.
-fn measured(row: &(&CellAnalysis, &CellPhase), metric: &Metric) -> String {
-    let ratio = to_baseline(row, metric);
-    number(
-        ratio.map(|ratio| ratio.measured.unwrap_or(ratio.estimate)),
-        4,
-    )
-}
-
-fn pair_columns<'a>() -> Columns<(&'a TrialAnalysis, &'a WindowPair)> {
-    trial_columns::<&WindowPair>()
-        .with("pair", |(_, pair)| pair.number.to_string())
-        .with("free_rps", |(_, pair)| number(pair.free.rps, 1))
-        .with("fault_rps", |(_, pair)| number(pair.fault.rps, 1))
-        .with("free_p99_ms", |(_, pair)| milliseconds(pair.free.p99))
-        .with("fault_p99_ms", |(_, pair)| milliseconds(pair.fault.p99))
-        .with("free_errors", |(_, pair)| or_empty(pair.free.errors))
-        .with("fault_errors", |(_, pair)| or_empty(pair.fault.errors))
-        .with("valid", |(trial, _)| trial.is_valid().to_string())
-        .with("reason", |(trial, _)| reason(trial))
-        .with("free_p99_all_ms", |(_, pair)| {
-            milliseconds(pair.free.p99_of_all)
-        })
-        .with("fault_p99_all_ms", |(_, pair)| {
-            milliseconds(pair.fault.p99_of_all)
-        })
-        .with("free_dropped", |(_, pair)| or_empty(pair.free.dropped))
-        .with("fault_dropped", |(_, pair)| or_empty(pair.fault.dropped))
-}
-
-fn tolerance_columns<'a>() -> Columns<(&'a CellAnalysis, &'a PairedRatios)> {
-    cell_columns::<&PairedRatios>()
-        .with("valid_trials", |(cell, _)| {
-            cell.valid_trials().count().to_string()
-        })
-        .with("pairs", |(_, of)| of.pairs.to_string())
-        .with_ratio("rps_ratio", |(_, of)| of.ratio(&Metric::Throughput))
-        .with_ratio("p99_ratio", |(_, of)| of.ratio(&Metric::P99))
-        .with_ends("rps_ratio", |(_, of)| of.ratio(&Metric::Throughput))
-        .with_ends("p99_ratio", |(_, of)| of.ratio(&Metric::P99))
-        .with("rps_not_compared", |(_, of)| {
-            not_compared(of.ratio(&Metric::Throughput))
-        })
-        .with("p99_not_compared", |(_, of)| {
-            not_compared(of.ratio(&Metric::P99))
-        })
-        .with("crashed_trials", |(cell, _)| crashed_trials(cell))
-        .with_range("free_rps", 1, |(cell, _)| {
-            Some(cell.compared(Phase::Baseline)?.rps)
-        })
-        .with_range("fault_rps", 1, |(cell, _)| {
-            Some(cell.compared(Phase::Fault)?.rps)
-        })
-        .with_range("free_p99_all_ms", 3, |(cell, _)| {
-            Some(cell.compared(Phase::Baseline)?.of_all?.p99)
-        })
-        .with_range("fault_p99_all_ms", 3, |(cell, _)| {
-            Some(cell.compared(Phase::Fault)?.of_all?.p99)
+        .with_values("p99_p95_ratio", |row| to_baseline(row, &Metric::P99P95))
+        .with_values("p99_time_weighted_ratio", |row| {
+            to_baseline(row, &Metric::P99TimeWeighted)
         })
 }
 
@@ -351,6 +283,21 @@ trait ColumnGroups<R>: Into<Columns<R>> {
             })
     }
 
+    /// Adds three columns with the two values of which a ratio is the quotient, and the number of trials that were not served.
+    fn with_values(
+        self,
+        name: &str,
+        ratio: impl Fn(&R) -> Option<Ratio> + Copy + Send + Sync + 'static,
+    ) -> Columns<R> {
+        let side = move |row: &R, side: usize| number(ratio(row).map(|of| of.values[side]), 4);
+        self.into()
+            .with(format!("{name}_value"), move |row| side(row, 0))
+            .with(format!("{name}_baseline"), move |row| side(row, 1))
+            .with(format!("{name}_unserved"), move |row| {
+                or_empty(ratio(row).map(|of| of.unserved))
+            })
+    }
+
     /// Adds two columns with the smallest and the largest of the ratios.
     fn with_ends(
         self,
@@ -388,7 +335,7 @@ fn seconds(span: Span) -> String {
     number(span.as_secs_f64(), 3)
 }
 
-/// How many trials or pairs could not be compared.
+/// How many trials could not be compared.
 fn not_compared(ratio: Option<Ratio>) -> String {
     or_empty(ratio.map(|ratio| ratio.not_compared))
 }

@@ -22,7 +22,6 @@ pub use records::{
     InvalidCause, Latency, LatencyError, LatencyFigures, LoadStart, NodeSample, OpKind, Ops,
     Parameters, PhaseSpan, ProbeMoment, ProbeReading, SampleScope, TrialEvent, TrialOutcome,
     TrialRecord, TrialSetup, TrialState, Validity, WaitCount, WaitEdge, WaitGraph, WaitNode,
-    WindowRecord, WindowSeries,
 };
 pub use records::{Environment, Machine, NodeClock, NodeEnvironment, ProgramVersion};
 pub use records::{Goal, ResultsError, RunDir, StoppingRule, TrialDir, TrialWriter};
@@ -31,5 +30,5 @@ pub use sheet;
 pub use verdict::{
     Absence, AbsenceResult, Analysis, Assertion, Blocks, CandidateComparison, CandidateMetric,
     ComparisonOutcome, ExpectEntry, Expectation, ExpectationResult, FailureComparison, Judgement,
-    Limit, Search, SearchAnswer, SearchPoint, figure, regression, windows,
+    Limit, Search, SearchAnswer, SearchPoint, figure, regression,
 };

@@ -2,12 +2,10 @@
 
 use std::fmt::Write as _;
 
-use evidence::{CellPhase, Metric};
+use evidence::{CellPhase, Metric, Ratio};
 use sheet::Sheet;
-use verdict::figure::Series;
 use verdict::{Analysis, CellAnalysis};
 use vocab::ids::Phase;
-use vocab::numbers::MedianRange;
 
 use crate::answer::{outages, rank, repetitions};
 
@@ -41,7 +39,7 @@ pub fn sheet(analysis: &Analysis) -> Sheet {
     sheet
 }
 
-/// Renders each cell's baseline, fault and recovery as medians over the valid trials, with their ratios to the
+/// Renders each cell's baseline, fault and recovery as geometric means over the valid trials, with their ratios to the
 /// baseline. It also lists the results of expectations, crashes, and invalid trials with their reasons. If there are
 /// very many cells, only the worst are shown.
 pub fn text(analysis: &Analysis) -> String {
@@ -66,24 +64,12 @@ pub fn text(analysis: &Analysis) -> String {
                 row,
             )));
         }
-        let windows = cell.tolerance.iter().map(|windows| {
-            let [throughput, p99] = [Metric::Throughput, Metric::P99].map(|metric| {
-                windows
-                    .ratio(&metric)
-                    .map_or("-".to_owned(), |ratio| ratio.show(2))
-            });
-            format!(
-                "  windows with the faults against those without, {} pairs: \
-                 throughput {throughput}, p99 {p99}",
-                windows.pairs
-            )
-        });
         let judged = cell.expectations.iter();
         let invalid = cell.invalid_by_reason().into_iter();
         let histories = cell.doubtful_histories();
         let repeated = repetitions(cell).into_iter();
-        let texts = windows
-            .chain(judged.map(|judged| format!("{id}  {judged}")))
+        let texts = judged
+            .map(|judged| format!("{id}  {judged}"))
             .chain(cell.absences.iter().map(|judged| format!("{id}  {judged}")))
             .chain(repeated.map(|repeated| format!("{id}  {repeated}")))
             .chain(invalid.map(|(trials, reason)| format!("{id}, {trials}  invalid: {reason}")))
@@ -140,47 +126,43 @@ enum TableRow {
     Text(String),
 }
 
-/// Returns the rows of a cell with their names, for the table of every format. Each ratio is to the last row above it that has none.
-pub fn rows(cell: &CellAnalysis) -> Vec<(String, &CellPhase)> {
-    let named = |phase: Phase| Some((phase.to_string(), cell.compared(phase)?));
-    let [mut reference, fault, recovery] =
-        [Phase::Baseline, Phase::Fault, Phase::Recovery].map(named);
-    let mut opening = None;
-    if let (Some((name, _)), Some(_)) = (&mut reference, &cell.tolerance) {
-        // Windows without the fault may have suffered for good, so a recovery is compared with the time before them.
-        let baseline = std::mem::replace(name, Series::NO_FAULT.to_owned());
-        opening = recovery
-            .as_ref()
-            .and(Some(baseline).zip(cell.phase(Phase::Baseline)));
-    }
-    [reference, fault, opening, recovery]
-        .into_iter()
-        .flatten()
-        .collect()
+/// Returns the rows of a cell, for the table of every format.
+pub fn rows(cell: &CellAnalysis) -> impl Iterator<Item = &CellPhase> {
+    let phases = [Phase::Baseline, Phase::Fault, Phase::Recovery];
+    phases.into_iter().filter_map(|phase| cell.phase(phase))
 }
 
-fn phase_row(
-    name: String,
-    cell: &CellAnalysis,
-    (label, phase): (String, &CellPhase),
-) -> [String; 7] {
-    let latency = |spread: Option<MedianRange>| match spread.map(|spread| spread.median) {
-        Some(median) if median.is_finite() => format!("{} ms", significant(median)),
+/// Returns what a reader needs besides the row of the baseline to confirm a ratio, as a suffix.
+pub fn remark(cell: &CellAnalysis, metric: &Metric, ratio: &Ratio) -> String {
+    let own =
+        Some(ratio.values[1]).filter(|own| cell.shown_value(metric, Phase::Baseline) != Some(*own));
+    own.map(|own| format!(" of {}", metric.show(own)))
+        .unwrap_or_default()
+        + &ratio.left_out_suffix()
+}
+
+fn phase_row(name: String, cell: &CellAnalysis, phase: &CellPhase) -> [String; 7] {
+    let latency = |metric| match cell.shown_value(&metric, phase.phase) {
+        Some(ms) if ms.is_finite() => format!("{} ms", significant(ms)),
         Some(_) => "not served".to_owned(),
         None => UNKNOWN.to_owned(),
     };
+    let throughput = &Metric::Throughput;
     [
         name,
-        label,
-        Metric::Throughput.show(phase.rps.median),
+        phase.phase.to_string(),
+        throughput.show(
+            cell.shown_value(throughput, phase.phase)
+                .unwrap_or_default(),
+        ),
         match (phase.of_all, phase.mean) {
-            (None, Some(mean)) => format!("mean {}", latency(Some(mean))),
-            (all, _) => latency(all.map(|all| all.p50)),
+            (None, Some(_)) => format!("mean {}", latency(Metric::Mean)),
+            _ => latency(Metric::P50),
         },
-        latency(phase.of_all.map(|all| all.p99)),
+        latency(Metric::P99),
         failed(phase.errors, phase.dropped),
-        cell.ratio(&Metric::Throughput, phase.phase)
-            .map(|ratio| ratio.show(2))
+        cell.ratio(throughput, phase.phase)
+            .map(|ratio| ratio.show(2) + &remark(cell, throughput, &ratio))
             .unwrap_or_default(),
     ]
 }
@@ -217,7 +199,7 @@ fn push_notes(text: &mut String, analysis: &Analysis) {
     let several = cells().any(|cell| cell.valid_trials().count() > 1);
     let mut notes = Vec::new();
     if several {
-        notes.push("medians over the valid trials".to_owned());
+        notes.push("geometric means over the valid trials".to_owned());
     }
     if shown().any(|ratio| ratio.interval.is_some()) {
         notes.push("[..] is the 95 % interval".to_owned());

@@ -1,4 +1,4 @@
-"""How well the method works on real servers: the answers to repeated questions, and whether a fault moves the gauge."""
+"""How well the method works on real servers, as the answers to repeated questions show."""
 
 import json
 import math
@@ -8,7 +8,7 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-from .runner import NotMeasured, Row, Runner, read_csv
+from .runner import NotMeasured, Runner
 from .table import Table
 
 NEIGHBOUR = Path(__file__).resolve().parents[1] / "noisy-neighbour.sh"
@@ -72,36 +72,3 @@ def questions(runner: Runner) -> Table:
         table.add(f"{min(ratios):.2f} to {max(ratios):.2f}")
         table.add(f"{sum(one.low <= truth <= one.high for one in found)} of {len(found)}")
     return table
-
-
-def gauge(runner: Runner) -> Table:
-    run = runner.run("gauge")
-    table = Table("fault on the leader", "speed of the other nodes' gauges", "standard error")
-    for cell, labels in run.cells().items():
-        table.row(f"`{labels['fault']}`")
-        with table.columns(2):
-            trials = run.rows("effects.csv", cell, valid="true")
-            shifts = [gauge_shift(run.directory / "trials" / cell / trial["trial"]) for trial in trials]
-            if len(shifts) < 2:
-                raise NotMeasured("only one trial was valid")
-            error = statistics.stdev(shifts) / math.sqrt(len(shifts))
-            table.add(f"{math.expm1(statistics.mean(shifts)) * 100:+.1f} %", f"{error * 100:.1f} %")
-    return table
-
-
-def gauge_shift(trial: Path) -> float:
-    """Returns the logarithm of the healthy nodes' speed during the fault, relative to the time before and after it."""
-    faulty = {event["node"] for event in read_csv(trial / "events.csv", kind="fault-commanded")}
-    seconds = read_csv(trial / "intervals.csv", phase="fault")
-    start, end = float(seconds[0]["start_s"]), float(seconds[-1]["start_s"]) + float(seconds[-1]["length_s"])
-    totals = {True: [0, 0], False: [0, 0]}
-    previous: dict[str, Row] = {}
-    for sample in read_csv(trial / "nodes.csv", scope="node"):
-        if sample["gauge_runs"] and sample["node"] not in faulty:
-            before = previous.get(sample["node"], sample)
-            previous[sample["node"]] = sample
-            total = totals[start < (float(before["at_s"]) + float(sample["at_s"])) / 2 < end]
-            for index, column in enumerate(("gauge_runs", "gauge_ns")):
-                total[index] += int(sample[column]) - int(before[column])
-    during, otherwise = (totals[is_during][0] / totals[is_during][1] for is_during in (True, False))
-    return math.log(during / otherwise)

@@ -78,9 +78,8 @@ class Runner:
         file = EXPERIMENTS / f"{name}.yaml"
         text = file.read_text("utf-8")
         options = [f"--set={field}={json.dumps(str(path))}" for field, path in (paths or {}).items() if path]
-        for key, option, least in (("trials", "--trials", 2), ("windows", "--set=phases.paired.windows", 3)):
-            if count := re.search(rf"\s{key}: (\d+)", text):
-                options.append(f"{option}={self.scaled(int(count[1]), least)}")
+        if count := re.search(r"\strials: (\d+)", text):
+            options.append(f"--trials={self.scaled(int(count[1]), min(2, int(count[1])))}")
         directory = self.directory / f"{name}-{digest(repr([text, options]).encode())}"
         if self.resume and directory.exists():
             # depbench repeats the trials whose directories are missing.

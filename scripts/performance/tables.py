@@ -2,7 +2,7 @@
 
 from xml.etree import ElementTree
 
-from manual.measurement import Cell, estimate, number, shown
+from manual.measurement import Cell, estimate, number
 
 from .runner import NotMeasured, Row, Run, Runner
 from .table import Table
@@ -27,7 +27,7 @@ def speed(runner: Runner) -> Table:
         table.row(labels["load"], f"`{labels['target']}`" + (f" with `endpoints: {endpoints}`" if endpoints else ""))
         with table.columns(3):
             for metric in ("throughput", "p99"):
-                table.add(with_interval(run.rows("estimates.csv", cell, phase="baseline", metric=metric)[0], "median"))
+                table.add(with_interval(run.rows("estimates.csv", cell, phase="baseline", metric=metric)[0], "mean"))
             if cell in raft.values():
                 table.add("1")
             else:
@@ -35,17 +35,33 @@ def speed(runner: Runner) -> Table:
     return table
 
 
+def large_values(runner: Runner) -> Table:
+    run = runner.run("large-values")
+    stores = ("depfast-raft", "depfast-copilot")
+    table = Table("value", "load", "`etcd`", *(f"`{store}`" for store in stores), "Raft ÷ etcd", "Copilot ÷ etcd")
+    cells = {(labels["value"], labels["load"], labels["target"]): cell for cell, labels in run.cells().items()}
+    for value, load in dict.fromkeys(key[:2] for key in cells):
+        table.row(value, load)
+        rates = {}
+        for target in ("etcd", *stores):
+            with table.columns(1):
+                cell = cells[value, load, target]
+                row = run.rows("summary.csv", cell, phase="baseline", operation="all")[0]
+                if not row["rps_median"]:
+                    raise NotMeasured(run.rows("effects.csv", cell)[0]["reason"])
+                rates[target] = float(row["rps_median"])
+                elections = sum(int(trial["leader_changes"]) for trial in run.rows("effects.csv", cell, valid="true"))
+                counts = {"errors": int(row["errors"]), "new leaders": elections, "invalid trials": int(row["invalid_trials"])}
+                table.add(number(rates[target]) + "".join(f", {what}: {count}" for what, count in counts.items() if count))
+        table.add(*(number(rates[store] / rates["etcd"]) if {store, "etcd"} <= rates.keys() else "none" for store in stores))
+    return table
+
+
 def add_effect(table: Table, run: Run, cell: str, row: Row) -> None:
     """Adds the columns for throughput, p99 and a new leader."""
     trials = run.rows("effects.csv", cell, valid="true")
     times = [float(seconds) for trial in trials if (seconds := trial["time_to_leader_change_s"])]
-    throughput = with_interval(row, "rps_ratio", "rps_ratio_")
-    if "pairs" in row and times:
-        throughput = shown(throughput) + " " + table.note("The leader changed, so the windows are not comparable.")
-    elif "pairs" in row and float(row["rps_ratio_low"]) == 0 < float(row["rps_ratio"]):
-        link = "[outlasted its windows](../method/metrics.md#when-a-fault-outlasts-its-window)"
-        throughput = shown(throughput) + " " + table.note(f"The interval is open: the fault may have {link}.")
-    table.add(throughput)
+    table.add(with_interval(row, "rps_ratio", "rps_ratio_"))
     table.add(with_interval(row, "p99_ratio", "p99_ratio_"))
     table.add(f"in {len(times)} of {len(trials)} trials, within {number(max(times))} s" if times else "no")
 
@@ -55,11 +71,6 @@ def slow_member(runner: Runner) -> Table:
     run = runner.run("slow-member")
     for cell, labels in run.cells().items():
         table.row(labels[ROLE], labels["fault"], "on" if labels["targets.depfast-raft.mitigation"] == "true" else "off")
-        with table.columns(3):
-            add_effect(table, run, cell, run.rows("tolerance.csv", cell)[0])
-    run = runner.run("mitigated-leader")
-    for cell, labels in run.cells().items():
-        table.row("leader", labels["fault"], "on")
         with table.columns(3):
             add_effect(table, run, cell, run.rows("summary.csv", cell, phase="fault", operation="all")[0])
     table.rows.sort(key=str)

@@ -14,8 +14,7 @@ portable_clusters='test(/^(end_to_end|released|data_directories|support)::/) - t
     | test(tutorial::the_page_shows)'
 
 declare -A group_matches=(
-    [lengthy]='(binary(clusters) & test(/an_audit_|^tutorial::the_guard|^known_bugs::live::/))
-        | (test(/^processes::upgrade::/) - test(a_rolling_upgrade_from_0_6))'
+    [lengthy]='binary(clusters) & test(/an_audit_|^tutorial::the_guard|^known_bugs::live::/)'
     [measured]="(binary(clusters) & test(/^(measured|tutorial)::/) - ($portable_clusters))
         | (binary(clusters) & test(a_saturated_leader))
         | (binary(integration) & test(processes::idle_replicas))"

@@ -4,8 +4,6 @@
 tools=${XDG_CACHE_HOME:-$HOME/.cache}/depbench-tests
 PATH="$tools/nextest/bin:$tools/compose/bin:$PATH:$tools/valkey/bin:$tools/nats/bin:$tools/mongodb/bin:$tools/consul/bin"
 
-export DEPBENCH_TEST_RELEASES=$tools/releases
-
 # Runs a command that compiles. The compiler's allocator is about a tenth faster with huge pages. The tests do not get this
 # setting, because Redis would follow it too.
 compile() { MALLOC_CONF=thp:always,metadata_thp:always "$@"; }
@@ -56,23 +54,6 @@ from_apt() (
     DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "$@" >/dev/null
 )
 
-# Builds the replicas of a release from this repository's history, for the tests of upgrades.
-build_release() ( # version, commit
-    local folder=$DEPBENCH_TEST_RELEASES/$1 main=$PWD/targets/testkit/released_replica.rs store source
-    cmp -s "$main" "$folder/main.rs" && return
-    echo "Building the replicas of version $1."
-    source=$DEPBENCH_TEST_RELEASES/source-$1
-    trap 'rm -rf "$source"' EXIT
-    mkdir -p "$folder" "$source" && git archive "$2" | tar -xmf - -C "$source" && cd "$source" || return
-    for store in raft copilot; do
-        sed "s/depfast_raft/depfast_$store/" "$main" >"targets/$store/src/main.rs"
-    done
-    # Without the profiles nothing is optimised, which saves minutes.
-    sed -i '/^\[profile/,$d' Cargo.toml
-    CARGO_PROFILE_DEV_DEBUG=false cargo build --locked --quiet --target-dir target -p depfast-raft -p depfast-copilot &&
-        cp target/*/debug/depfast-{raft,copilot} "$folder" && cp "$main" "$folder/main.rs"
-)
-
 # Installs what the groups in its arguments need. A test whose program cannot be installed reports that it was not run.
 install_for() {
     local -A packages=()
@@ -113,15 +94,6 @@ install_for() {
         else
             echo "These packages are missing, and installing them needs root and apt: ${missing[*]}." >&2
         fi
-    fi
-
-    local needs_history="Cannot build the earlier releases, which needs a clone with the whole history."
-    if [[ $* =~ servers ]]; then
-        build_release 0.6.0 c34e401d2fe8 || echo "$needs_history" >&2
-    fi
-    if [[ $* =~ lengthy ]]; then
-        { build_release 0.2.0 f1fe223ad182 && build_release 0.3.0 f800064e26e0 && build_release 0.4.0 a4cc51fdad92 &&
-            build_release 0.5.0 e22816f6916f; } || echo "$needs_history" >&2
     fi
 
     # Debian has no packages of these systems, or only old ones.

@@ -12,12 +12,12 @@ use crate::drivers::depfast_cpp::CppBuild;
 use crate::drivers::{DriverKind, DriverSettings};
 use crate::spec::Workload;
 
-/// The reporting interval of a fault phase with windows. Windows and their washouts are multiples of it.
-pub const TICK: Span = Span::millis(100);
+/// The reporting interval of a fault phase with windows.
+pub(crate) const TICK: Span = Span::millis(100);
 
 /// Returns how long a request may wait before it counts as unserved, which is normally half a window. Windows under two seconds
 /// are shorter than many successful requests, so their limit is five seconds.
-pub fn patience(window: Span) -> Duration {
+pub(crate) fn patience(window: Span) -> Duration {
     if window < Span::seconds(2) {
         Duration::from_secs(5)
     } else {
@@ -64,7 +64,7 @@ pub struct LoadJob {
     #[serde(default)]
     pub rest: Option<Span>,
     /// The length of the shortest window, if the fault phase consists of windows. The built-in clients then report that phase
-    /// every [`TICK`], and the signal SIGUSR2 ends it early.
+    /// ten times a second. `explain` and `bench faults` switch their delays and faults in such windows.
     #[serde(default)]
     pub windows: Option<Span>,
     /// Sends all requests to this key, to test the set-up or the service. If the workload has writes and reads, they alternate.

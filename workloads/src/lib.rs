@@ -47,7 +47,7 @@ pub use drivers::{
     postgres, rethinkdb, zookeeper,
 };
 pub use error::LoadError;
-pub use job::{LoadJob, PhaseSegment, TICK, WorkerIndex, patience};
+pub use job::{LoadJob, PhaseSegment, WorkerIndex};
 pub use json_pointer::check_json_pointer;
 pub use key_prefix::KeyPrefix;
 pub use load::original_write;

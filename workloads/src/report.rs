@@ -39,11 +39,6 @@ pub enum LoadReport {
     },
     /// A reporting interval has ended.
     Interval(Interval),
-    /// The fault phase ends earlier than planned, as the controller has asked.
-    FaultPhaseEnds {
-        /// The time since the load started.
-        at: TrialTime,
-    },
     /// A connection event for the timeline.
     Notice(LoadNotice),
     /// An operation on a sampled key ended; the last ones, after the load, read every sampled key once.

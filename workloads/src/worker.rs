@@ -9,7 +9,7 @@ use vocab::time::Monotonic;
 use crate::admission;
 use crate::error::LoadError;
 use crate::job::LoadJob;
-use crate::load::{Reporter, end_signal, start_signal};
+use crate::load::{Reporter, start_signal};
 use crate::program;
 use crate::read_back::{ReadBack, ReadBackError, read_back};
 use crate::report::LoadReport;
@@ -28,9 +28,6 @@ pub fn run_worker(job: &LoadJob, out: impl Write + Send + 'static) -> Result<(),
     // Block the signals before any other thread exists that could receive them.
     if job.hold {
         start_signal().thread_block().map_err(io::Error::from)?;
-    }
-    if job.windows.is_some() {
-        end_signal().thread_block().map_err(io::Error::from)?;
     }
     if job.workload.command.is_some() {
         program::stop_signal()

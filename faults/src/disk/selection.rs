@@ -199,7 +199,7 @@ impl OperationCounts {
 pub(crate) struct Selector {
     selection: Selection,
     pattern: Option<Pattern>,
-    /// The counts carry over between injections, so that short windows do not all skip the same operations.
+    /// The counts carry over between injections, so that short injections do not all skip the same operations.
     pub(crate) counts: OperationCounts,
 }
 

@@ -1,7 +1,4 @@
-//! A distribution that is small enough to keep for every window of a trial.
-
-use std::fmt;
-use std::str::FromStr;
+//! A distribution that is small enough to keep for every second of a trial.
 
 use crate::Latency;
 
@@ -59,17 +56,6 @@ impl SparseLatency {
     /// Adds all requests of `other`.
     pub fn merge(&mut self, other: &SparseLatency) {
         *self = SparseLatency::unrounded(self.counts().chain(other.counts()).collect());
-    }
-
-    /// Returns the distribution in which every request takes `factor` times as long. Its latencies are not rounded again.
-    #[must_use]
-    pub fn scaled(&self, factor: f64) -> SparseLatency {
-        let scale =
-            |&(micros, up_to): &(u32, u32)| ((f64::from(micros) * factor).round() as u32, up_to);
-        SparseLatency {
-            cumulative: self.cumulative.iter().map(scale).collect(),
-            total_micros: self.total_micros * factor,
-        }
     }
 
     /// Adds these requests to a full distribution.
@@ -168,29 +154,6 @@ impl From<&Latency> for SparseLatency {
     }
 }
 
-impl fmt::Display for SparseLatency {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let counts = self
-            .counts()
-            .map(|(micros, count)| format!("{micros}x{count}"));
-        f.write_str(&Vec::from_iter(counts).join(" "))
-    }
-}
-
-impl FromStr for SparseLatency {
-    type Err = std::num::ParseIntError;
-
-    fn from_str(text: &str) -> Result<SparseLatency, Self::Err> {
-        let counts = text.split_whitespace().map(|word| {
-            let (micros, count) = word.split_once('x').unwrap_or((word, ""));
-            Ok((micros.parse()?, count.parse()?))
-        });
-        counts
-            .collect::<Result<_, _>>()
-            .map(SparseLatency::from_counts)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -206,24 +169,18 @@ mod tests {
 
     #[test]
     fn ranks_span_all_parts() {
-        let [fast, mut mixed] = ["100x8", "9000x1 200x1"].map(|text| text.parse().unwrap());
+        let [fast, mut mixed] =
+            [vec![(100, 8)], vec![(9000, 1), (200, 1)]].map(SparseLatency::from_counts);
         let at = |rank| SparseLatency::pooled_at_rank(&[&fast, &mixed], rank);
         assert_eq!(
             [8, 9, 10, 11].map(at),
             [Some(100), Some(200), Some(9000), None]
         );
-        assert_eq!(mixed.split_off(200).to_string(), "9000x1");
+        assert_eq!(Vec::from_iter(mixed.split_off(200).counts()), [(9000, 1)]);
         mixed.merge(&fast);
         assert_eq!(
-            (mixed.to_string().as_str(), mixed.total_ms()),
-            ("100x8 200x1", 1.0)
+            (Vec::from_iter(mixed.counts()), mixed.total_ms()),
+            (vec![(100, 8), (200, 1)], 1.0)
         );
-    }
-
-    #[test]
-    fn rejects_malformed_counts() {
-        for text in ["5", "x", "5x-1", "1x2x3", "99999999999x1"] {
-            assert!(text.parse::<SparseLatency>().is_err(), "{text}");
-        }
     }
 }

@@ -15,7 +15,6 @@ mod disk;
 mod faults;
 mod files;
 mod firewall;
-mod gauge;
 mod interfaces;
 mod isolation;
 mod lease;

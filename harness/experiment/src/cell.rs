@@ -4,10 +4,10 @@ use std::num::NonZeroU32;
 use clusters::CellCommands;
 use clusters::spec::ClusterSpec;
 use faults::FaultSpec;
+use results::Parameters;
 use results::stats::Symptom;
-use results::{Expectation, Parameters, StoppingRule};
 use targets::TargetSpec;
-use vocab::ids::{CellId, Phase};
+use vocab::ids::CellId;
 use workloads::Workload;
 
 use super::{Phases, Spec};
@@ -28,16 +28,10 @@ pub struct Cell {
     pub replicas: Option<NonZeroU32>,
     /// The load that the clients generate.
     pub workload: Workload,
-    /// Whether the file says `uniform` for keys that are drawn as YCSB draws them.
-    pub counts_records_by_uniform: bool,
     /// How long each phase lasts.
     pub phases: Phases,
     /// The faults to inject.
     pub faults: Vec<FaultSpec>,
-    /// The stopping rule for paired windows, if the cell has them and their number is not fixed.
-    pub measure: Option<StoppingRule>,
-    /// The expectations for the paired windows.
-    pub expect: Vec<Expectation>,
     /// With `never: worse-than-dead`, the cell in which the same member is killed.
     pub dead_reference: Option<CellId>,
     /// Whether it expects `never: stays-behind`, which takes a test after the load.
@@ -100,30 +94,16 @@ impl Cell {
         let mut workload = spec.workload.with_ycsb_expanded();
         // Any further connections would have no client.
         workload.connections = workload.connections.min(workload.max_clients());
-        let measure = spec.measure.filter(|_| spec.phases.paired.is_some());
-        let is_of_windows = |expectation: &Expectation| {
-            let is_of_target = expectation
-                .target
-                .as_deref()
-                .is_none_or(|name| name == target.target().name());
-            spec.phases.paired.is_some() && expectation.during == Phase::Fault && is_of_target
-        };
         Cell {
-            measure,
             must_catch_up: spec
                 .forbids(Symptom::StaysBehind, target.target())
                 .is_some(),
-            expect: spec.expected_ratios().filter(is_of_windows).collect(),
             id: names.unique(target.target().name(), &settings),
             target,
             cluster: spec.cluster.clone(),
             replicas: spec.replicas,
             workload,
-            counts_records_by_uniform: spec.workload.counts_records_by_uniform(),
-            phases: Phases {
-                paired: spec.windows(),
-                ..spec.phases.clone()
-            },
+            phases: spec.phases.clone(),
             faults: spec.faults.clone(),
             dead_reference: None,
             control: None,

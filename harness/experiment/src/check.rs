@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use clusters::spec::SshRole;
 use faults::{FaultScope, FaultSpec, FaultType};
 use targets::{Endpoints, Target};
-use vocab::ids::{NodeName, Phase, Role};
+use vocab::ids::{NodeName, Role};
 use vocab::problem::{FieldPath, Problems, nearest};
 use vocab::units::Span;
 
@@ -47,7 +47,6 @@ pub(super) fn check(spec: &Spec, target: usize, problems: &mut Problems) {
     size(spec, &members, problems);
     majority(spec, &members, problems);
     searches(spec, problems);
-    super::paired::check(spec, problems);
     workload::check(spec, target, problems);
     if let Some((most, why)) = target
         .longest_load()
@@ -133,12 +132,6 @@ fn searches(spec: &Spec, problems: &mut Problems) {
         let at = FieldPath::root().key("faults").index(index).key("find");
         if earlier > 0 {
             problems.add(at, "only one fault of a cell can be searched");
-        } else if spec.phases.paired.is_some() {
-            problems.add_with_help(
-                at,
-                "a search compares one fault phase with the baseline",
-                "write `phases.fault` instead of `paired`",
-            );
         }
     }
 }
@@ -188,7 +181,7 @@ fn names(spec: &Spec, problems: &mut Problems) {
 
 fn during(spec: &Spec, fault: &FaultSpec, at: &FieldPath, problems: &mut Problems) {
     match spec.phases.length(fault.during) {
-        Some(length) => within(spec, fault, length, at, problems),
+        Some(length) => within(fault, length, at, problems),
         None => {
             problems.add_with_help(
                 at.key("during"),
@@ -203,26 +196,8 @@ fn during(spec: &Spec, fault: &FaultSpec, at: &FieldPath, problems: &mut Problem
 }
 
 /// Checks that the fault fits into its phase.
-fn within(spec: &Spec, fault: &FaultSpec, phase: Span, at: &FieldPath, problems: &mut Problems) {
-    if spec.phases.paired.is_some() && fault.during == Phase::Fault {
-        if !fault.allow.is_empty() {
-            problems.add_with_help(
-                at.key("allow"),
-                "an exit or a restart would also affect the windows without the fault",
-                "write `phases.fault` instead of `paired`",
-            );
-        }
-        if !fault.is_plain() {
-            problems.add_with_help(
-                at.clone(),
-                format!(
-                    "the windows of `paired` already determine when `{}` is active",
-                    fault.name
-                ),
-                "leave out `at`, `for` and `schedule`, or `paired`",
-            );
-        }
-    } else if let Some(reason) = fault.exceeds(phase) {
+fn within(fault: &FaultSpec, phase: Span, at: &FieldPath, problems: &mut Problems) {
+    if let Some(reason) = fault.exceeds(phase) {
         problems.add_with_help(
             at.clone(),
             reason,

@@ -114,13 +114,6 @@ pub(super) fn check(spec: &Spec, problems: &mut Problems) {
             "add `measure: {until: decided}`, or `trials: 10`",
         );
     }
-    if spec.phases.paired.is_some() {
-        problems.add_with_help(
-            at.key("phases").key("paired"),
-            "`compare` judges whole phases, and this one would mix windows with and without the faults",
-            "write `fault: 5s` instead of `paired`",
-        );
-    }
     if spec.workload.find.is_some() {
         problems.add_with_help(
             at.key("workload").key("find"),

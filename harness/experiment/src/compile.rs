@@ -18,7 +18,7 @@ use super::sweep::{SweepPoint, Variant, points};
 use super::{
     Diagnostic, Diagnostics, Experiment, Spec, cases, changes, check, figures, inventory, paths,
 };
-use super::{clients, method, shorthand};
+use super::{clients, method, shorthand, ycsb};
 
 /// More trials than this are a mistake: at a minute each they take a week.
 const MAX_TRIALS: u64 = 10_000;
@@ -102,7 +102,6 @@ pub(super) fn compile(
     if !problems.is_empty() {
         return Err(Diagnostics::of_all(source, problems));
     }
-    figures::expect_claims(&spec, &mut cells);
     super::dead_reference::add(&spec, &mut cells, &mut names);
     super::control::assign(&spec, &mut cells, &mut names);
     let experiment = Experiment {
@@ -130,7 +129,10 @@ pub(super) fn compile(
 }
 
 /// Returns the experiment as a whole if it can be read, and the document of each cell.
-fn documents(root: &YamlNode, problems: &mut Vec<Diagnostic>) -> (Option<Spec>, Vec<SweepPoint>) {
+pub(super) fn documents(
+    root: &YamlNode,
+    problems: &mut Vec<Diagnostic>,
+) -> (Option<Spec>, Vec<SweepPoint>) {
     let (mut points, more) = points(root, &Variant::default(), &mut CopyBudget::default());
     problems.extend(more);
     // With cases, the file by itself need not be an experiment that could run.
@@ -241,6 +243,9 @@ fn name_switches(node: &mut YamlNode) {
 
 fn judge(point: &SweepPoint, purpose: LoadPurpose) -> Result<Spec, Vec<Diagnostic>> {
     let spec: Spec = read(&point.root)?;
+    if let Some(problem) = ycsb::uniform_keys(&point.root) {
+        return Err(vec![problem]);
+    }
     let mut problems = Problems::default();
     spec.validate(&FieldPath::root(), &mut problems);
     let used = Spec {

@@ -6,7 +6,7 @@ use vocab::ids::{CellId, Phase};
 use super::cell::CellNames;
 use super::{Cell, Experiment, Setting, Spec};
 
-/// Names the control of each cell that needs one. Cells that differ only in their faults share it.
+/// Names the control of each cell whose ratio is judged. Cells that differ only in their faults share it.
 pub(super) fn assign(spec: &Spec, cells: &mut [Cell], names: &mut CellNames) {
     let Some(rule) = spec.measure.filter(|_| spec.compare.is_none()) else {
         return;
@@ -14,7 +14,7 @@ pub(super) fn assign(spec: &Spec, cells: &mut [Cell], names: &mut CellNames) {
     let asks_for_ratio = |cell: &Cell| {
         let name = cell.target.target().name();
         let mut expected = spec.expected_ratios().filter(|bound| !bound.is_absolute());
-        rule.until != Goal::Decided
+        rule.until == Goal::Claims
             || expected.any(|bound| bound.target.is_none_or(|target| target == name))
     };
     let dead = Vec::from_iter(cells.iter().filter_map(|cell| cell.dead_reference.clone()));
@@ -44,10 +44,9 @@ impl Cell {
             id: id.clone(),
             control: Some(id.clone()),
             faults: Vec::new(),
-            expect: Vec::new(),
             dead_reference: None,
             settings: Vec::new(),
-            ..self.with_whole_fault()
+            ..self.clone()
         };
         // A control is no part of the verdict, so nobody would read its history.
         cell.workload.sample_keys = 0;
@@ -100,15 +99,19 @@ mod tests {
 
     #[test]
     fn the_faults_of_one_system_and_load_share_their_controls() {
-        let faults = "sweep: {faults.slow.on.role: [leader, follower]}";
+        let faults = "expect: [p99 <= 2x]\nsweep: {faults.slow.on.role: [leader, follower]}";
         assert_eq!(users(faults), [2, 2]);
-        assert_eq!(users("sweep: {workload.clients: [8, 16]}"), [1; 4]);
+        assert_eq!(
+            users("expect: [p99 <= 2x]\nsweep: {workload.clients: [8, 16]}"),
+            [1; 4]
+        );
     }
 
     #[test]
     fn only_ratios_that_measure_decides_get_controls() {
         assert_eq!(users("expect: [{of: p99, at_most: 2x, target: etcd}]"), [1]);
         assert_eq!(users("expect: [p99 <= 50ms]"), [0; 0]);
+        assert_eq!(users(""), [0; 0]);
         assert_eq!(
             users("phases: {fault: 5s}\ntrials: 5\nexpect: [p99 <= 2x]"),
             [0; 0]

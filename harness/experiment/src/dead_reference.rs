@@ -32,8 +32,8 @@ pub(super) fn check(spec: &Spec, target: &dyn Target, problems: &mut Problems) {
     };
     let mut scopes = Vec::from_iter(of_fault_phase(&spec.faults).map(victims));
     scopes.dedup();
-    let problem = if spec.phases.paired.is_some() || spec.compare.is_some() {
-        "`worse-than-dead` cannot be combined with `paired` or `compare`"
+    let problem = if spec.compare.is_some() {
+        "`worse-than-dead` cannot be combined with `compare`"
     } else if scopes.len() != 1 {
         "`worse-than-dead` needs faults in the fault phase that are all on the same members"
     } else if !target.can_restart() {

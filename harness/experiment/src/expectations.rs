@@ -26,9 +26,7 @@ impl Spec {
 }
 
 pub(super) fn check(spec: &Spec, problems: &mut Problems) {
-    let of_trials = |expectation: Expectation| !of_windows(spec, &expectation);
-    let adds_trials = spec.measure.is_some() && spec.phases.paired.is_none();
-    if spec.trials.get() == 1 && !adds_trials && spec.expected_ratios().any(of_trials) {
+    if spec.trials.get() == 1 && spec.measure.is_none() && spec.expected_ratios().next().is_some() {
         problems.add_with_help(
             FieldPath::root().key("expect"),
             "a single trial gives no confidence interval, so it cannot be judged",
@@ -106,22 +104,12 @@ fn target(spec: &Spec, expectation: &ExpectEntry, at: &FieldPath, problems: &mut
     }
 }
 
-fn of_windows(spec: &Spec, expectation: &Expectation) -> bool {
-    spec.phases.paired.is_some() && expectation.during == Phase::Fault
-}
-
 fn phase(spec: &Spec, expectation: &Expectation, at: &FieldPath, problems: &mut Problems) {
     if spec.phases.length(expectation.during).is_none() {
         problems.add_with_help(
             at.key("during"),
             format!("`{}` is not a phase of this experiment", expectation.during),
             format!("add `{}: 15s` to `phases`", expectation.during),
-        );
-    } else if of_windows(spec, expectation) && !expectation.of.suits_windows() {
-        problems.add_with_help(
-            at.key("of"),
-            "windows are compared by throughput, mean, percentiles and errors only",
-            "write `phases.fault` instead of `paired`, or leave out `phases`",
         );
     }
 }

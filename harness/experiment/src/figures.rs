@@ -34,20 +34,6 @@ pub(super) fn check(spec: &Spec, cells: &[Cell]) -> Vec<Problem> {
     problems.into_vec()
 }
 
-/// Adds the bounds of the claims to each cell's expectations, so that its windows continue until those are decided.
-pub(super) fn expect_claims(spec: &Spec, cells: &mut [Cell]) {
-    for cell in cells
-        .iter_mut()
-        .filter(|cell| cell.measure.is_some() && is_until_claims(spec))
-    {
-        let labels = cell.labels();
-        let claims = spec.figures.iter().flat_map(|figure| &figure.claims);
-        let expected = claims.filter_map(|claim| claim.expectation(&labels));
-        cell.expect
-            .extend(expected.filter(|expectation| expectation.of.suits_windows()));
-    }
-}
-
 fn is_until_claims(spec: &Spec) -> bool {
     spec.measure.is_some_and(|rule| rule.until == Goal::Claims)
 }

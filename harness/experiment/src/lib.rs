@@ -14,6 +14,7 @@ mod clients;
 mod compare;
 mod compile;
 mod control;
+mod convert;
 mod dead_reference;
 mod diagnostic;
 mod document;
@@ -24,7 +25,6 @@ mod load;
 mod measure;
 mod method;
 mod overlap;
-mod paired;
 mod paths;
 mod phases;
 mod question;
@@ -45,13 +45,13 @@ pub use cases::Case;
 pub use cell::{Cell, Setting};
 pub use changes::Override;
 pub use compare::CompareSpec;
+pub use convert::{Unconvertible, convert};
 pub use diagnostic::Diagnostic;
 pub use document::{Source, SourceSpan};
 pub use load::{
     ExperimentError, LoadOptions, LoadPurpose, cluster_of, from_bytes, from_bytes_as, from_text,
     is_compose_file, load, load_as, load_document, read_document, resume,
 };
-pub use paired::Paired;
 pub use phases::Phases;
 pub use question::Question;
 pub use report::{ColorMode, Diagnostics};
@@ -77,15 +77,12 @@ impl Experiment {
     /// # Panics
     /// Never: every part of a [`Spec`] can be written as YAML.
     pub fn resolved(&self) -> String {
-        const WRITABLE: &str = "a spec holds nothing that YAML cannot say";
-        let mut spec = self.spec_with_real_keys();
-        let mut objectives = String::new();
-        // A spec has no entry for this objective, so the whole list is written after it.
+        let mut document = self.document();
+        // A spec has no entry for this objective.
         if self.expects_linearizable {
-            let entries = spec.expect.drain(..).map(|entry| json!(entry));
-            let entries = Vec::from_iter(entries.chain([json!("linearizable")]));
-            objectives = serde_yaml::to_string(&json!({"expect": entries})).expect(WRITABLE);
+            let entries = self.spec.expect.iter().map(|entry| json!(entry));
+            document["expect"] = entries.chain([json!("linearizable")]).collect();
         }
-        serde_yaml::to_string(&spec).expect(WRITABLE) + &objectives
+        serde_yaml::to_string(&document).expect("a spec holds nothing that YAML cannot say")
     }
 }

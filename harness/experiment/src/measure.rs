@@ -1,6 +1,6 @@
 //! `measure` must have a goal that the experiment can reach.
 
-use results::{Goal, StoppingRule};
+use results::Goal;
 use vocab::ids::Phase;
 use vocab::problem::{FieldPath, Problems};
 
@@ -32,22 +32,12 @@ pub(super) fn check(spec: &Spec, problems: &mut Problems) {
 }
 
 impl Experiment {
-    /// The rule by which trials of a cell are added. With paired windows it adds windows instead.
-    pub fn adds_trials(&self, cell: &Cell) -> Option<StoppingRule> {
-        self.spec.measure.filter(|_| cell.phases.paired.is_none())
-    }
-
-    /// Returns whether this trial of a cell is a plain one that `measure` has added after paired windows.
-    pub fn replaces_windows(&self, cell: &Cell, number: u32) -> bool {
-        cell.measure.is_some() && number > self.spec.trials.get()
-    }
-
     /// Returns an upper bound on the number of trials of all cells.
     pub(super) fn max_trials(&self) -> u64 {
         let of_group = |group: Vec<&Cell>| {
             let lengths = group.iter().map(|cell| cell.phases.total().as_secs_f64());
             let length = lengths.fold(1.0, f64::max);
-            let rule = self.adds_trials(group[0]);
+            let rule = self.spec.measure;
             let fitting = rule.map_or(0.0, |rule| rule.longest.as_secs_f64() / length);
             (fitting as u64).max(self.spec.trials.get().into()) * group.len() as u64
         };

@@ -12,7 +12,7 @@ use vocab::units::Span;
 use crate::document::YamlNode;
 use crate::spec::Spec;
 
-/// Returns the document with plain trials that suit its `cells`, or `None` if it has a method or needs none. `length` is how long
+/// Returns the document with trials that suit its `cells`, or `None` if it has a method or needs none. `length` is how long
 /// the faults should last, if the user has said so.
 pub(super) fn with_default(
     root: &YamlNode,
@@ -21,7 +21,7 @@ pub(super) fn with_default(
 ) -> Option<YamlNode> {
     let has_method = root
         .get("phases")
-        .is_some_and(|phases| phases.get("fault").or(phases.get("paired")).is_some());
+        .is_some_and(|phases| phases.get("fault").is_some());
     if has_method
         || cells
             .iter()

@@ -6,10 +6,8 @@ use vocab::ids::Phase;
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
 
-use super::Paired;
-
 /// The maximum length of a trial, whose intervals are all held in memory for the statistics.
-pub(super) const MAX_TRIAL_LENGTH: Span = Span::seconds(24 * 3600);
+const MAX_TRIAL_LENGTH: Span = Span::seconds(24 * 3600);
 
 /// The minimum length of a phase, which must contain a one-second interval.
 const MIN_PHASE_LENGTH: Span = Span::seconds(1);
@@ -25,13 +23,10 @@ pub struct Phases {
     /// The phase without faults, with which the later phases are compared.
     #[serde(default = "baseline")]
     pub baseline: Span,
-    /// The phase in which the faults are active. If a file has faults but neither this phase nor `paired`, depbench chooses all
+    /// The phase in which the faults are active. If a file has faults but not this phase, depbench chooses all
     /// lengths that are not given, as for a question.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fault: Option<Span>,
-    /// Instead of `fault`: the faults come and go in pairs of windows.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub paired: Option<Paired>,
     /// The phase after the faults have been cleared.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovery: Option<Span>,
@@ -51,7 +46,6 @@ impl Default for Phases {
             warmup: warmup(),
             baseline: baseline(),
             fault: None,
-            paired: None,
             recovery: None,
         }
     }
@@ -71,7 +65,7 @@ impl Phases {
         match phase {
             Phase::Warmup => (self.warmup != Span::ZERO).then_some(self.warmup),
             Phase::Baseline => Some(self.baseline),
-            Phase::Fault => self.paired.as_ref().map(Paired::total).or(self.fault),
+            Phase::Fault => self.fault,
             Phase::Recovery => self.recovery,
         }
     }
@@ -109,16 +103,6 @@ impl Validate for Phases {
         for (phase, length) in self.list() {
             if let Some(problem) = too_short(length) {
                 problems.add(at.key(&phase.to_string()), problem);
-            }
-        }
-        if let Some(paired) = &self.paired {
-            paired.validate(&at.key("paired"), problems);
-            if self.fault.is_some() {
-                problems.add_with_help(
-                    at.key("paired"),
-                    "`fault` and `paired` cannot be used together",
-                    "leave out `fault`: `paired` sets the length of the fault phase",
-                );
             }
         }
         if self.recovery.is_some() && self.length(Phase::Fault).is_none() {

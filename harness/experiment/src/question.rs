@@ -129,10 +129,7 @@ impl Question {
         if let Some(length) = self.length {
             let text = format!("--for {length}");
             let span = SourceSpan::of(&text).shifted(source.add_option(&text));
-            let is_paired = root
-                .get("phases")
-                .is_some_and(|phases| phases.get("paired").is_some());
-            if let Some(problem) = too_short(length).filter(|_| !is_paired) {
+            if let Some(problem) = too_short(length) {
                 return Err(Diagnostic::new(span, problem));
             }
             let (length, Some(phases)) = (
@@ -141,10 +138,8 @@ impl Question {
             ) else {
                 return Ok(());
             };
-            // Without either field, the length goes to the method that is chosen later.
-            if let Some(paired) = phases.get_mut("paired") {
-                paired.insert("hold", length);
-            } else if let Some(fault) = phases.get_mut("fault") {
+            // Without this field, the length goes to the method that is chosen later.
+            if let Some(fault) = phases.get_mut("fault") {
                 *fault = length;
             }
         }

@@ -6,6 +6,7 @@ mod deserializer;
 mod document;
 mod error;
 mod explain;
+mod removed;
 mod suggestion;
 
 pub(crate) use document::{problem_at, read};

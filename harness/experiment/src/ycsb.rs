@@ -1,69 +1,57 @@
-//! Reports the actual key distribution of a YCSB load. Its `keys` field reads `uniform` if it has the default or an
-//! older spelling.
+//! The keys of a YCSB load, which `ycsb` chooses in place of the default.
 
 use std::collections::BTreeSet;
 
+use serde_json::{Value, json};
 use workloads::Keys;
 
-use super::{Experiment, Spec};
+use super::document::YamlNode;
+use super::{Diagnostic, Experiment};
 
 impl Experiment {
-    /// Returns notes on the key distribution, if any cell draws keys as YCSB does.
+    /// Returns a note on the key distribution, if any cell draws keys as YCSB does.
     pub fn ycsb_notes(&self) -> Vec<String> {
-        let distributions: BTreeSet<&str> = self
-            .cells
+        let distributions = Vec::from_iter(self.ycsb_distributions()).join(" or ");
+        Vec::from_iter((!distributions.is_empty()).then(|| {
+            format!(
+                "keys are drawn by YCSB's {distributions} distribution; unlike in YCSB, an update writes the whole record"
+            )
+        }))
+    }
+
+    fn ycsb_distributions(&self) -> BTreeSet<&'static str> {
+        self.cells
             .iter()
             .filter_map(|cell| match cell.workload.keys {
                 Keys::Ycsb { distribution, .. } => Some(distribution.unwrap_or_default().name()),
                 _ => None,
             })
-            .collect();
-        let mut notes = Vec::new();
-        if !distributions.is_empty() {
-            notes.push(format!(
-                "keys are drawn by YCSB's {} distribution; unlike in YCSB, an update writes the whole record",
-                Vec::from_iter(distributions).join(" or ")
-            ));
-        }
-        if let Some(cell) = self
-            .cells
-            .iter()
-            .find(|cell| cell.counts_records_by_uniform)
-        {
-            let count = cell.workload.keys.count();
-            notes.push(format!(
-                "together with `ycsb`, `keys: {{uniform: …}}` only sets the number of records, and the keys are not uniform; \
-                 write `keys: {{ycsb: {{count: {count}}}}}` for this load, or add `distribution: uniform` there for uniform \
-                 keys"
-            ));
-        }
-        notes
+            .collect()
     }
 
-    /// The file with YCSB's keys in place of `uniform`, where that gives the same cells.
-    pub(super) fn spec_with_real_keys(&self) -> Spec {
-        let mut spec = self.spec.clone();
-        // A path through `uniform` would no longer fit the file.
-        let changes = serde_json::json!([spec.sweep, spec.cases, spec.compare]).to_string();
-        let are_keys_changed = changes.contains("workload.keys");
-        let count = spec.workload.keys.count();
-        let mut keys = self.cells.iter().map(|cell| cell.workload.keys);
-        let is_of_ycsb = |keys| matches!(keys, Keys::Ycsb { count: own, .. } if own == count);
-        if matches!(spec.workload.keys, Keys::Uniform { .. })
-            && !are_keys_changed
-            && keys.clone().all(is_of_ycsb)
+    /// The spec as a document that can be read again. It has every default, except for uniform keys that `ycsb` replaces.
+    pub fn document(&self) -> Value {
+        let mut document = json!(self.spec);
+        if self.spec.workload.keys == Keys::default()
+            && !self.ycsb_distributions().is_empty()
+            && let Some(workload) = document["workload"].as_object_mut()
         {
-            let first = self.cells[0].workload.keys;
-            spec.workload.keys = if keys.all(|keys| keys == first) {
-                first
-            } else {
-                // Each workload of the sweep has its own distribution.
-                Keys::Ycsb {
-                    count,
-                    distribution: None,
-                }
-            };
+            workload.shift_remove("keys");
         }
-        spec
+        document
     }
+}
+
+/// Refuses a cell's document that asks for both `ycsb` and uniform keys. A spec cannot tell those from its default.
+pub(super) fn uniform_keys(cell: &YamlNode) -> Option<Diagnostic> {
+    let workload = cell.get("workload")?;
+    workload.get("ycsb").filter(|ycsb| !ycsb.is_null())?;
+    let uniform = workload.get("keys")?.entry("uniform")?;
+    let count = uniform.node.get("count").and_then(YamlNode::text);
+    let count = count.unwrap_or("N");
+    let problem = "`ycsb` draws the keys itself, so they cannot be `uniform`";
+    Some(Diagnostic::new(uniform.key.span, problem).help(format!(
+        "write `keys: {{ycsb: {{count: {count}}}}}` for YCSB's own distribution, and add `distribution: uniform` there for \
+         uniform keys"
+    )))
 }

@@ -23,7 +23,7 @@ use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
-use super::{is_run, metrics, runs_in};
+use super::{is_run, runs_in};
 use crate::open_files;
 
 /// The limit on concurrent connections. A browser opens about six.
@@ -199,7 +199,7 @@ fn compare(folder: &Path, query: &str) -> HttpContent {
         let dir = field(name)
             .and_then(|path| inside(folder, &path.replace('+', " ")))
             .filter(|dir| is_run(dir));
-        metrics(&dir.ok_or_else(not_found)?).map_err(failed)
+        trials::run::stored::metrics(&dir.ok_or_else(not_found)?).map_err(failed)
     };
     let (a, b) = (run("a=")?, run("b=")?);
     let obstacles = a.incompatibilities(&b);

@@ -46,15 +46,6 @@ impl ComparedTargets {
         words.join(", ")
     }
 
-    /// Returns a directory name for the system's run. A repeated target gets a number.
-    pub(super) fn directory(&self, spec: &TargetSpec) -> String {
-        let name = spec.target().name();
-        match self.variants(spec).iter().position(|other| *other == spec) {
-            Some(place @ 1..) => format!("{name}-{}", place + 1),
-            _ => name.to_owned(),
-        }
-    }
-
     pub(super) fn cells<'a>(
         &self,
         spec: &TargetSpec,
@@ -104,8 +95,6 @@ mod tests {
             names,
             ["etcd, endpoints all", "redis", "etcd, endpoints leader"]
         );
-        let directories: Vec<_> = lineup.specs().map(|spec| lineup.directory(spec)).collect();
-        assert_eq!(directories, ["etcd", "redis", "etcd-2"]);
         let (targets, sweep) = lineup.targets_and_sweep();
         assert_eq!((targets.as_array().unwrap().len(), sweep.len()), (2, 1));
         assert_eq!(sweep["targets.etcd"][1]["endpoints"], "leader");

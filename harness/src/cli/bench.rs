@@ -9,7 +9,7 @@ use vocab::units::Span;
 use workloads::compare::{ComparisonPlan, compare_with_redis_benchmark};
 
 use super::{CliError, Exit, heal, output};
-use crate::bench::{aa, generator, limit, systems, tolerance};
+use crate::bench::{aa, generator, limit, systems};
 use crate::flags;
 use crate::selftest::fidelity;
 
@@ -18,7 +18,7 @@ use crate::selftest::fidelity;
 #[command(after_help = "\
 Examples:
   depbench bench targets --target depfast-raft --target etcd
-  depbench bench tolerance")]
+  depbench bench limit")]
 pub(super) struct BenchArgs {
     #[command(subcommand)]
     what: Benchmark,
@@ -33,7 +33,6 @@ pub(super) const GROUPS: [(&str, &str); 2] = [
 #[derive(Debug, Subcommand)]
 enum Benchmark {
     Targets(systems::SystemsArgs),
-    Tolerance(tolerance::ToleranceArgs),
     Limit(limit::LimitArgs),
     Faults(FaultsArgs),
     Load(AgainstRedisBenchmark),
@@ -89,7 +88,6 @@ impl BenchArgs {
         let mut exit = Exit::Pass;
         let text = match self.what {
             Benchmark::Targets(options) => options.compare(&program)?.to_string(),
-            Benchmark::Tolerance(options) => options.measure(&program)?,
             Benchmark::Limit(options) => options
                 .measure()
                 .map_err(CliError::system("measure the limits"))?

@@ -98,11 +98,11 @@ impl CompareArgs {
 }
 
 pub(super) fn read(path: &Path) -> Result<RunMetrics, CliError> {
-    archive::metrics(path).map_err(|error| match error {
-        ResultsError::Malformed { .. } if !path.is_dir() => CliError::Refused(format!(
-            "{error}\nexpected the metrics.json of a run, or its directory"
-        )),
-        ResultsError::NoRun { .. } if !path.exists() => {
+    trials::run::stored::metrics(path).map_err(|error| match error {
+        RunError::Results(ResultsError::Malformed { .. }) if !path.is_dir() => CliError::Refused(
+            format!("{error}\nexpected the metrics.json of a run, or its directory"),
+        ),
+        RunError::Results(ResultsError::NoRun { .. }) if !path.exists() => {
             CliError::Refused(format!("{} does not exist", path.display()))
         }
         error => error.into(),

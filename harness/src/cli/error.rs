@@ -142,7 +142,9 @@ impl CliError {
             | CliError::Refused(_)
             | CliError::Option(_)
             | CliError::Experiment(_) => Exit::FileWrong,
-            CliError::Run(RunError::NotResumable { .. } | RunError::Format(_)) => Exit::FileWrong,
+            CliError::Run(
+                RunError::NotResumable { .. } | RunError::KeptAsStored { .. } | RunError::Format(_),
+            ) => Exit::FileWrong,
             // These errors mean that the path on the command line is wrong, not that an operation on it failed.
             CliError::Results(error) | CliError::Run(RunError::Results(error))
                 if matches!(

@@ -3,6 +3,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use results::regression::{self, RunMetrics};
+use trials::run::RunError;
 use trials::sudo::Handover;
 
 use super::compare::{check_comparable, read};
@@ -32,7 +33,8 @@ pub(super) struct PastRuns {
 }
 
 impl PastRuns {
-    /// Reads each run once, and returns them with the oldest first.
+    /// Reads each run once, and returns them with the oldest first. A run that cannot be compared is left out if it was only
+    /// found in a folder.
     pub(super) fn read(&self) -> Result<Vec<RunMetrics>, CliError> {
         let mut paths = BTreeSet::new();
         for path in &self.runs {
@@ -43,16 +45,30 @@ impl PastRuns {
                 found
             });
         }
-        let mut runs = paths
-            .iter()
-            .map(|path| read(path))
-            .collect::<Result<Vec<_>, _>>()?;
+        let mut runs = Vec::new();
+        for path in &paths {
+            match read(path) {
+                Err(CliError::Run(RunError::KeptAsStored { reason, .. }))
+                    if !self.runs.contains(path) =>
+                {
+                    output::print_error(&format!(
+                        "warning: left out {}, because {reason}\n",
+                        path.display()
+                    ));
+                }
+                run => runs.push(run?),
+            }
+        }
         runs.sort_by_key(|run| run.environment.began);
         runs.dedup_by(|a, b| a.environment == b.environment);
         let fullest = runs
             .iter()
             .max_by_key(|run| run.cells.len())
-            .expect("clap asks for a run");
+            .ok_or_else(|| {
+                CliError::Refused(
+                    "none of these runs can be used; run the experiment again".to_owned(),
+                )
+            })?;
         for run in runs
             .iter()
             .filter(|run| !self.force && !run.cells.is_empty())

@@ -3,13 +3,12 @@ use std::time::Duration;
 
 use clap::Args;
 use clusters::spec::ClusterSpec;
-use experiment::{Cell, Experiment, LoadPurpose};
+use experiment::{Experiment, LoadPurpose};
 use faults::FaultSpec;
 use faults::spec::Schedule;
 use trials::plan::{self, LikelyTime};
 use trials::preflight::unfelt_limit;
 use trials::run::setup_in_words;
-use vocab::ids::Phase;
 use vocab::units::Span;
 
 use super::question::QuestionArgs;
@@ -56,10 +55,7 @@ fn describe(experiment: &Experiment) -> String {
         let phases = trial.cell.phases.list();
         let phases: Vec<String> = phases
             .iter()
-            .map(|(phase, length)| match &trial.cell.phases.paired {
-                Some(paired) if *phase == Phase::Fault => format!("{phase} {}", paired.pairs()),
-                _ => format!("{phase} {length}"),
-            })
+            .map(|(phase, length)| format!("{phase} {length}"))
             .collect();
         rows.push(vec![
             format!("{:>5}", trial.order),
@@ -139,22 +135,10 @@ pub(super) fn summary(experiment: &Experiment) -> String {
         .into_iter()
         .chain(longest.map(|longest| {
             format!(
-                "{} are added until the result is clear, for at most about {} in all",
-                plan.longest_with_windows()
-                    .map_or("trials", |_| "trials and windows"),
+                "trials are added until the result is clear, for at most about {} in all",
                 clock(longest)
             )
         }))
-        .chain(
-            plan.longest_with_windows()
-                .filter(|_| longest.is_none())
-                .map(|longest| {
-                    format!(
-                        "windows are added until the result is clear, for at most about {} in all",
-                        clock(longest)
-                    )
-                }),
-        )
         .chain(experiment.spec.compare.as_ref().map(|compare| {
             let how = if compare.twins {
                 "side by side where the machine allows it, and otherwise in random order"
@@ -186,7 +170,7 @@ pub(super) fn summary(experiment: &Experiment) -> String {
 fn faults(experiment: &Experiment) -> Vec<String> {
     let mut found: Vec<(String, Vec<String>)> = Vec::new();
     for cell in &experiment.cells {
-        for line in cell.faults.iter().map(|spec| fault(cell, spec)) {
+        for line in cell.faults.iter().map(fault) {
             match found.iter_mut().find(|(known, _)| *known == line) {
                 Some((_, cells)) => cells.push(cell.id.to_string()),
                 None => found.push((line, vec![cell.id.to_string()])),
@@ -201,24 +185,14 @@ fn faults(experiment: &Experiment) -> Vec<String> {
     lines.collect()
 }
 
-fn fault(cell: &Cell, fault: &FaultSpec) -> String {
-    let times = match &cell.phases.paired {
-        Some(paired) if fault.during == Phase::Fault => format!(
-            ", {}{} times in random order: {} off, {} on{}",
-            cell.measure.map_or("", |_| "at least "),
-            paired.windows,
-            paired.off,
-            paired.on,
-            paired.held().map_or(String::new(), |_| format!(
-                "; then held for {}, which lengthens the fault phase",
-                paired.hold
-            ))
-        ),
-        _ => times(fault),
-    };
+fn fault(fault: &FaultSpec) -> String {
     format!(
-        "fault {}: {} on {} during {}{times}",
-        fault.name, fault.kind, fault.on, fault.during
+        "fault {}: {} on {} during {}{}",
+        fault.name,
+        fault.kind,
+        fault.on,
+        fault.during,
+        times(fault)
     )
 }
 

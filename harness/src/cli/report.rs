@@ -37,12 +37,10 @@ impl ReportArgs {
         }
         let dir = RunDir::open(&dir)?;
         let _handover = Handover::of_results(dir.path());
-        let report = run::RunReport::of(&dir)?;
-        if let Some(problem) = report.unreadable() {
-            output::print_error(&format!(
-                "{problem}\nwarning: its `expect` and `figures` are left out\n"
-            ));
-        }
+        let report = match run::RunReport::of(&dir) {
+            Err(kept @ run::RunError::KeptAsStored { .. }) => return show_stored(dir.path(), kept),
+            report => report?,
+        };
         // The text is printed first, because the disk may have no room for the files.
         let printed = report
             .print(dir.path(), self.detail.detail())
@@ -53,6 +51,16 @@ impl ReportArgs {
         output::print(&format!("report: {}\n", page.display()))?;
         Ok(Exit::Pass)
     }
+}
+
+/// Points to the report that an earlier version has drawn.
+fn show_stored(dir: &Path, kept: run::RunError) -> Result<Exit, CliError> {
+    let page = dir.join("report.html");
+    if !page.exists() {
+        return Err(kept.into());
+    }
+    output::print(&format!("{kept}\nreport: {}\n", page.display()))?;
+    Ok(Exit::Pass)
 }
 
 async fn serve(dir: &Path, port: u16) -> Result<Exit, CliError> {

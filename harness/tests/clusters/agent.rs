@@ -153,7 +153,6 @@ async fn silence_ends_the_lease_and_heartbeats_renew_it() {
         agent
             .ask(AgentRequest::Sample {
                 canary: false,
-                gauge: false,
                 observe: None,
                 every: Span::seconds(60)
             })

@@ -19,7 +19,9 @@ fn has_redis(test: &str) -> bool {
 }
 
 /// Runs a server that panics once its fault is in force.
-fn crashes(name: &str, phases: &str) {
+#[test]
+fn a_crash_under_a_fault_is_a_result() {
+    let name = "panics";
     if !has_redis(name) {
         return;
     }
@@ -29,7 +31,7 @@ fn crashes(name: &str, phases: &str) {
         "{REDIS} & until grep -q fault-effective {}; do sleep 0.1; done; {PANIC}",
         events.display()
     ));
-    let rest = format!("phases: {phases}\n{FAULT}");
+    let rest = format!("phases: {{warmup: 0s, baseline: 1s, fault: 3s}}\n{FAULT}");
     let ended = lab.start(&described(1, &[&start], &rest)).end();
     ended.expect(1).says(&[
         "trial own/1 crashed: ",
@@ -40,19 +42,6 @@ fn crashes(name: &str, phases: &str) {
     let record = read("trials/own/1/trial.json");
     lab.resume().end().expect(1).says(&["crashed, 1 of 1"]);
     assert_eq!(read("trials/own/1/trial.json"), record);
-}
-
-#[test]
-fn a_crash_under_a_fault_is_a_result() {
-    crashes("panics", "{warmup: 0s, baseline: 1s, fault: 3s}");
-}
-
-#[test]
-fn a_crash_in_paired_windows_is_a_result() {
-    crashes(
-        "panicwin",
-        "{warmup: 0s, baseline: 1s, paired: {windows: 3, on: 1s, off: 1s}}",
-    );
 }
 
 #[test]

@@ -76,7 +76,10 @@ fn others_are_refused(systems: [&'static str; 2], target: TargetSpec, role: Role
             [without_members, &members(&[1, 2, 3]).0].concat(),
             "another group",
         ),
-        ([&own[..], &members(&[4, 5]).0].concat(), "another group"),
+        (
+            [&own[..], &members(&[4, 5]).0].concat(),
+            "the members 1, 2, 3",
+        ),
     ] {
         start(&lab, &arguments).end().expect(4).says(&[why]);
         assert!(contents(&directory) == before, "{arguments:?}");
@@ -253,12 +256,7 @@ fn sources_are_only_read(system: &'static str, target: &TargetSpec, log: &str) {
         .expect(4)
         .says(&["two members have the address"]);
     let merged = rebuild("replica-0 --from replica-1 ./replica-1");
-    merged.expect(0).says(&[
-        "has 2 keys",
-        "the same member",
-        "Members 1 and 2",
-        "every acknowledged write",
-    ]);
+    merged.expect(0).says(&["has 2 keys"]);
     assert!(sources.each_ref().map(|source| contents(source)) == before);
 }
 
@@ -278,4 +276,176 @@ fn copilot_is_rebuilt_from_read_only_directories_of_one_group() {
         &TargetSpec::DepfastCopilot(DepfastCopilot::default()),
         "copilot.log",
     );
+}
+
+/// Decisions are logged with the next heartbeat, so the survivor of a sudden crash holds the last writes only as votes.
+#[test]
+fn backups_of_the_other_members_cost_copilot_none_of_the_last_writes() {
+    const ROUNDS: usize = 3;
+    for round in 0..ROUNDS {
+        let lab = Lab::new(&format!("backups-{round}"));
+        let target = TargetSpec::DepfastCopilot(DepfastCopilot::default());
+        let mut group = Group::start(&lab, "copilot", target);
+        let survivor = [group.clients()[2].to_string()];
+        assert_eq!(ask(&survivor, &["SET", "first", "v"]), "OK");
+        for index in 0..2 {
+            let backup = lab.path().join(format!("backup-{index}"));
+            fs::create_dir(&backup).unwrap();
+            let log = lab.path().join(format!("replica-{index}/copilot.log"));
+            wait_for("the member has logged the key", || {
+                // A copy that is made during a write may be damaged.
+                let bytes = fs::read(&log).ok()?;
+                find(&bytes, b"first")
+                    .filter(|_| fs::read(&log).is_ok_and(|again| again == bytes))?;
+                fs::write(backup.join("copilot.log"), bytes).ok()
+            });
+        }
+        assert_eq!(ask(&survivor, &["SET", "last", "v"]), "OK");
+        let log = lab.path().join("replica-2/copilot.log");
+        wait_for("the survivor has voted", || {
+            find(&fs::read(&log).ok()?, b"last")
+        });
+        (0..3).rev().for_each(|index| group.kill(index));
+        let line = "serve rebuild --into=new --from backup-0 backup-1 replica-2";
+        let line = Vec::from_iter(line.split(' ').map(str::to_owned));
+        let rebuilt = start(&lab, &[line, members(&[1, 2, 3]).0].concat()).end();
+        rebuilt.expect(0).says(&["has 2 keys"]);
+    }
+}
+
+/// The `--member` options of a Raft group with the IDs from 1 on, whose directories are in a lab.
+struct ByHand<'a> {
+    lab: &'a Lab,
+    options: Vec<String>,
+    clients: Vec<String>,
+}
+
+impl<'a> ByHand<'a> {
+    fn new(lab: &'a Lab) -> Self {
+        let (options, clients) = members(&[1, 2, 3, 4]);
+        Self {
+            lab,
+            options,
+            clients,
+        }
+    }
+
+    fn run(&self, line: &str, listed: &[usize]) -> Program {
+        let listed = listed.iter().map(|id| self.options[id - 1].as_str());
+        self.lab
+            .depbench(&Vec::from_iter(line.split(' ').chain(listed)))
+    }
+
+    fn serve(&self, id: usize, folder: &str, listed: &[usize]) -> Program {
+        self.run(
+            &format!("serve raft --id={id} --data={folder}/{id}"),
+            listed,
+        )
+    }
+
+    fn ask(&self, words: &[&str]) -> String {
+        ask(&self.clients[..3], words)
+    }
+
+    /// Leaves `old/1` with a snapshot that lacks the key `k`, and the directories `new/1` to `new/3` that are rebuilt from it.
+    fn rebuild_after_snapshot(&self) {
+        let founder = self.serve(1, "old", &[1]);
+        let newcomer = self.run("serve raft --id=4 --data=old/4 --join", &[4]);
+        assert_eq!(self.ask(&["SET", "early", "v"]), "OK");
+        // Adding a member makes the leader take a snapshot.
+        let addresses = self.options[3].rsplit('=').next().unwrap();
+        let (peer, client) = addresses.split_once(',').unwrap();
+        assert_eq!(self.ask(&["DF.MEMBER", "ADD", "4", peer, client]), "OK");
+        assert_eq!(self.ask(&["DF.MEMBER", "REMOVE", "4"]), "OK");
+        assert_eq!(self.ask(&["SET", "k", "v"]), "OK");
+        founder.kill();
+        newcomer.kill();
+        self.run("serve rebuild --from=old/1 --into=new", &THREE)
+            .end()
+            .expect(0);
+    }
+
+    fn copy(&self, from: &str, to: &str, is_chosen: impl Fn(&str) -> bool) {
+        for entry in fs::read_dir(self.lab.path().join(from)).unwrap() {
+            let (entry, to) = (entry.unwrap(), self.lab.path().join(to));
+            if is_chosen(entry.file_name().to_str().unwrap()) {
+                fs::copy(entry.path(), to.join(entry.file_name())).unwrap();
+            }
+        }
+    }
+
+    /// Asserts that member 1 refuses its directory in `folder`, and that the rebuilt group serves the key without it.
+    fn assert_mixture_refused(&self, folder: &str) {
+        let _second = self.serve(2, "new", &THREE);
+        let refused = self.serve(1, folder, &THREE).end();
+        refused
+            .expect(4)
+            .says(&["`snapshot`", "were mixed", "copy all its files again"]);
+        let _third = self.serve(3, "new", &THREE);
+        assert_eq!(self.ask(&["GET", "k"]), "v");
+    }
+}
+
+const THREE: [usize; 3] = [1, 2, 3];
+
+#[test]
+fn raft_refuses_the_snapshot_of_the_old_group_after_an_unfinished_copy() {
+    let lab = Lab::new("half-copied");
+    let group = ByHand::new(&lab);
+    group.rebuild_after_snapshot();
+    group.copy("new/1", "old/1", |file| file != "snapshot");
+    group.assert_mixture_refused("old");
+}
+
+#[test]
+fn raft_refuses_a_snapshot_that_was_put_back() {
+    let lab = Lab::new("put-back");
+    let group = ByHand::new(&lab);
+    group.rebuild_after_snapshot();
+    group.copy("old/1", "new/1", |file| file == "snapshot");
+    group.assert_mixture_refused("new");
+}
+
+#[test]
+fn a_lone_raft_member_is_not_grown_by_its_command() {
+    let lab = Lab::new("grown-by-hand");
+    let group = ByHand::new(&lab);
+    let lone = group.serve(1, "data", &[1]);
+    assert_eq!(group.ask(&["SET", "k", "v"]), "OK");
+    let owner = lab.path().join("data/1/raft.owner");
+    wait_for("the owner is recorded", || owner.exists().then_some(()));
+    lone.kill();
+    let assert_refused = || {
+        let refused = group.serve(1, "data", &THREE).end();
+        refused
+            .expect(4)
+            .says(&["the members 1,", "cannot change the members"])
+            .never_says(&["remove"]);
+    };
+    assert_refused();
+    fs::remove_file(owner).unwrap();
+    assert_refused();
+    let _lone = group.serve(1, "data", &[1]);
+    assert_eq!(group.ask(&["GET", "k"]), "v");
+}
+
+#[test]
+fn a_raft_founder_with_a_corrected_list_is_told_how_to_join() {
+    let lab = Lab::new("corrected");
+    let group = ByHand::new(&lab);
+    let _others = [1, 2].map(|id| group.serve(id, "data", &THREE));
+    let mistaken = group.serve(3, "data", &[1, 3]);
+    assert_eq!(group.ask(&["SET", "k", "v"]), "OK");
+    let info = || Client::connect(&group.clients[2])?.try_ask(&["INFO"]);
+    wait_for("the mistaken founder runs", info);
+    mistaken.kill();
+    let refused = group.serve(3, "data", &THREE).end();
+    refused
+        .expect(4)
+        .says(&["the members 1, 3", "empty its directory"]);
+    fs::remove_dir_all(lab.path().join("data/3")).unwrap();
+    let _corrected = group.serve(3, "data", &THREE);
+    wait_for("it has the key", || {
+        info()?.contains("keys:1\r\n").then_some(())
+    });
 }

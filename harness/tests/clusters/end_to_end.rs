@@ -66,7 +66,7 @@ trials: 2
 ",
     );
     lab.assert_sound(&ended, 4);
-    ended.says(&["medians with 95 % intervals", "throughput ratio"]);
+    ended.says(&["geometric means of all trials", "throughput ratio"]);
     for file in ["report.html", "summary.md"] {
         let text = fs::read_to_string(lab.out().join(file)).unwrap();
         assert!(text.contains("throughput ratio"), "{file}");

@@ -97,12 +97,13 @@ fn a_history_without_writes_is_undecided() {
     .says(&["undecided", "no write of a sampled key"]);
 }
 
-/// s2 takes over, and s1 goes on serving its old state.
+/// s2 takes over with all writes, and s1 goes on serving its old state. A second client could read that state before it moves on.
 #[test]
 fn final_reads_follow_the_clients() {
     let Some(lab) = lab("final") else { return };
     let changes = [
         "targets.own.durability=memory",
+        "workload.clients=1",
         "workload.sample_keys=1",
         "workload.write=100%",
         "phases.baseline=8s",

@@ -10,7 +10,7 @@ use testenv::MachineLock;
 use vocab::time::Wall;
 
 use crate::support::freezable_disk::FreezableDisk;
-use crate::support::lab::{LIGHT, Lab};
+use crate::support::lab::Lab;
 use crate::support::repeat::repeat_if_stalled;
 
 const NETWORK: [&str; 7] = [
@@ -117,30 +117,6 @@ fn faults_of_the_memory_give_valid_trials() {
 #[test]
 fn faults_of_servers_that_use_the_disk_are_on_time() {
     gives_valid_trials("colddisk", &DISK, "fsync");
-}
-
-/// The requests of all windows are written when the load ends, which is also when the last fault is cleared.
-#[test]
-fn the_last_window_ends_while_the_disk_stands_still() {
-    let Some(lab) = Lab::as_root("lastwindow") else {
-        return;
-    };
-    let disk = FreezableDisk::mount_in_memory(lab.path());
-    let body = format!(
-        "cluster: {{local: {{servers: 3, disk: shared}}}}
-targets: [{{depfast-raft: {{durability: memory}}}}]
-{LIGHT}phases: {{warmup: 0s, baseline: 2s, paired: {{windows: 3, on: 2s, off: 1s, hold: 0s}}}}
-faults: [{{type: process.pause, on: {{role: follower}}}}]
-"
-    );
-    let events = lab.out().join("trials/depfast-raft/1/events.csv");
-    let mut run = lab.start(&body);
-    run.wait_until("the fifth window has begun", || {
-        fs::read_to_string(&events).is_ok_and(|rows| rows.matches("window-started").count() >= 5)
-    });
-    let thawed = disk.freeze(7.0);
-    let ended = run.end();
-    assert!(came_before(&lab, EventKind::LoadEnded, thawed), "{ended}");
 }
 
 #[test]

@@ -54,19 +54,14 @@ phases: {{warmup: 1s, baseline: 3s, fault: 6s}}
 
 #[test]
 fn a_quota_above_the_demand_ends_a_long_trial_at_once() {
-    for (name, fault_phase) in [
-        ("loose", "fault: 30m"),
-        ("loosew", "paired: {on: 500ms, off: 500ms, windows: 1000}"),
-    ] {
-        let lab = Lab::new(name);
-        let body = one_server("budget: none", fault_phase, "cpu.quota: {share: 90%}");
-        lab.start(&body).end().expect(2).says(&[
-            "may have no effect on s1",
-            "the fault had no effect",
-            "of: usage",
-        ]);
-        lab.assert_clean();
-    }
+    let lab = Lab::new("loose");
+    let body = one_server("budget: none", "fault: 30m", "cpu.quota: {share: 90%}");
+    lab.start(&body).end().expect(2).says(&[
+        "may have no effect on s1",
+        "the fault had no effect",
+        "of: usage",
+    ]);
+    lab.assert_clean();
 }
 
 #[test]

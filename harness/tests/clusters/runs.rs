@@ -273,3 +273,22 @@ faults:
         "{probes:?}"
     );
 }
+
+/// Without a warm-up, a client that began at a follower would count that follower's redirect as an error.
+#[test]
+fn clients_begin_at_the_leader() {
+    let lab = Lab::new("atleader");
+    lab.run_valid(
+        "cluster: {local: {servers: 5, budget: none, disk: shared}}
+targets: [{depfast-raft: {durability: memory}}]
+workload: {clients: 4, connections: 4, think: 20ms}
+phases: {warmup: 0s, baseline: 1s}
+trials: 2
+",
+    );
+    for trial in lab.results().trials().unwrap() {
+        let first = trial.intervals().unwrap().remove(0);
+        let redirects = first.errors.get(&results::ErrorKind::Redirect);
+        assert_eq!(redirects.unwrap_or(&0), &0, "{first:?}");
+    }
+}

@@ -19,8 +19,8 @@ fn as_nobody(test: &str, servers: usize, check: fn(&Testbed<'_>)) {
 }
 
 #[test]
-fn windows_measure_a_delay_in_both_directions() {
-    as_nobody("windows", 3, features::windows);
+fn a_delay_is_measured_in_both_directions() {
+    as_nobody("bothways", 3, features::delay);
 }
 
 #[test]

@@ -2,12 +2,10 @@
 //! every ratio that is printed or drawn must be that of the answer.
 
 use std::fs;
-use std::time::Duration;
 
 use model::{Harm, Machine, Simulation, fixture, seeds};
 use rand::prelude::*;
 use results::answer::Tone;
-use results::bench::SystemTolerance;
 use results::figure::{PanelContent, Series};
 use results::stats::{Bound, BoundVerdict, Ratio};
 use results::{Expectation, Metric, RunDir, TrialSetup, Validity};
@@ -22,7 +20,6 @@ const FAULT: &str = "faults: [{name: slow, type: {net.delay: {delay: 100ms}}, on
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Design {
     Trials,
-    Windows,
     Candidate,
 }
 
@@ -32,7 +29,6 @@ struct Case {
     run: RunDir,
     report: RunReport,
     metric: Metric,
-    bound: Bound,
 }
 
 impl Case {
@@ -49,21 +45,11 @@ impl Case {
             Bound::AtLeast(least) => format!("of: {metric}, at_least: {least:.2}x"),
             Bound::AtMost(most) => format!("of: {metric}, at_most: {most:.2}x"),
         };
-        let trials = if design == Design::Windows {
-            1
-        } else {
-            random.random_range(2..7)
-        };
+        let trials = random.random_range(2..7);
         let (question, cells) = match design {
             Design::Trials => (
                 format!(
                     "phases: {{warmup: 0s, baseline: 3s, fault: 10s}}\n{FAULT}\nexpect: [{{{limit}}}]"
-                ),
-                "",
-            ),
-            Design::Windows => (
-                format!(
-                    "phases: {{warmup: 0s, baseline: 3s, paired: {{}}}}\n{FAULT}\nexpect: [{{{limit}}}]"
                 ),
                 "",
             ),
@@ -93,14 +79,9 @@ figures:
             RunDir::create(&folder.path().join("run"), &yaml, &fixture::environment()).unwrap();
         for (cell_index, cell) in (0..).zip(&experiment(&yaml).cells) {
             for number in 1..=trials {
-                let recording = match design {
-                    Design::Windows => {
-                        simulation.paired_trial(Duration::from_secs(3), &cell.expect[0])
-                    }
-                    _ => simulation.trial(&cell.phases.list(), |phase| {
-                        (phase == Phase::Fault || cell.is_candidate(), 1.0)
-                    }),
-                };
+                let recording = simulation.trial(&cell.phases.list(), |phase| {
+                    (phase == Phase::Fault || cell.is_candidate(), 1.0)
+                });
                 let mut setup = TrialSetup {
                     cell_index,
                     parameters: cell.parameters(),
@@ -118,7 +99,6 @@ figures:
             folder,
             run,
             metric,
-            bound,
         }
     }
 
@@ -207,61 +187,38 @@ fn assert_between([value, reference]: [f64; 2], (low, high): (f64, f64)) {
     );
 }
 
-fn assert_faults_agree(design: Design) {
+#[test]
+fn whole_trials_tell_one_story() {
     for seed in seeds(Harm::ALL.len() as u64) {
-        let case = Case::draw(design, seed);
+        let case = Case::draw(Design::Trials, seed);
         let (analysis, metric) = (&case.report.analysis, &case.metric);
         let cell = &analysis.cells[0];
         let (verdict, ratio) = (cell.expectations[0].verdict, |metric: &Metric| {
             cell.ratio(metric, Phase::Fault).unwrap()
         });
         case.assert_told(verdict, ratio(metric), ratio(&Metric::Throughput));
-        // The bars of one trial have exactly its ratio, and the medians of several have a ratio within their range.
-        let bars = |ratio: Ratio| {
-            if design == Design::Windows {
-                (ratio.estimate, ratio.estimate)
-            } else {
-                ratio.range
-            }
-        };
+        // The medians of several trials have a ratio within their range.
         assert_between(
             case.drawn("throughput", 0.0),
-            bars(ratio(&Metric::Throughput)),
+            ratio(&Metric::Throughput).range,
         );
         assert_between(
             case.panel(0)
-                .map(|series| series.marks[0].as_ref().unwrap().y.median),
-            bars(ratio(metric)),
+                .map(|series| series.marks[0].as_ref().unwrap().y.value),
+            ratio(metric).range,
         );
-        for (percentile, percent) in [(Metric::P50, 50), (Metric::P99, 99)] {
+        for percent in [50, 99] {
             // A distribution pools the trials, so each of its sides lies between theirs.
             let [fault, free] = [Phase::Fault, Phase::Baseline].map(|phase| {
-                let all = cell.compared(phase).unwrap().of_all.unwrap();
+                let all = cell.phase(phase).unwrap().of_all.unwrap();
                 if percent == 50 { all.p50 } else { all.p99 }
             });
-            let interval = match design {
-                Design::Windows => ratio(&percentile).interval.unwrap(),
-                _ => (fault.min / free.max, fault.max / free.min),
-            };
+            let interval = (fault.min / free.max, fault.max / free.min);
             assert_between(case.drawn("latency-cdf", percent as f64 / 100.0), interval);
             assert_between(
                 case.panel(1)
                     .map(|series| series.marks[percent - 1].as_ref().unwrap().x),
                 interval,
-            );
-        }
-        if design == Design::Windows {
-            let bench = SystemTolerance::of(
-                &case.run,
-                analysis,
-                &["slow"],
-                &[(metric.clone(), case.bound)],
-            )
-            .unwrap();
-            let word = verdict.as_str().replace("inconclusive", "undecided");
-            assert_has(
-                &bench.to_string(),
-                &[&format!("{} {word}", ratio(metric).show(3))],
             );
         }
         let proposed = text(&depbench_in(case.folder.path(), &["calibrate", "run"]).stdout);
@@ -280,16 +237,6 @@ fn assert_faults_agree(design: Design) {
             );
         }
     }
-}
-
-#[test]
-fn whole_trials_tell_one_story() {
-    assert_faults_agree(Design::Trials);
-}
-
-#[test]
-fn windows_tell_one_story() {
-    assert_faults_agree(Design::Windows);
 }
 
 #[test]

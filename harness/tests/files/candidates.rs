@@ -85,10 +85,6 @@ fn rejects_experiments_that_cannot_be_decided() {
             "a load of its own",
         ),
         (
-            "trials: 3\ncompare: {}\nphases: {paired: {}}",
-            "judges whole phases",
-        ),
-        (
             "trials: 3\ncompare: {candidate: {workload.clients: 8}}\nsweep: {workload.clients: [16, 32]}",
             "the other side has no cell like",
         ),

@@ -152,18 +152,18 @@ fn plan_shows_the_changed_experiment() {
         "--set",
         "faults.slow.type.cpu.quota.share=1%",
         "--set",
-        "phases={warmup: 2s, baseline: 6s, paired: {on: 500ms, off: 500ms}}",
+        "phases={warmup: 2s, baseline: 6s, fault: 5s}",
         "--within",
         "3m",
     ];
     let output = depbench(&[&["plan", file][..], &change].concat());
     let plan = text(&output.stdout);
     assert!(
-        plan.starts_with("quickstart: 8 trials of 2 cells"),
+        plan.starts_with("quickstart: 2 cells") && plan.contains("depfast-raft/4"),
         "{plan}"
     );
-    // Each of the eight trials has 8 s of other phases, 3 min of windows, and 2 s to start and stop.
-    assert!(plan.contains("for at most about 25:20 in all"), "{plan}");
+    // Each of the two cells may take 3 min.
+    assert!(plan.contains("for at most about 6:00 in all"), "{plan}");
     assert!(
         plan.contains("cpu.quota 1% of usage on one leader"),
         "{plan}"

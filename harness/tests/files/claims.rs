@@ -4,7 +4,7 @@ use std::fs;
 
 use depbench::papers::{PaperFigure, PaperScale, TestBed};
 use experiment::from_text;
-use results::figure::ClaimVerdict::{Fails, Holds, Impossible, Measured, Undecided, WithinMargin};
+use results::figure::ClaimVerdict::{Fails, Holds, Impossible, Measured, Undecided};
 use results::figure::{ClaimResult, ClaimVerdict};
 use results::{InvalidCause, RunDir, Validity};
 use serde_json::{Value, json};
@@ -148,10 +148,6 @@ fn a_bound_has_a_side_and_the_worst_case_decides() {
         ("at_least: 0.4x, where: {target: etcd}", leaves(0.6), Holds),
         ("at_least: 0.4x", leaves(0.2), Fails),
         ("at_least: 0.4x", leaves(0.4), Undecided),
-        ("at_least: 0.4x, accept: 0.2x", leaves(0.2), Fails),
-        ("at_least: 0.4x, accept: 0.1x", leaves(0.2), WithinMargin),
-        ("at_least: 0.4x, accept: 0.1x", leaves(0.4), WithinMargin),
-        ("at_least: 0.4x, accept: 0.1x", TOLERANT, Holds),
         ("at_most: 0.4x, min_fault: 2s", TOLERANT, Fails),
         ("at_most: 0.4x, min_fault: 3s", TOLERANT, Undecided),
         (
@@ -200,17 +196,20 @@ fn a_bound_has_a_side_and_the_worst_case_decides() {
     ] {
         assert_eq!(verdict(claim, &odd), expected, "{claim} with {}", odd.left);
     }
-    assert_has(
-        &judged("at_least: 0.4x, accept: 0.1x", |_| leaves(0.2)).sentences(),
-        &[
-            "holds within the wider margin of 0.1x",
-            "worse than published",
-        ],
-    );
-    assert_has(
-        &judged("at_most: 0.1x, accept: 0.4x", |_| leaves(0.2)).sentences(),
-        &["within the wider margin", "misses the published bound"],
-    );
+    for (claim, is_better) in [
+        ("at_least: 0.4x", false),
+        ("at_most: 0.1x", true),
+        ("at_least: 0.4x, at_most: 2x", false),
+        ("at_least: 0.05x, at_most: 0.1x", true),
+    ] {
+        let found = judged(claim, |_| leaves(0.2));
+        let says_better = found.sentences().contains("does better than the claim");
+        assert_eq!(
+            (found.verdict(), says_better),
+            (Fails, is_better),
+            "{claim}"
+        );
+    }
 }
 
 #[test]
@@ -280,22 +279,9 @@ fn a_claim_does_not_hold_by_some_of_its_cells_if_the_others_have_nothing_to_comp
 
 #[test]
 fn published_data_needs_no_column_for_a_label_that_only_selects_the_cells() {
-    let text = with_claim("at_least: 0.1x")
-        .replace("claims: [{says: It is so., at_least: 0.1x}]", "")
-        .replace("measure: {until: claims}", "")
-        .replace("by: [replicas]", "where: {replicas: 3}");
-    for (left, expected) in [
-        (0.6, "1 of 1 comparison confirmed"),
-        (0.1, "1 contradicted"),
-    ] {
-        let analysis = run(&text, |_| Behaviour {
-            trials: 5,
-            ..leaves(left)
-        })
-        .2
-        .analysis;
-        assert_has(&analysis.figures[0].sentence().unwrap(), &[expected]);
-    }
+    let text = with_claim("at_least: 0.1x").replace("by: [replicas]", "where: {replicas: 3}");
+    let analysis = run(&text, |_| TOLERANT).2.analysis;
+    assert!(analysis.figures[0].panels[0].published.is_some());
 }
 
 #[test]
@@ -392,7 +378,7 @@ fn only_cells_with_an_open_claim_get_more_trials_and_only_within_the_total() {
 fn a_claim_that_cannot_be_judged_is_refused() {
     for (claim, problem) in [
         ("of: p99", "nothing could refute this claim"),
-        ("at_least: 0.9x, accept: 0.95x", "must be more lenient"),
+        ("at_least: 0.9x, at_most: 0.8x", "is less than `at_least`"),
         (
             "at_least: 1x, against: {replica: 3}",
             "did you mean `replicas`?",
@@ -541,8 +527,8 @@ fn a_clear_gain_casts_doubt_on_the_set_up() {
 }
 
 #[test]
-fn the_margin_is_counted_apart_and_claims_stand_beside_the_picture() {
-    let text = with_claim("at_least: 0.1x}, {says: It is fast., at_least: 0.4x, accept: 0.1x")
+fn claims_are_counted_and_stand_beside_the_picture() {
+    let text = with_claim("at_least: 0.1x}, {says: It is fast., at_most: 0.4x")
         .replace("[3, 5, 7]", "[3]")
         .replace(
             "somebody,",
@@ -561,14 +547,11 @@ fn the_margin_is_counted_apart_and_claims_stand_beside_the_picture() {
     assert_has(
         &read("claims.html"),
         &[
-            "4 of 4 comparisons confirmed, 2 of them only within the wider margin",
-            "as published in 0 of 1 figures, within the wider margin in 1",
+            "4 of 4 comparisons confirmed",
+            "as published in 1 of 1 figures, different in 0",
         ],
     );
-    assert_has(
-        &read("claims.csv"),
-        &[",holds,", ",published,", ",wider margin,"],
-    );
+    assert_has(&read("claims.csv"), &[",holds,", ",published,"]);
     let picture = read("figures/figure-f.svg");
 
     assert!(!picture.contains("shape") && !picture.contains("local"));

@@ -92,8 +92,8 @@ name: 'x'
 cluster: {local: {servers: "3"}}
 targets: [{depfast-raft: {mitigation: No}}]
 workload: {clients: 1e2, connections: 0x10, exactly_once: yes, keys: {uniform: {count: 1_000}}}
-phases: {paired: {windows: 3, true: 5s, false: 4s}}
 faults: [{name: slow, type: {process.pause: {}}, true: {role: follower}}]
+phases: {fault: 5s}
 trials: "5"
 "#;
     let plain = r"
@@ -101,8 +101,8 @@ name: x
 cluster: {local: {servers: 3}}
 targets: [{depfast-raft: {mitigation: false}}]
 workload: {clients: 100, connections: 16, exactly_once: true, keys: {uniform: {count: 1000}}}
-phases: {paired: {windows: 3, on: 5s, off: 4s}}
 faults: [{name: slow, type: {process.pause: {}}, on: {role: follower}}]
+phases: {fault: 5s}
 trials: 5
 ";
     let [dialect, plain] = [dialect, plain].map(experiment);

@@ -2,8 +2,6 @@
 
 use std::fs;
 
-use results::figure::ClaimVerdict;
-use results::stats::BoundVerdict;
 use results::{InvalidCause, RunDir, Validity};
 use trials::run::RunReport;
 use vocab::ids::Phase;
@@ -16,7 +14,8 @@ use crate::synthetic::{Cell, environment, write_trial};
 fn run(dir: &tempfile::TempDir, trials: u32, panels: &str, data: &str) -> (RunDir, RunReport) {
     let text = format!(
         "{{name: x, cluster: {{local: {{servers: 5}}}}, targets: [{{depfast-raft: {{}}}}, {{etcd: {{}}}}, {{zookeeper: {{}}}}], \
-         sweep: {{replicas: [3, 5]}}, figures: [{{name: f, title: <b>, panels: [{panels}], published: {{source: somebody, data: {data:?}}}}}]}}"
+         sweep: {{replicas: [3, 5]}}, figures: [{{name: f, title: <b>, panels: [{panels}], published: {{source: somebody, data: {data:?}}}, \
+         claims: [{{says: x, shows: ratio}}]}}]}}"
     );
     let run = RunDir::create(
         &dir.path().join("run"),
@@ -57,85 +56,8 @@ fn run(dir: &tempfile::TempDir, trials: u32, panels: &str, data: &str) -> (RunDi
     (run, report)
 }
 
-fn same_shape(trials: u32, panel: &str, data: &str) -> String {
-    let (_, report) = run(&tempfile::tempdir().unwrap(), trials, panel, data);
-    match report.analysis.figures[0].verdict().agreement() {
-        BoundVerdict::Inside => "yes",
-        BoundVerdict::Undecided => "undecided",
-        BoundVerdict::Outside => "no",
-    }
-    .to_owned()
-}
-
 const BARS: &str = "{draw: bars, by: [replicas], series: [target]}";
 const HEAD: &str = "target,replicas,throughput,baseline_throughput\n";
-
-#[test]
-fn bars_have_the_same_shape_if_faults_cost_the_same_share() {
-    for (trials, rows, expected) in [
-        (6, "etcd,3,2600,10000\ndepfast-raft,5,9,9", "yes"),
-        (2, "etcd,3,2600,10000", "yes"),
-        (1, "etcd,3,2600,10000", "undecided"),
-        (2, "etcd,3,2600,10000\nzookeeper,3,1,1", "undecided"),
-        (2, "etcd,3,9000,10000\nzookeeper,3,1,1", "no"),
-        (2, "depfast-raft,3,1,2", "no"),
-        (2, "etcd,3,,10000", "undecided"),
-    ] {
-        assert_eq!(
-            same_shape(trials, BARS, &format!("{HEAD}{rows}")),
-            expected,
-            "{rows}"
-        );
-    }
-}
-
-#[test]
-fn a_panel_that_needs_its_margin_says_so() {
-    for (at_most, expected) in [
-        ("0.5x", ClaimVerdict::Holds),
-        ("0.2x", ClaimVerdict::WithinMargin),
-    ] {
-        let panel = format!(
-            "{{draw: bars, where: {{replicas: 3, target: etcd}}, within: 2x, claim: {{says: x, at_least: 0.1x, at_most: {at_most}}}}}"
-        );
-        let (_, report) = run(&tempfile::tempdir().unwrap(), 3, &panel, "replicas\n7");
-        assert_eq!(report.analysis.figures[0].verdict(), expected);
-    }
-}
-
-#[test]
-fn a_claim_is_about_each_bar_or_the_worst() {
-    for (of, other, expected) in [
-        ("each", "depfast-raft", "no"),
-        ("worst", "depfast-raft", "yes"),
-        ("worst", "zookeeper", "undecided"),
-    ] {
-        let panel = BARS.replace('}', &format!(", where: {{replicas: 3, target: [etcd, {other}]}}, claim: {{says: x, of: {of}, at_least: 0.2x, at_most: 0.3x}}}}"));
-        assert_eq!(same_shape(2, &panel, "replicas\n7"), expected);
-    }
-}
-
-#[test]
-fn lines_curves_and_tables_have_the_same_shape_if_they_go_the_same_way() {
-    for kind in [
-        "lines, by: [replicas], y: p50",
-        "curves, y: p50",
-        "table, by: [replicas], columns: [p50]",
-    ] {
-        let panel = format!("{{draw: {kind}, where: {{target: etcd}}}}");
-        for (last, expected) in [(1000, "yes"), (10, "no"), (1, "no")] {
-            assert_eq!(
-                same_shape(
-                    2,
-                    &panel,
-                    &format!("target,replicas,p50\netcd,3,10\netcd,5,{last}")
-                ),
-                expected,
-                "{kind} {last}"
-            );
-        }
-    }
-}
 
 #[test]
 fn missing_data_is_drawn_as_a_gap_instead_of_zero() {
@@ -211,7 +133,7 @@ fn a_mistake_in_an_edited_figure_is_shown_by_report() {
     )
     .unwrap();
     assert_has(
-        &crate::printed(dir.path(), "report run", 0),
-        &["did you mean `bars`?", "`figures` are left out"],
+        &crate::printed(dir.path(), "report run", 3),
+        &["did you mean `bars`?"],
     );
 }

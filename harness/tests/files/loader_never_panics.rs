@@ -17,7 +17,7 @@ faults:
 sweep: {faults.slow.type.cpu.quota.share: [5%, 50%], workload.value: [16B]}
 trials: 3
 cases: [{labels: {size: small}, targets: [etcd], set: {replicas: 3}}]
-figures: [{name: f, panels: [{draw: curves, y: p99, where: {size: [small]}}], published: {source: s, data: \"size,p99\\nsmall,1\"}}]
+figures: [{name: f, panels: [{draw: curves, y: p99, where: {size: [small]}}], published: {source: s, data: \"size,p99\\nsmall,1\"}, claims: [{says: s, shows: ratio}]}]
 ";
 
 const INVENTORY: &str = "all:

@@ -9,6 +9,7 @@ mod changes;
 mod claims;
 mod command_line;
 mod comparisons;
+mod conversion;
 mod documentation;
 mod engine;
 mod experiments;

@@ -55,7 +55,6 @@ fn each_figure_has_a_quick_and_a_full_scale_and_can_be_resumed() {
                 .all(|cell| cell.phases.baseline == Span::seconds(120))
         );
         for scaled in [quick, paper] {
-            assert!(scaled.cells.iter().all(|cell| cell.phases.paired.is_none()));
             // Any other budget would need root.
             let has_usual_budget = |spec: &LocalSpec| {
                 matches!(
@@ -73,7 +72,7 @@ fn each_figure_has_a_quick_and_a_full_scale_and_can_be_resumed() {
 }
 
 #[test]
-fn all_scales_and_test_beds_judge_the_same_claims_without_a_margin() {
+fn all_scales_and_test_beds_judge_the_same_claims() {
     for figure in PaperFigure::ALL {
         let essence = |scale, bed| {
             let mut spec = experiment(&figure.text(scale, bed, None)).spec;
@@ -92,7 +91,6 @@ fn all_scales_and_test_beds_judge_the_same_claims_without_a_margin() {
             )
         };
         let usual = essence(PaperScale::Quick, TestBed::Stretched);
-        assert!(usual.4.iter().all(|claim| claim.accept.is_none()));
         assert_eq!(usual, essence(PaperScale::Paper, TestBed::Stretched));
         assert_eq!(usual, essence(PaperScale::Quick, TestBed::Published));
         assert_eq!(usual, essence(PaperScale::Paper, TestBed::Published));

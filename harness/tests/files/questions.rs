@@ -114,12 +114,8 @@ fn a_file_keeps_what_it_says_about_the_method() {
     for body in ["", "faults: [net.delay=40ms]\nphases: {fault: 5s}"] {
         let spec = asked(&format!("targets: [etcd]\n{body}")).spec;
         assert_eq!(
-            (
-                spec.measure,
-                spec.phases.paired,
-                spec.phases.warmup.to_string()
-            ),
-            (None, None, "5s".to_owned())
+            (spec.measure, spec.phases.warmup.to_string()),
+            (None, "5s".to_owned())
         );
     }
     let spec = asked("targets: [etcd]\nfaults: [net.delay=40ms]\nphases: {warmup: 30s}\nmeasure: {until: {precision: 2%}}").spec;
@@ -438,12 +434,12 @@ fn the_plan_counts_the_controls_and_the_longer_trial() {
         )
     };
     // A trial has phases of 9 s, and 2 s for its start. The longer one has 15 s more.
-    assert_has(&plan(""), &["a clear result takes about 0:44 (4 trials)"]);
+    assert_has(&plan(""), &["a clear result takes about 0:33 (3 trials)"]);
     assert_has(
         &plan(" --expect p99<=2x --expect linearizable"),
         &[
-            "failure takes about 0:44 (4 trials)",
-            "pass about 1:43 (8 trials)",
+            "failure takes about 0:33 (3 trials)",
+            "pass about 1:32 (7 trials)",
             "expect: linearizable",
         ],
     );

@@ -97,3 +97,41 @@ fn standard_output_takes_a_file_whether_it_is_a_pipe_or_not() {
     assert!(status.unwrap().success());
     assert_eq!(fs::read(path).unwrap(), piped);
 }
+
+#[test]
+fn a_run_that_cannot_be_judged_in_full_keeps_its_files() {
+    for (file, right, wrong, message) in [
+        (
+            "experiment.yaml",
+            "targets:",
+            "tragets:",
+            "did you mean `targets`?",
+        ),
+        (
+            "environment.json",
+            "\"format\": 2",
+            "\"format\": 3",
+            "the run has format 3",
+        ),
+    ] {
+        let dir = folder();
+        printed(dir.path(), "report runs/r1", 0);
+        let path = dir.path().join("runs/r1").join(file);
+        fs::write(
+            &path,
+            fs::read_to_string(&path).unwrap().replace(right, wrong),
+        )
+        .unwrap();
+        let before = contents(dir.path());
+        for command in [
+            &["report", "runs/r1"][..],
+            &["compare", "runs/r1", "runs/r2"],
+            &["history", "runs"],
+        ] {
+            let output = crate::depbench_in(dir.path(), command);
+            assert!(matches!(output.status.code(), Some(3 | 4)), "{output:?}");
+            crate::assert_has(&text(&output.stderr), &[message]);
+        }
+        assert!(contents(dir.path()) == before, "{file}");
+    }
+}

@@ -1,55 +1,43 @@
 //! Tests how `ycsb` is expanded, and how its key distribution is shown and saved.
 
-use experiment::Experiment;
-use workloads::{Keys, Workload, YcsbDistribution};
+use workloads::{Keys, YcsbDistribution};
 
 use crate::{assert_has, experiment, printed};
 
 const HEAD: &str = "name: x\ncluster: {local: {servers: 1}}\ntargets: [{etcd: {}}]\n";
 
-fn workloads(experiment: &Experiment) -> Vec<&Workload> {
-    experiment.cells.iter().map(|cell| &cell.workload).collect()
-}
-
 #[test]
-fn the_saved_file_names_the_keys_of_ycsb_and_gives_the_same_load() {
+fn the_saved_file_gives_the_keys_of_ycsb_again() {
     use YcsbDistribution::{Latest, Uniform, Zipfian};
-    for (rest, count, distribution) in [
-        ("workload: {ycsb: a}", 100_000, Some(Zipfian)),
+    for (workload, count, distribution) in [
+        ("{ycsb: a}", 100_000, Zipfian),
+        ("{ycsb: d, keys: {ycsb: {count: 9}}}", 9, Latest),
         (
-            "workload: {ycsb: d, keys: {uniform: {count: 9}}}",
+            "{ycsb: a, keys: {ycsb: {count: 9, distribution: uniform}}}",
             9,
-            Some(Latest),
-        ),
-        (
-            "workload: {ycsb: a, keys: {ycsb: {count: 9, distribution: uniform}}}",
-            9,
-            Some(Uniform),
-        ),
-        (
-            "workload: {ycsb: a}\nsweep: {workload.ycsb: [a, d]}",
-            100_000,
-            None,
+            Uniform,
         ),
     ] {
-        let given = experiment(&format!("{HEAD}{rest}"));
+        let given = experiment(&format!("{HEAD}workload: {workload}"));
         let saved = experiment(&given.resolved());
+        let distribution = Some(distribution);
         assert_eq!(
-            saved.spec.workload.keys,
+            saved.cells[0].workload.keys,
             Keys::Ycsb {
                 count,
                 distribution
             },
-            "{rest}"
+            "{workload}"
         );
-        assert_eq!(workloads(&saved), workloads(&given), "{rest}");
+        assert_eq!((saved.spec, saved.cells), (given.spec, given.cells));
     }
 }
 
 #[test]
 fn a_saved_file_whose_cells_differ_in_their_keys_gives_the_same_load() {
     for rest in [
-        "workload: {ycsb: a}\nsweep: {workload.keys.uniform.count: [9]}",
+        "workload: {ycsb: a}\nsweep: {workload.keys.ycsb.count: [9, 10]}",
+        "workload: {ycsb: a}\nsweep: {workload.ycsb: [a, d, null]}",
         "workload: {clients: 8}\ncases: [{labels: {load: plain}}, {labels: {load: b}, set: {workload.ycsb: b}}]",
     ] {
         let given = experiment(&format!("{HEAD}{rest}"));
@@ -58,22 +46,28 @@ fn a_saved_file_whose_cells_differ_in_their_keys_gives_the_same_load() {
 }
 
 #[test]
-fn plan_names_the_distribution_and_warns_about_uniform_keys() {
+fn plan_names_the_distribution() {
     let folder = tempfile::tempdir().unwrap();
-    let plan = |keys: &str| {
-        let text = format!("{HEAD}workload: {{ycsb: a, keys: {keys}}}");
+    for (keys, words) in [
+        ("{count: 1000}", "YCSB's zipfian distribution"),
+        ("{distribution: uniform}", "YCSB's uniform distribution"),
+    ] {
+        let text = format!("{HEAD}workload: {{ycsb: a, keys: {{ycsb: {keys}}}}}");
         std::fs::write(folder.path().join("x.yaml"), text).unwrap();
-        printed(folder.path(), "plan x.yaml", 0)
-    };
-    assert_has(
-        &plan("{uniform: {count: 1000}}"),
-        &[
-            "YCSB's zipfian distribution",
-            "the keys are not uniform",
-            "`keys: {ycsb: {count: 1000}}`",
-        ],
-    );
-    let uniform = plan("{ycsb: {count: 1000, distribution: uniform}}");
-    assert_has(&uniform, &["YCSB's uniform distribution"]);
-    assert!(!uniform.contains("not uniform"), "{uniform}");
+        assert_has(&printed(folder.path(), "plan x.yaml", 0), &[words]);
+    }
+}
+
+#[test]
+fn uniform_keys_are_refused_wherever_they_meet_ycsb() {
+    for rest in [
+        "workload: {ycsb: a, keys: {uniform: {}}}",
+        "workload: {ycsb: a, keys: {uniform: {count: 100000}}}",
+        "workload: {ycsb: a}\nsweep: {workload.keys.uniform.count: [9]}",
+        "workload: {keys: {uniform: {count: 9}}}\nsweep: {workload.ycsb: [null, a]}",
+        "workload: {keys: {uniform: {count: 9}}}\ncases: [{labels: {load: b}, set: {workload.ycsb: b}}]",
+    ] {
+        let refusal = experiment::from_text("x.yaml", format!("{HEAD}{rest}")).unwrap_err();
+        assert_has(&refusal.to_string(), &["write `keys: {ycsb: {count: "]);
+    }
 }

@@ -19,10 +19,10 @@ fn a_killed_leader_is_described_by_the_outage() {
     let said = answer(&run.records);
     assert_eq!(
         said.lines().next().unwrap(),
-        "With the leader killed, the longest outage of etcd (election_timeout 2s) was 2.53 s, while that of etcd \
-         (election_timeout 500ms) was 0.59 s."
+        "With the leader killed, the longest outage of etcd (election_timeout 2s) was 2.53 s, and that of etcd \
+         (election_timeout 500ms) was 0.59 s. No difference in longest outage was shown, because one trial cannot rule out chance."
     );
-    assert!(line(&said, "election_timeout 500ms").ends_with(&["0.59", "s"]));
+    assert_eq!(line(&said, "outage"), ["outage", "0.59", "s", "2.53", "s"]);
     run.assert_snapshots();
 }
 
@@ -52,28 +52,12 @@ fn equal_verdicts_are_not_contrasted() {
     assert!(!headline.contains("while"), "{said}");
 }
 
-/// The only member is 10 ms away, so a median of 496 µs becomes 10.5 ms.
+/// The only member is 10 ms away, so a median of half a millisecond becomes 10.5 ms.
 #[test]
-fn a_corrected_ratio_stands_beside_the_measured_one() {
+fn a_ratio_is_the_quotient_of_its_row() {
     let run = Run::judge("distant-redis");
     let said = answer(&run.records);
-    assert_eq!(
-        line(&said, "p50")[1..7],
-        ["496", "µs", "10.5", "ms", "21x", "29x"]
-    );
-    let footnote = "The ratio corrects the measured one for CPU speed and drift.";
-    for text in [
-        said,
-        run.records.read("summary.md"),
-        run.records.read("report.html"),
-    ] {
-        assert!(text.contains(footnote), "{text}");
-    }
-    assert!(
-        run.records
-            .read("report.html")
-            .contains("<strong>measured</strong>")
-    );
+    assert_eq!(line(&said, "p50")[1..6], ["498", "µs", "10.5", "ms", "21x"]);
     let timeline = run.records.read("figures/timeline-redis-1.svg");
     assert!(timeline.contains("Fault: the packets from the leader delayed by 10 ms."));
     run.assert_snapshots();

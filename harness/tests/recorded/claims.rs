@@ -23,7 +23,7 @@ fn each_claim_gets_its_own_verdict() {
         verdicts(&run),
         [
             ClaimVerdict::Holds,
-            ClaimVerdict::WithinMargin,
+            ClaimVerdict::Undecided,
             ClaimVerdict::Fails,
             ClaimVerdict::Undecided,
             ClaimVerdict::Holds
@@ -31,6 +31,28 @@ fn each_claim_gets_its_own_verdict() {
     );
     run.assert_snapshots();
     run.assert_documents();
+}
+
+#[test]
+fn a_stored_figure_is_judged_again_unless_it_had_a_margin() {
+    let with = |margin: &str| {
+        let panel = "{draw: bars, claim: {says: Most is left., at_least: 0.6x, at_most: 1x}}";
+        let claim = format!("{{says: It is so., at_least: 0.95x, {margin}}}");
+        let figures = format!(
+            "[{{name: f, panels: [{panel}], published: {{source: x}}, claims: [{claim}]}}]"
+        );
+        Records::of("claims").with("figures", &figures)
+    };
+    assert_eq!(verdicts(&Run::of(with(""))), [ClaimVerdict::Fails]);
+
+    let records = with("accept: 0.6x");
+    std::fs::write(records.path().join("report.html"), "the page").unwrap();
+    let said = records.depbench(&["report", "."], 0);
+    assert!(
+        said.contains("because a claim was judged with a wider margin"),
+        "{said}"
+    );
+    assert_eq!(records.read("report.html"), "the page");
 }
 
 /// In a group of two, the leader must wait for its only follower.

@@ -1,4 +1,4 @@
-//! The guard of the tutorial, measured with `measure`: with a gauge, control trials and a longer trial.
+//! The guard of the tutorial, measured with `measure`: with control trials and a longer trial.
 
 use results::stats::Cause;
 use trials::run::RunVerdict;

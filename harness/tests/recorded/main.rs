@@ -8,6 +8,7 @@
 
 mod answers;
 mod audit;
+mod busy_machine;
 mod causes;
 mod claims;
 mod comparisons;
@@ -20,5 +21,4 @@ mod searches;
 mod support;
 mod systems;
 mod test_bed;
-mod windows;
 mod witnesses;

@@ -16,6 +16,14 @@ fn raft_tolerates_a_distant_follower() {
     run.assert_documents();
 }
 
+/// The same delay on a busy machine, whose controls got slower by chance.
+#[test]
+fn controls_do_not_make_a_harmless_delay_a_gain() {
+    let run = Run::judge("raft-far-follower-busy");
+    assert_eq!(run.verdict, RunVerdict::Pass);
+    assert_within(run.ratio(0), 0.95..1.05);
+}
+
 /// The copilot takes over. If the eight clients waited 200 ms for the pilot, they would get only 0.4 of their 100 requests a
 /// second.
 #[test]
@@ -63,7 +71,7 @@ fn unequal_systems_are_named_as_such_in_the_headline_and_the_legend() {
     };
     assert!(has_row(&["etcd", "depfast-raft"]), "{said}");
     assert!(
-        has_row(&["no", "fault"]) && has_row(&["net.delay=40ms"]),
+        said.contains("/s → ") && has_row(&["net.delay=40ms"]),
         "{said}"
     );
     let summary = records.read("summary.md");
@@ -71,6 +79,19 @@ fn unequal_systems_are_named_as_such_in_the_headline_and_the_legend() {
         said.contains("0.33 CPUs each") && summary.contains("**fault:**"),
         "{said}"
     );
+}
+
+/// Each system has a cell whose follower loses CPU time, but only that of etcd has a cause.
+#[test]
+fn the_line_about_the_fault_belongs_to_the_cell_and_the_member_of_the_cause() {
+    let said = Records::of("two-systems").depbench(&["report", "."], 0);
+    for label in ["cause:", "fault:"] {
+        let lines = Vec::from_iter(said.lines().filter(|line| line.starts_with(label)));
+        assert!(
+            matches!(lines[..], [line] if line.contains("etcd, cpu.quota") && line.contains(" s2 ")),
+            "{said}"
+        );
+    }
 }
 
 #[test]

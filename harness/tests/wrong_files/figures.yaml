@@ -8,3 +8,4 @@ figures:
       - {draw: cdf, series: [traget], relative: true}
       - {draw: table, by: [target]}
     published: {source: somebody, data: theirs.csv}
+    claims: [{says: It is so., shows: ratio}]

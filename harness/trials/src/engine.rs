@@ -101,22 +101,11 @@ impl<'a> ExperimentStrategy<'a> {
 
 impl Strategy for ExperimentStrategy<'_> {
     fn next(&self, outcomes: &Outcomes) -> Option<Step> {
-        let planned = |is_followed| {
-            PlannedTrials {
-                experiment: self.experiment,
-                is_followed,
-            }
-            .next(outcomes)
-        };
         self.searches
             .next(outcomes)
             .or_else(|| self.adds_trials.then(|| LostTrials.next(outcomes))?)
-            .or_else(|| planned(self.adds_trials))
-            .or_else(|| {
-                StarvedTrials(self.experiment)
-                    .next(outcomes)
-                    .filter(|_| planned(false).is_none())
-            })
+            .or_else(|| PlannedTrials(self.experiment).next(outcomes))
+            .or_else(|| StarvedTrials(self.experiment).next(outcomes))
             .or_else(|| {
                 self.adds_trials
                     .then(|| AddedTrials(self.experiment).next(outcomes))?

@@ -79,10 +79,7 @@ impl Plan {
             let seed = ShuffleRng::new(experiment.spec.seed ^ (u64::from(number) << 32)).draw();
             let mut block = groups.clone();
             random.shuffle(&mut block);
-            let mut trial = |mut cell: Arc<Cell>| {
-                if experiment.replaces_windows(&cell, number) {
-                    cell = Arc::new(cell.with_whole_fault());
-                }
+            let mut trial = |cell: Arc<Cell>| {
                 order += 1;
                 let id = TrialId {
                     cell: cell.id.clone(),
@@ -106,23 +103,15 @@ impl Plan {
 
     /// Estimates the maximum duration of the trials, if `measure` may add some.
     pub fn longest(experiment: &Experiment) -> Option<Duration> {
-        let mut cells = experiment.cells.iter();
-        cells.find_map(|cell| experiment.adds_trials(cell))?;
+        let rule = experiment.spec.measure?;
         let groups = Plan::blocks(experiment).next()?.into_iter().map(|group| {
-            let once: Duration = group.iter().map(PlannedTrial::longest).sum();
-            let rule = experiment.adds_trials(&group[0].cell);
-            let longest = rule.map_or(Duration::ZERO, |rule| rule.longest.duration());
-            longest.max(once * experiment.spec.trials.get())
+            let once: Duration = group.iter().map(PlannedTrial::estimate).sum();
+            rule.longest
+                .duration()
+                .max(once * experiment.spec.trials.get())
         });
         let least = likely::until_look(experiment, Blocks::LOOKS[0]).time;
-        Some(limited(groups.sum(), least, experiment.spec.measure?))
-    }
-
-    /// Estimates the maximum duration of the trials, if `measure` may add windows to any.
-    pub fn longest_with_windows(&self) -> Option<Duration> {
-        let rule = self.trials.iter().find_map(|trial| trial.cell.measure)?;
-        let longest = self.trials.iter().map(PlannedTrial::longest).sum();
-        Some(limited(longest, self.estimate(), rule))
+        Some(limited(groups.sum(), least, rule))
     }
 
     /// Estimates the maximum duration of the searches.
@@ -148,15 +137,6 @@ impl PlannedTrial {
             cell.workload = Workload::clone(workload);
         }
         cell
-    }
-
-    /// Estimates the maximum duration of the trial.
-    pub(crate) fn longest(&self) -> Duration {
-        let phases = self.cell.longest_phases().into_iter();
-        phases
-            .map(|(_, length)| length.duration())
-            .sum::<Duration>()
-            + self.cell.target.target().overhead().duration()
     }
 
     /// Estimates the duration of the trial.
@@ -230,8 +210,8 @@ mod tests {
             );
             Plan::longest(&from_text("x.yaml", text).unwrap()).unwrap()
         };
-        // Three trials and a control take 15 s each, and 2 s to start and stop.
-        assert_eq!(longest("30s"), Duration::from_secs(4 * 17));
+        // Three trials take 15 s each, and 2 s to start and stop.
+        assert_eq!(longest("30s"), Duration::from_secs(3 * 17));
         assert_eq!(longest("5m"), Duration::from_secs(300));
     }
 

@@ -29,6 +29,7 @@ mod report;
 mod reserved_name;
 mod session;
 mod setup;
+pub mod stored;
 mod verdict;
 
 use std::collections::BTreeSet;
@@ -58,6 +59,18 @@ pub enum RunError {
     /// The experiment cannot be used.
     #[error(transparent)]
     Experiment(#[from] ExperimentError),
+    /// An earlier version measured or judged the run in a way that this one lacks.
+    #[error(
+        "{} comes from an earlier version and cannot be judged again, because {reason}\nits tables, report and verdict are \
+         unchanged; for a new result, run the experiment again",
+        path.display()
+    )]
+    KeptAsStored {
+        /// The run's directory, or its `metrics.json`.
+        path: PathBuf,
+        /// What this version lacks, as a clause.
+        reason: String,
+    },
     /// The cluster failed.
     #[error(transparent)]
     Cluster(#[from] ClusterError),

@@ -41,7 +41,6 @@ impl SearchPlan {
         plan.cell.faults.clear();
         plan.cell.phases = Phases {
             fault: None,
-            paired: None,
             recovery: None,
             ..plan.cell.phases
         };
@@ -60,8 +59,6 @@ impl SearchPlan {
         let mut cell = Cell {
             id: CellId::new(""),
             settings: Vec::new(),
-            measure: None,
-            expect: Vec::new(),
             dead_reference: None,
             must_catch_up: false,
             control: None,

@@ -9,7 +9,6 @@
 //! - `drive`: the loop from the start of load to its end;
 //! - `events`: handles the events of that loop: reports, samples, role changes, faults;
 //! - `fault`: runs one fault: probe, inject, probe, clear, probe;
-//! - `windows`: runs the faults of a paired phase, window by window, until enough is measured;
 //! - `roles`: the members' roles, as they report them;
 //! - `service`: checks that clients were served and members had disk space, apart from the effect of faults;
 //! - `exits`: the processes of members that ended, and whether the experiment allows that;
@@ -55,7 +54,6 @@ mod shell;
 mod start_line;
 mod tryout;
 mod waits;
-mod windows;
 mod workers;
 
 pub use attempt::{AfterTrial, Attempt, MAX_TRIAL_ATTEMPTS, Trial, run};

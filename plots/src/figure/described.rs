@@ -77,7 +77,8 @@ pub(crate) fn described(figure: &FigureData) -> Figure {
     } else {
         ""
     };
-    let caption = format!("{title}. The values are medians of the valid trials.{ratios}{notes}");
+    let caption =
+        format!("{title}. The values are geometric means of the valid trials.{ratios}{notes}");
     Figure {
         name: format!("figure-{}", spec.name),
         caption,
@@ -108,20 +109,9 @@ fn draw_panel(
         return scene;
     }
     draw_content(&mut scene, panel, &data.ours, legend);
-    match &data.published {
-        Some(PanelContent::Words(words)) => {
-            paragraph(
-                &mut scene,
-                &format!("Published: {words}"),
-                SMALL,
-                ThemeColor::Muted,
-            );
-        }
-        Some(content) => {
-            paragraph(&mut scene, "Published:", MEDIUM, ThemeColor::Text);
-            draw_content(&mut scene, panel, content, legend);
-        }
-        None => {}
+    if let Some(content) = &data.published {
+        paragraph(&mut scene, "Published:", MEDIUM, ThemeColor::Text);
+        draw_content(&mut scene, panel, content, legend);
     }
     scene
 }

@@ -14,7 +14,8 @@ use crate::scale::Scale;
 use crate::scene::{Anchor, Dash, Point, Scene, Stroke, Style, ThemeColor};
 
 const CAPTION: &str = "A bar is the throughput with the fault divided by that without it, which is written below the bar.";
-const CAPTION_WITHOUT_FAULTS: &str = "A bar is the median throughput of the valid trials.";
+const CAPTION_WITHOUT_FAULTS: &str =
+    "A bar is the geometric mean of the throughput in the valid trials.";
 
 const LEFT: f64 = 66.0;
 const MAX_ROWS: usize = 4;
@@ -165,7 +166,7 @@ fn height(cell: &CellAnalysis, is_relative: bool) -> Option<(f64, Option<(f64, f
             .then_some((ratio.estimate, ratio.interval))
     } else {
         let estimate = cell.estimate(&Metric::Throughput, Phase::Baseline)?;
-        Some((estimate.median, estimate.interval))
+        Some((estimate.value, estimate.interval))
     }
 }
 

@@ -34,8 +34,7 @@ const fn bar(color: ThemeColor, hatched: Hatched) -> Bar {
 }
 
 /// Bars of throughput: for each cell its baseline, fault and recovery, with their intervals. As many figures as
-/// the cells need, all with the same axis. No ratio is drawn, because it allows for the gauge and the controls, and so is not the
-/// quotient of two bars.
+/// the cells need, all with the same axis.
 pub(crate) fn throughput(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figure> {
     let cells = &analysis.cells;
     let phases = occurring(cells);
@@ -56,8 +55,7 @@ pub(crate) fn throughput(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figur
     let most_lines = texts.iter().map(Vec::len).max().unwrap_or_default();
     let highest = cells
         .iter()
-        .flat_map(|cell| PHASES.iter().filter_map(|(phase, _)| cell.compared(*phase)))
-        .map(|phase| phase.rps.median)
+        .flat_map(|cell| PHASES.iter().filter_map(|(phase, _)| rps(cell, *phase)))
         .chain(cells.iter().flat_map(|cell| {
             PHASES
                 .iter()
@@ -99,11 +97,19 @@ impl ThroughputChart<'_> {
         texts: &[Vec<LabelLine>],
     ) -> Figure {
         let mut scene = Scene::new(WIDTH, "Throughput by cell and phase");
-        scene.data = Sheet::new(["cell", "phase", "rps", "rps_min", "rps_max", "ratio"]);
+        scene.data = Sheet::new([
+            "cell",
+            "phase",
+            "rps",
+            "rps_min",
+            "rps_max",
+            "ratio",
+            "baseline_rps",
+        ]);
         let keys: Vec<_> = self
             .phases
             .iter()
-            .map(|(phase, bar)| (LegendSymbol::Bar(*bar), super::phase_name(*phase, cells)))
+            .map(|(phase, bar)| (LegendSymbol::Bar(*bar), phase.to_string()))
             .chain([legend::whisker_key()])
             .collect();
         let top = legend::draw(&mut scene, self.left, 6.0, &keys) + 2.0;
@@ -128,31 +134,26 @@ impl ThroughputChart<'_> {
                 slot.no_numbers(&mut scene, cell);
             }
             for (index, (phase, bar)) in self.phases.iter().enumerate() {
-                if let Some(numbers) = cell.compared(*phase) {
-                    let ratio = cell
-                        .ratio(&Metric::Throughput, *phase)
-                        .map(|ratio| ratio.estimate);
+                if let Some((numbers, mean)) = cell.phase(*phase).zip(rps(cell, *phase)) {
+                    let found = cell.ratio(&Metric::Throughput, *phase);
+                    let [ratio, baseline] =
+                        [found.map(|of| of.estimate), found.map(|of| of.values[1])];
                     let at = y + index as f64 * (BAR + BETWEEN_BARS);
-                    draw_bar(
-                        &mut scene,
-                        &scale,
-                        *bar,
-                        at,
-                        (numbers.rps.median, interval(cell, *phase)),
-                    );
-                    let rps = [numbers.rps.median, numbers.rps.min, numbers.rps.max];
-                    let [median, min, max] = rps.map(thousands);
-                    let hint = format!("{}, {phase}: {median}/s ({min} to {max})", cell.id);
+                    draw_bar(&mut scene, &scale, *bar, at, (mean, interval(cell, *phase)));
+                    let rps = [mean, numbers.rps.min, numbers.rps.max];
+                    let [mean, min, max] = rps.map(thousands);
+                    let hint = format!("{}, {phase}: {mean}/s ({min} to {max})", cell.id);
                     scene.hint(Point(panel.left, at), Point(panel.right, at + BAR), &hint);
-                    let [median, min, max] = rps.map(field);
-                    let ratio = field(ratio);
+                    let [mean, min, max] = rps.map(field);
+                    let [ratio, baseline] = [ratio, baseline].map(field);
                     scene.data.push([
                         cell.id.to_string(),
                         phase.to_string(),
-                        median,
+                        mean,
                         min,
                         max,
                         ratio,
+                        baseline,
                     ]);
                 }
             }
@@ -164,7 +165,7 @@ impl ThroughputChart<'_> {
         Figure {
             name: file_name::of_part("throughput", index),
             caption: format!(
-                "Each bar is the median throughput of the valid trials, with its 95 % interval.{}",
+                "Each bar is the geometric mean of the throughput in the valid trials, with its 95 % interval.{}",
                 cells_shown(first, cells.len(), self.analysis.cells.len())
             ),
             scene,
@@ -172,10 +173,17 @@ impl ThroughputChart<'_> {
     }
 }
 
-/// With paired windows, the bars show only the seconds that were compared, for which there is no such interval.
+fn rps(cell: &CellAnalysis, phase: Phase) -> Option<f64> {
+    cell.shown_value(&Metric::Throughput, phase)
+}
+
+/// The bar may leave out trials that have no ratio, so the interval of all trials is extended to it.
 fn interval(cell: &CellAnalysis, phase: Phase) -> Option<(f64, f64)> {
-    let interval = cell.estimate(&Metric::Throughput, phase)?.interval;
-    interval.filter(|(_, high)| cell.tolerance.is_none() && high.is_finite())
+    let ((low, high), bar) = cell
+        .estimate(&Metric::Throughput, phase)?
+        .interval
+        .zip(rps(cell, phase))?;
+    high.is_finite().then(|| (low.min(bar), high.max(bar)))
 }
 
 /// How much longer than its longest bar the axis must be for the numbers to fit.
@@ -217,9 +225,9 @@ fn draw_bar(
     scale: &Scale,
     bar: Bar,
     y: f64,
-    (median, interval): (f64, Option<(f64, f64)>),
+    (mean, interval): (f64, Option<(f64, f64)>),
 ) {
-    let end = scale.at(median);
+    let end = scale.at(mean);
     bar.draw(scene, Point(scale.at(0.0), y), Point(end, y + BAR));
     let middle = y + BAR / 2.0;
     let mut text_from = end;
@@ -228,7 +236,7 @@ fn draw_bar(
         legend::draw_whisker(scene, Point(low, middle), Point(high, middle));
         text_from = high.max(end);
     }
-    let text = thousands(median);
+    let text = thousands(mean);
     // Grid lines must not run through the number.
     let text_to = text_from + 7.0 + font::width(&text, SMALL - 0.5);
     let (from, to) = (

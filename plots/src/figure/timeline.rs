@@ -87,7 +87,7 @@ pub(crate) fn timeline(
     if turns.is_some() {
         keys.push((
             LegendSymbol::Line(IN_TURNS, None),
-            "brief fault windows".to_owned(),
+            "brief faults".to_owned(),
         ));
     }
     let marks = marks::legend(&trial.events, end);
@@ -212,7 +212,6 @@ fn phase_lines(scene: &mut Scene, trial: &TrialData, end: TrialTime, time: &Scal
 /// Intervals long enough to be compared: a stub at a phase's end is mostly noise.
 fn whole(slots: &[TimeSlot]) -> impl Iterator<Item = &TimeSlot> {
     let longest = slots.iter().map(|slot| slot.length.duration()).max();
-    // Paired windows may be half as long as the intervals of other phases.
     let shortest = longest.unwrap_or_default() * 2 / 5;
     let slots = slots.iter();
     slots.filter(move |slot| slot.length.duration() >= shortest)
@@ -222,8 +221,8 @@ fn middle(slot: &TimeSlot) -> f64 {
     (slot.start.seconds() + slot.end().seconds()) / 2.0
 }
 
-/// The intervals of each line. The first is the ordinary line. The others have the short fault windows, and are split
-/// at each hold.
+/// The intervals of each line. The first is the ordinary line. The others have the brief faults, and are split
+/// at each long one.
 type Lines<'a> = &'a [&'a [&'a TimeSlot]];
 
 fn draw_throughput(

@@ -43,11 +43,10 @@ impl ReproducedFigure {
 
     /// Counts the figures by their verdict, in a sentence.
     pub fn tally(figures: &[ReproducedFigure]) -> String {
-        let [mut published, mut margin, mut undecided, mut different] = [0; 4];
+        let [mut published, mut undecided, mut different] = [0; 3];
         for figure in figures {
             match figure.data().map(FigureData::verdict).max() {
                 Some(ClaimVerdict::Holds) => published += 1,
-                Some(ClaimVerdict::WithinMargin) => margin += 1,
                 Some(
                     ClaimVerdict::Measured | ClaimVerdict::Impossible | ClaimVerdict::Undecided,
                 )
@@ -55,10 +54,8 @@ impl ReproducedFigure {
                 Some(ClaimVerdict::Fails) => different += 1,
             }
         }
-        let margin = (margin > 0).then(|| format!(" within the wider margin in {margin},"));
-        let margin = margin.unwrap_or_default();
         format!(
-            "The shape is as published in {published} of {} figures,{margin} different in {different}, and undecided in {undecided}.",
+            "The shape is as published in {published} of {} figures, different in {different}, and undecided in {undecided}.",
             figures.len()
         )
     }
@@ -147,11 +144,10 @@ fn sheet(figures: &[ReproducedFigure]) -> Sheet {
         {
             for comparison in comparisons {
                 let (low, high) = comparison.ratio.and_then(|ratio| ratio.interval).unzip();
-                // Scripts rely on the values of `verdict`, so the margin has a column of its own.
-                let (verdict, bound_met) = match comparison.verdict {
-                    ClaimVerdict::Holds => ("holds", "published"),
-                    ClaimVerdict::WithinMargin => ("holds", "wider margin"),
-                    other => (other.as_str(), ""),
+                // This column adds nothing to `verdict`, but scripts read it.
+                let bound_met = match comparison.verdict {
+                    ClaimVerdict::Holds => "published",
+                    _ => "",
                 };
                 sheet.push([
                     figure.name.clone(),
@@ -159,7 +155,7 @@ fn sheet(figures: &[ReproducedFigure]) -> Sheet {
                     claim.says.clone(),
                     comparison.needs.clone(),
                     comparison.case.clone(),
-                    verdict.to_owned(),
+                    comparison.verdict.to_string(),
                     figure::field(comparison.ratio.map(|ratio| ratio.estimate)),
                     figure::field(low),
                     figure::field(high),
@@ -178,7 +174,7 @@ fn sheet(figures: &[ReproducedFigure]) -> Sheet {
 pub(super) fn claim_class(result: &ClaimResult) -> &'static str {
     match result.verdict() {
         ClaimVerdict::Holds => "good",
-        ClaimVerdict::Measured | ClaimVerdict::WithinMargin => "",
+        ClaimVerdict::Measured => "",
         ClaimVerdict::Impossible | ClaimVerdict::Undecided => "muted",
         ClaimVerdict::Fails => "bad",
     }

@@ -1,5 +1,5 @@
 use results::stats::{BoundVerdict, CellAnalysis, CellDiagnosis, CellPhase, MedianRange, Ratio};
-use results::table::{UNKNOWN, failed, significant, thousands};
+use results::table::{UNKNOWN, failed, remark, significant};
 use results::{Analysis, Metric};
 
 use crate::figure::CellLabel;
@@ -48,28 +48,47 @@ pub(super) fn rows(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Row> {
     rows
 }
 
-fn row(name: String, cell: &CellAnalysis, (label, phase): (String, &CellPhase)) -> Row {
-    let ratio = |metric| cell.ratio(&metric, phase.phase).map(of_ratio);
+fn row(name: String, cell: &CellAnalysis, phase: &CellPhase) -> Row {
+    let ratio = |metric| {
+        let ratio = cell.ratio(&metric, phase.phase)?;
+        let mut number = of_ratio(ratio);
+        number.spread += &remark(cell, &metric, &ratio);
+        Some(number)
+    };
+    let level = |metric| cell.shown_value(&metric, phase.phase);
+    let of_latency = |metric, spread: Option<MedianRange>| match level(metric).zip(spread) {
+        Some((value, spread)) => of_spread(value, spread, latency),
+        None => Number {
+            value: UNKNOWN.to_owned(),
+            ..Number::default()
+        },
+    };
     Row {
         cell: name,
-        phase: label,
+        phase: phase.phase.to_string(),
         errors: failed(phase.errors, phase.dropped),
         numbers: [
-            of_spread(phase.rps, thousands),
+            of_spread(
+                level(Metric::Throughput).unwrap_or_default(),
+                phase.rps,
+                |rps| Metric::Throughput.show(rps).replace("/s", ""),
+            ),
             match (phase.of_all, phase.mean) {
-                (None, Some(mean)) => as_mean(of_spread(mean, latency)),
-                (all, _) => of_latency(all.map(|all| all.p50)),
+                (None, Some(_)) => as_mean(of_latency(Metric::Mean, phase.mean)),
+                (all, _) => of_latency(Metric::P50, all.map(|all| all.p50)),
             },
-            of_latency(phase.of_all.map(|all| all.p99)),
+            of_latency(Metric::P99, phase.of_all.map(|all| all.p99)),
             Number {
-                spread: phase
-                    .tail
-                    .map(|tail| format!("p95 {}", latency(tail.p95.median)))
+                spread: level(Metric::P99P95)
+                    .map(|ms| format!("p95 {}", latency(ms)))
                     .unwrap_or_default(),
-                ..of_latency(phase.tail.map(|tail| tail.median))
+                ..of_latency(Metric::P99Median, phase.tail.map(|tail| tail.median))
             },
-            of_latency(phase.tail.map(|tail| tail.time_weighted)),
-            of_latency(phase.of_all.map(|all| all.p999)),
+            of_latency(
+                Metric::P99TimeWeighted,
+                phase.tail.map(|tail| tail.time_weighted),
+            ),
+            of_latency(Metric::Percentile(99_900), phase.of_all.map(|all| all.p999)),
             ratio(Metric::Throughput).unwrap_or_default(),
             match phase.of_all {
                 None => ratio(Metric::Mean).map(as_mean),
@@ -97,18 +116,10 @@ pub(super) fn latency(milliseconds: f64) -> String {
 
 const NOT_SERVED: &str = "not served";
 
-fn of_latency(spread: Option<MedianRange>) -> Number {
-    let unknown = || Number {
-        value: UNKNOWN.to_owned(),
-        ..Number::default()
-    };
-    spread.map_or_else(unknown, |spread| of_spread(spread, latency))
-}
-
-fn of_spread(spread: MedianRange, show: fn(f64) -> String) -> Number {
+fn of_spread(value: f64, spread: MedianRange, show: fn(f64) -> String) -> Number {
     let (least, most) = (show(spread.min), show(spread.max));
     Number {
-        value: show(spread.median),
+        value: show(value),
         spread: match spread.count {
             0 | 1 => String::new(),
             // Both ends are infinite.

@@ -23,8 +23,8 @@ impl BystanderPairs {
             let values = self
                 .0
                 .iter()
-                .map(|[with, without]| (value(with), value(without)));
-            Ratio::of_values(values, metric, Looks::Three)
+                .map(|[with, without]| [value(with), value(without)]);
+            Ratio::of_pairs(&Vec::from_iter(values), metric, Looks::Three)
         };
         [
             ratio(&Metric::Throughput, |window| window.rps),

@@ -13,15 +13,17 @@ use crate::crashes::Crashes;
 use crate::generator_limit::GeneratorLimit;
 use crate::locality::HealthyNodes;
 use crate::metric::Metric;
-use crate::paired::PairedRatios;
-use crate::paired::side_of;
-use crate::ratio::Looks;
+use crate::ratio::{Looks, typical_value};
 use crate::resource_loss::ResourceLoss;
+use crate::rule::Rule;
 use crate::summary::{PhaseSummary, Quantiles, SteadyTail};
 use crate::trial::TrialAnalysis;
 
 /// Pauses in a larger share of a budget's periods set the pace of a server.
 const MAX_PAUSED_SHARE: f64 = 0.05;
+
+/// A baseline is no reference below this share of the usual throughput. A shared machine can halve its speed by itself.
+const LOW_BASELINE: f64 = 1.0 / 3.0;
 
 /// All trials of a cell.
 #[derive(Debug, Clone, PartialEq)]
@@ -38,9 +40,8 @@ pub struct CellEvidence {
     pub controls: Arc<[TrialAnalysis]>,
     /// The statistics over the valid trials, by phase and kind of operation. The list is empty if no trial is valid.
     pub phases: Vec<CellPhase>,
-    compared: Vec<CellPhase>,
-    /// The pairs of windows of the valid trials together, if the fault phase is paired.
-    pub tolerance: Option<PairedRatios>,
+    /// The throughput below which a baseline is low.
+    least_baseline: f64,
 }
 
 /// A phase of a cell over its valid trials.
@@ -76,11 +77,8 @@ impl CellEvidence {
             id: setup.id.cell.clone(),
             target: setup.target.clone(),
             parameters: setup.parameters.clone(),
-            phases: over_trials(&trials, TrialAnalysis::phase),
-            compared: over_trials(&trials, TrialAnalysis::compared),
-            tolerance: PairedRatios::of(
-                counted(&trials).map(|trial| (&trial.pairs[..], &trial.readings[..])),
-            ),
+            phases: over_trials(&trials),
+            least_baseline: least_baseline(&trials),
             trials,
             controls: Arc::default(),
         }
@@ -91,37 +89,22 @@ impl CellEvidence {
         counted(&self.trials)
     }
 
-    /// The phases without a fault: the baselines of the trials that count, and all measured phases of the controls.
-    pub(crate) fn without_faults(&self) -> impl Iterator<Item = (&TrialAnalysis, Phase)> {
-        let of_controls = self.controls.iter().flat_map(|trial| {
-            let phases = [Phase::Baseline, Phase::Fault, Phase::Recovery].into_iter();
-            let phases = phases.filter(|phase| trial.phase(*phase, Ops::All).is_some());
-            phases.map(move |phase| (trial, phase))
-        });
-        let baselines = self.valid_trials().map(|trial| (trial, Phase::Baseline));
-        baselines.chain(of_controls)
+    /// Whether a trial's baseline served so much less than those of the cell's other trials that it is no reference.
+    pub(crate) fn has_low_baseline(&self, trial: &TrialAnalysis) -> bool {
+        baseline_rps(trial).is_some_and(|rps| rps < self.least_baseline)
+            && Rule::LowBaseline.applies()
+    }
+
+    /// Counts the trials that must be repeated, because a fault is compared with their low baselines.
+    pub fn low_baselines(&self) -> u32 {
+        let trials = self.valid_trials().filter(|_| self.has_phase(Phase::Fault));
+        trials.filter(|trial| self.has_low_baseline(trial)).count() as u32
     }
 
     /// The length of the shortest fault that counts.
     pub(crate) fn shortest_fault(&self) -> Option<Span> {
         let trials = self.valid_trials();
-        trials.filter_map(TrialAnalysis::plain_length).min()
-    }
-
-    /// Returns sentences with caveats about the cell's windows.
-    pub fn window_notes(&self) -> Vec<String> {
-        if let Some(windows) = &self.tolerance {
-            return windows.notes();
-        }
-        let valid = self.trials.iter().filter(|trial| trial.is_valid());
-        let mut replaced = valid.flat_map(|trial| &trial.readings).peekable();
-        let has_windows = replaced.peek().is_some();
-        let why = match replaced.find_map(|reading| reading.doubt) {
-            Some(doubt) => doubt.to_string(),
-            None => "the windows were not precise enough".to_owned(),
-        };
-        let note = format!("The measurement moved from windows to plain trials, because {why}.");
-        Vec::from_iter(has_windows.then_some(note))
+        trials.filter_map(TrialAnalysis::planned_fault_length).min()
     }
 
     /// Returns the cell's crashes, or `None` if no trial crashed.
@@ -221,13 +204,6 @@ impl CellEvidence {
         planned.any(|span| span.phase == phase)
     }
 
-    /// The values that tables and bars show: [`TrialAnalysis::compared`] over all valid trials, or the whole phase if it could not
-    /// be compared.
-    pub fn compared(&self, phase: Phase) -> Option<&CellPhase> {
-        let mut all = self.compared.iter().chain(&self.phases);
-        all.find(|summary| summary.phase == phase && summary.ops == Ops::All)
-    }
-
     /// Returns the value of any metric on one side of [`CellEvidence::comparison`].
     pub fn compared_value(&self, metric: &Metric, ops: Ops, phase: Phase) -> Option<f64> {
         if metric.is_always_absolute() {
@@ -238,15 +214,22 @@ impl CellEvidence {
                     .estimate,
             );
         }
-        let values = self.valid_trials().filter_map(|trial| {
-            match (metric, side_of(phase).filter(|_| trial.has_windows())) {
-                (Metric::Percentile(_), Some(side)) => {
-                    trial.log.value(&trial.log.reading(metric, ops)?, side)
-                }
-                _ => trial.compared(phase, ops)?.value(metric),
-            }
-        });
-        Some(MedianRange::of(values)?.median)
+        let (later, side) = match phase {
+            Phase::Baseline => (Phase::Fault, 1),
+            later => (later, 0),
+        };
+        let trials = self.valid_trials();
+        let own = trials.filter_map(|trial| trial.compared(phase, ops)?.value(metric));
+        self.comparison(later).values(metric, ops)[side].or_else(|| typical_value(metric, own))
+    }
+
+    /// Returns the value of a metric for a table of phases, in which even a phase that cannot be compared shows what was measured.
+    pub fn shown_value(&self, metric: &Metric, phase: Phase) -> Option<f64> {
+        let own = self
+            .valid_trials()
+            .filter_map(|trial| trial.phase(phase, Ops::All)?.value(metric));
+        self.compared_value(metric, Ops::All, phase)
+            .or_else(|| typical_value(metric, own))
     }
 
     /// Whether the cell was not measured, because the cluster lacks its program or cannot inject its fault.
@@ -260,11 +243,6 @@ impl CellEvidence {
     pub fn phase(&self, phase: Phase) -> Option<&CellPhase> {
         let mut all = self.phases.iter().filter(|summary| summary.ops == Ops::All);
         all.find(|summary| summary.phase == phase)
-    }
-
-    /// Returns the paired windows if `phase` is judged by them.
-    pub fn windows_in(&self, phase: Phase) -> Option<&PairedRatios> {
-        self.tolerance.as_ref().filter(|_| phase == Phase::Fault)
     }
 
     /// Returns the number and verdict of each trial whose history is not linearizable or is undecided.
@@ -308,21 +286,29 @@ impl CellEvidence {
     }
 }
 
-/// The valid trials. Plain trials replace those with windows, and longer faults replace shorter ones, as soon as they have an
-/// interval, which takes two. Until then, a trial with a longer fault counts like the others.
+/// The valid trials. Longer faults replace shorter ones as soon as they have an interval, which takes two trials. Until then, a
+/// trial with a longer fault counts like the others.
 fn counted(trials: &[TrialAnalysis]) -> impl Iterator<Item = &TrialAnalysis> + Clone {
     let valid = || trials.iter().filter(|trial| trial.is_valid());
     let mut counts = BTreeMap::<_, usize>::new();
     for trial in valid() {
-        *counts.entry(trial.plain_length()).or_default() += 1;
+        *counts.entry(trial.planned_fault_length()).or_default() += 1;
     }
     let with_interval = counts.iter().rfind(|(_, count)| **count > 1);
     let chosen = with_interval.or(counts.first_key_value());
-    let chosen = chosen.map(|(length, _)| *length);
-    valid().filter(move |trial| match chosen.flatten() {
-        None => trial.plain_length().is_none(),
-        least => trial.plain_length() >= least,
-    })
+    let least = chosen.and_then(|(length, _)| *length);
+    valid().filter(move |trial| trial.planned_fault_length() >= least)
+}
+
+fn baseline_rps(trial: &TrialAnalysis) -> Option<f64> {
+    Some(trial.comparable(Phase::Baseline, Ops::All)?.rps)
+}
+
+/// The lowest baseline is left out of the median, because with two trials it would make up half of it.
+fn least_baseline(trials: &[TrialAnalysis]) -> f64 {
+    let mut all = Vec::from_iter(counted(trials).filter_map(baseline_rps));
+    all.sort_by(f64::total_cmp);
+    MedianRange::of(all.into_iter().skip(1)).map_or(0.0, |others| LOW_BASELINE * others.median)
 }
 
 /// Returns the schedule on which these trials are judged.
@@ -331,10 +317,7 @@ pub(crate) fn looks<'a>(trials: impl IntoIterator<Item = &'a TrialAnalysis>) -> 
     Looks::of(setups.any(|setup| setup.stopping.is_some()))
 }
 
-fn over_trials(
-    trials: &[TrialAnalysis],
-    summary: fn(&TrialAnalysis, Phase, Ops) -> Option<&PhaseSummary>,
-) -> Vec<CellPhase> {
+fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
     let valid = || counted(trials);
     let keys: BTreeSet<(Phase, Ops)> = valid()
         .flat_map(|trial| {
@@ -347,7 +330,7 @@ fn over_trials(
     keys.into_iter()
         .filter_map(|(phase, ops)| {
             let these: Vec<&PhaseSummary> = valid()
-                .filter_map(|trial| summary(trial, phase, ops))
+                .filter_map(|trial| trial.phase(phase, ops))
                 .collect();
             Some(CellPhase {
                 phase,

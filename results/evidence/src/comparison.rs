@@ -4,36 +4,29 @@
 //!
 //! | the subject and its reference | the method |
 //! |---|---|
-//! | a paired fault phase and its baseline | the windows with and without the faults (`paired`) |
-//! | any other phase and its baseline | the median ratio of the trials, allowing for the gauge and the controls (`contrast`) |
-//! | two cells of one run | the median ratio of the trials with the same number |
+//! | a phase and its baseline | the quotient of their geometric means over the trials (`contrast`) |
+//! | two cells of one run, such as a candidate and its reference | that quotient over the trials with the same number |
 //! | the effects of the faults on two cells | the quotient of their ratios to their own baselines |
-//! | a candidate and its reference | the mean ratio of those trials, which were run as pairs to find small differences |
 //! | two runs | Welch's interval |
 
 mod absolute;
 mod contrast;
 mod flattery;
-mod quiet;
 mod selection;
 
 pub(crate) use contrast::Contrast;
-pub use contrast::Correction;
 pub use selection::Selection;
 pub(crate) use selection::value;
 
 use records::{InvalidCause, Ops};
 use vocab::ids::Phase;
-use vocab::numbers::MedianRange;
 
 use crate::cell::CellEvidence;
 use crate::crashes::Crashes;
 use crate::failures::{FailureCount, Failures};
 use crate::metric::Metric;
-use crate::paired::Reading;
-use crate::paired::{Outlasting, PairedRatios};
-use crate::ratio::{Doubts, Looks, Ratio, TrialPair};
-use crate::stored::welch;
+use crate::ratio::{Looks, Mean, Ratio};
+use crate::stored::{MetricSamples, welch};
 use crate::summary::judged_operations;
 use crate::trial::TrialAnalysis;
 
@@ -127,9 +120,6 @@ impl<'a> Comparison<'a> {
         if self.is_absolute && *metric != Metric::Errors {
             return self.level(metric, ops);
         }
-        if self.windows().is_some() {
-            return self.reading(metric, ops)?.ratio;
-        }
         let sides = [self.subject, self.reference];
         let ratio = match (sides.map(|side| side.stored(metric, ops)), self.own_cell()) {
             ([Some(after), Some(before)], _) => {
@@ -147,19 +137,23 @@ impl<'a> Comparison<'a> {
                 Ratio::of_failures(&self.subject.not_served(ops)?, self.looks())
             }
             (_, Some(cell)) => self.to_own_baseline(cell, metric, ops),
-            (_, None) => self.to_other_cell(metric, ops),
+            // The cells of a run come in random order, so noise cannot favour either.
+            (_, None) => Ratio::of_pairs(&self.pairs(metric, ops), metric, self.looks()),
         };
         Some(ratio?.based_on(sides.map(|side| side.requests(metric, ops)), metric))
     }
 
-    /// Returns the typical values of the subject and of the reference.
+    /// Returns the values of the subject and of the reference, whose quotient is the ratio.
     pub fn values(self, metric: &Metric, ops: Ops) -> [Option<f64>; 2] {
-        let pairs = self.pairs(metric, ops);
+        let pairs = match self.own_cell() {
+            Some(cell) => Contrast::of(cell, self.subject.phase(), metric, ops).values(),
+            None => self.pairs(metric, ops),
+        };
+        let row = Mean::of(metric).row(&pairs);
         [(0, self.subject), (1, self.reference)].map(|(index, side)| {
             match side.stored(metric, ops) {
                 Some(samples) => samples.centre(),
-                None => MedianRange::of(pairs.iter().flatten().map(|pair| pair.values[index]))
-                    .map(|values| values.median),
+                None => Some(row?[index]),
             }
         })
     }
@@ -209,36 +203,14 @@ impl<'a> Comparison<'a> {
 
     /// Returns all operations together, and then each kind of a mix that is frequent enough to be judged by itself.
     pub fn kinds(self) -> Vec<Ops> {
-        match (self.windows(), self.reference) {
-            (Some(windows), _) => windows
-                .readings(&Metric::Throughput)
-                .map(|reading| reading.ops)
-                .collect(),
-            (None, Selection::Phase(cell, phase)) => {
+        match self.reference {
+            Selection::Phase(cell, phase) => {
                 let trials = cell.valid_trials().count().max(1) as u64;
                 let kinds = cell.phases.iter().filter(|summary| summary.phase == phase);
                 judged_operations(kinds.map(|summary| (summary.ops, summary.n / trials)))
             }
             _ => vec![Ops::All],
         }
-    }
-
-    /// Returns the reason why paired windows may misrepresent a lasting fault, if there is one.
-    pub fn doubt(self, metric: &Metric, ops: Ops) -> Option<Outlasting> {
-        self.reading(metric, ops)?.doubt
-    }
-
-    fn reading(self, metric: &Metric, ops: Ops) -> Option<Reading> {
-        let known = self.windows()?.reading(metric, ops);
-        if !matches!(metric, Metric::Percentile(_)) {
-            return known.cloned();
-        }
-        let each = Vec::from_iter(
-            self.own_cell()?
-                .valid_trials()
-                .filter_map(|trial| trial.log.reading(metric, ops)),
-        );
-        Reading::over_trials(&Vec::from_iter(&each))
     }
 
     /// The cell, if it is compared with its own baseline.
@@ -253,28 +225,22 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    fn windows(self) -> Option<&'a PairedRatios> {
-        self.own_cell()?.windows_in(self.subject.phase())
-    }
-
     fn looks(self) -> Looks {
         Looks::of(self.subject.is_sequential() || self.reference.is_sequential())
     }
 
-    /// Returns a pair for each number of a trial that is valid on both sides. It is `None` if either lacks the metric.
-    fn pairs(self, metric: &Metric, ops: Ops) -> Vec<Option<TrialPair>> {
+    /// Returns a pair for each number of a trial that is valid on both sides. Its values are NaN if it cannot be compared.
+    fn pairs(self, metric: &Metric, ops: Ops) -> Vec<[f64; 2]> {
         let references = self.reference.trials(metric, ops);
-        let pairs = self
-            .subject
-            .trials(metric, ops)
-            .into_iter()
-            .filter_map(|(number, own)| {
-                let both = own.zip(*references.get(&number)?);
-                Some(both.map(|(own, other)| TrialPair {
-                    values: [own.0, other.0],
-                    noise: [own.1, other.1],
-                }))
-            });
+        // Only a candidate may be better than a reference that served nothing.
+        let is_candidate = self.subject.side() != self.reference.side();
+        let trials = self.subject.trials(metric, ops).into_iter();
+        let pairs = trials.filter_map(|(number, own)| match own.zip(*references.get(&number)?) {
+            Some((own, other)) if is_candidate || other.0.is_normal() => Some([own.0, other.0]),
+            // A pair that lacks only one kind of operation had no such request, so it hides nothing.
+            None if ops != Ops::All => None,
+            _ => Some([f64::NAN; 2]),
+        });
         pairs.collect()
     }
 
@@ -283,22 +249,6 @@ impl<'a> Comparison<'a> {
             return None;
         }
         Contrast::of(cell, self.subject.phase(), metric, ops).ratio(self.looks())
-    }
-
-    /// The cells of a run come in random order, so noise cannot favour either.
-    fn to_other_cell(self, metric: &Metric, ops: Ops) -> Option<Ratio> {
-        let mut pairs = self.pairs(metric, ops);
-        // A pair that lacks only one kind of operation had no such request, so it hides nothing.
-        pairs.retain(|pair| ops == Ops::All || pair.is_some());
-        if self.subject.side() == self.reference.side() {
-            let ratio = Ratio::of_trials(pairs, &[], metric, self.looks())?;
-            let doubts = Doubts::default();
-            return Some(Ratio { doubts, ..ratio });
-        }
-        let compared = Vec::from_iter(pairs.iter().flatten().map(|pair| pair.values.into()));
-        let mut ratio = Ratio::of_values(compared.iter().copied(), metric, self.looks())?;
-        ratio.not_compared += pairs.len() - compared.len();
-        Some(ratio)
     }
 }
 
@@ -323,16 +273,6 @@ impl CellEvidence {
         self.comparison(phase).ratio(metric, Ops::All)
     }
 
-    /// Returns the corrections that went into the ratio of a phase to the baseline.
-    pub fn corrections(&self, metric: &Metric, ops: Ops, phase: Phase) -> Vec<Correction> {
-        if self.comparison(phase).windows().is_some() {
-            return vec![Correction::Holds];
-        }
-        Contrast::of(self, phase, metric, ops)
-            .corrections()
-            .collect()
-    }
-
     /// Divides a metric by that of `reference` in the same phase. Returns `None` if a trial crashed or could not be compared,
     /// because the others alone would flatter its cell.
     pub fn ratio_to(
@@ -345,7 +285,23 @@ impl CellEvidence {
             Selection::Phase(self, phase),
             Selection::Phase(reference, phase),
         );
-        let ratio = comparison.ratio(metric, Ops::All)?;
+        let mut ratio = comparison.ratio(metric, Ops::All)?;
+        let cells = [reference, self];
+        // The ratio stands beside the values of both cells, so it must rest on all of their trials.
+        if cells
+            .iter()
+            .any(|cell| cell.valid_trials().count() > ratio.count + ratio.not_compared)
+            || ratio.unserved > 0
+        {
+            let [before, after] =
+                cells.map(|cell| MetricSamples::of(cell, metric, None, phase, false));
+            let (before, after) = before.zip(after)?;
+            let single = Ratio::single(after.centre()? / before.centre()?);
+            ratio = Ratio {
+                not_compared: ratio.not_compared,
+                ..welch::ratio(&before, &after, comparison.looks()).unwrap_or(single)
+            };
+        }
         (ratio.not_compared == 0 && comparison.crashes() == [None, None]).then_some(ratio)
     }
 }

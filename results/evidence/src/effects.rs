@@ -37,9 +37,8 @@ impl Effects {
             let phase = all.find(|summary| summary.phase == phase)?;
             phase.comparable.then_some(phase.rps)
         };
-        // A fault that comes and goes is compared with the windows without it.
         let degradation = rps(Phase::Baseline)
-            .filter(|baseline| *baseline > 0.0 && trial.pairs.is_empty())
+            .filter(|baseline| *baseline > 0.0)
             .zip(rps(Phase::Fault))
             .map(|(baseline, fault)| 1.0 - fault / baseline);
         let start_of = |phase| trial.planned(phase).map(|span| span.start);

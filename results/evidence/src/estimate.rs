@@ -9,26 +9,30 @@ use crate::comparison::value;
 use crate::metric::Metric;
 use crate::ratio::{Looks, Ratio};
 
-/// The median of a metric over the trials of a cell, and its uncertainty.
+/// The mean of a metric over the trials of a cell, and its uncertainty.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Estimate {
-    /// The median, in the unit of the metric.
+    /// The geometric mean, in the unit of the metric.
+    pub value: f64,
+    /// The middle value of all trials.
     pub median: f64,
-    /// The 95 % interval; `None` for a single trial, or if no trial served enough requests to have a value.
+    /// The 95 % interval of the mean; `None` for a single trial, or if no trial served enough requests to have a value.
     pub interval: Option<(f64, f64)>,
     /// The number of trials.
     pub trials: usize,
+    /// The number of those that had no throughput, or an infinite latency.
+    pub unserved: usize,
 }
 
 impl Estimate {
     fn of(values: &[f64], metric: &Metric, looks: Looks) -> Option<Estimate> {
-        let trials = Vec::from_iter(values.iter().map(|value| Some((*value, [0.0; 2]))));
-        let interval = Ratio::of_absolute_trials(&trials, metric, looks)?
-            .interval
-            .filter(|_| values.iter().any(|value| value.is_normal()));
+        let pairs = Vec::from_iter(values.iter().map(|value| [*value, 1.0]));
+        let found = Ratio::of_pairs(&pairs, metric, looks)?;
         Some(Estimate {
+            value: found.estimate,
             median: MedianRange::of(values.iter().copied())?.median,
-            interval,
+            interval: found.interval.filter(|_| found.estimate.is_normal()),
+            unserved: found.unserved,
             trials: values.len(),
         })
     }

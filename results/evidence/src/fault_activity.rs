@@ -12,15 +12,11 @@ use vocab::units::Span;
 use crate::rule::Rule;
 use crate::timeline::{TimeSlot, seconds, served};
 
-/// Faults are requested within milliseconds of a phase boundary, on either side of it, and last at least half a second.
-const PHASE_MARGIN: Span = Span::millis(250);
-
 /// The times at which a trial's faults were active: at least one had taken effect, and no other was still being injected.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct FaultActivity {
     /// The time ranges, which are sorted and disjoint.
     pub(crate) spans: Vec<(TrialTime, TrialTime)>,
-    ordered: Vec<TrialTime>,
 }
 
 fn rps(slots: &[&TimeSlot]) -> f64 {
@@ -44,13 +40,10 @@ impl FaultActivity {
         let mut since = None;
         for event in events {
             let fault = (&event.fault, &event.node);
-            let known = if event.kind == FaultCleared {
-                effective.remove(&fault)
+            if event.kind == FaultCleared {
+                effective.remove(&fault);
             } else {
-                effective.insert(fault, event.kind == FaultEffective)
-            };
-            if known.is_none() && event.kind != FaultCleared {
-                found.ordered.push(event.at);
+                effective.insert(fault, event.kind == FaultEffective);
             }
             let all = !effective.is_empty() && effective.values().all(|effective| *effective);
             match since {
@@ -118,15 +111,9 @@ impl FaultActivity {
         match spans[..] {
             [first, .., last] => Some(FaultActivity {
                 spans: vec![(first.0, last.1)],
-                ordered: Vec::new(),
             }),
             _ => None,
         }
-    }
-
-    fn ordered_within(&self, start: TrialTime, end: TrialTime) -> bool {
-        let mut ordered = self.ordered.iter().map(|at| at.plus(PHASE_MARGIN));
-        ordered.any(|at| start <= at && at < end)
     }
 }
 
@@ -160,12 +147,7 @@ impl CountedIntervals {
             // The intervals of a load program begin with its lines, which need not be in step with the phases.
             let planned = record.setup.phases.iter().find(|span| span.phase == phase);
             let (start, end) = planned.map_or((start, end), |span| (span.start, span.end()));
-            let faulty = if record.fault_phases.is_empty() {
-                // Earlier versions did not store the plan, so it is inferred from when faults were requested.
-                fault_activity.ordered_within(start, end)
-            } else {
-                record.fault_phases.contains(&phase)
-            };
+            let faulty = record.fault_phases.contains(&phase);
             let overlaps = |(from, until): &(TrialTime, TrialTime)| *from < end && start < *until;
             if faulty && !fault_activity.spans.iter().any(overlaps) {
                 counted.missed.get_or_insert(phase);
@@ -263,7 +245,5 @@ mod tests {
         };
         assert_eq!(shown(true), [9, 10, 11, 14, 15]);
         assert_eq!(shown(false), [6, 7, 12, 13]);
-        assert!(found.ordered_within(seconds(6.01), seconds(12.0)));
-        assert!(!found.ordered_within(seconds(0.0), seconds(6.01)));
     }
 }

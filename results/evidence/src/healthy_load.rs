@@ -16,7 +16,7 @@ use crate::trial_data::TrialData;
 pub struct HealthyLoad {
     /// The largest share of the periods in which a server had used up its CPU budget. In the baseline, every server counts.
     pub paused: [f64; 2],
-    /// The CPU time of the busiest server for each successful request, in milliseconds. It is unknown for paired windows.
+    /// The CPU time of the busiest server for each successful request, in milliseconds.
     pub cpu_ms: Option<[f64; 2]>,
 }
 
@@ -63,7 +63,7 @@ impl HealthyLoad {
         let both = cpu_ms(Phase::Baseline).zip(cpu_ms(Phase::Fault));
         HealthyLoad {
             paused: [Phase::Baseline, Phase::Fault].map(|phase| paused(phase).unwrap_or(0.0)),
-            cpu_ms: both.filter(|_| trial.readings.is_empty()).map(Into::into),
+            cpu_ms: both.map(Into::into),
         }
     }
 }

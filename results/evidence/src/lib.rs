@@ -9,16 +9,12 @@
 //!   percentiles. Latencies have three significant digits.
 //! - **Latencies of all requests** also include the requests that were not served, as slower than any other. All
 //!   latency ratios use these.
-//! - **Median, min and max over trials** are computed from one value for each trial.
-//! - **The ratio to the baseline** divides each trial's phase by the baseline of the *same* trial, so that differences
-//!   between trials cancel. It allows for the speed of the CPUs and for control trials, with which the baselines of the
-//!   other trials count too. The median of these ratios is
-//!   reported, with a 95 % interval if there are at least two trials ([`Ratio`]).
-//! - **Degradation** is one minus the measured throughput ratio of the fault phase.
+//! - **The value of a cell** is the geometric mean of one value for each trial.
+//! - **The ratio to the baseline** is the quotient of two such means over the *same* trials, so that differences between trials
+//!   cancel. It has a 95 % interval if there are at least two trials ([`Ratio`]).
+//! - **Degradation** is one minus the throughput ratio of the fault phase.
 //! - **Normal**, **outage** and **recovered** are defined by the [`Timeline`].
 //! - **Time to leader change** runs from when the first fault took effect to the next change of leader.
-//! - **Paired windows** switch the faults on and off in random order. Windows with the faults are compared with those
-//!   without, pair by pair, over all valid trials ([`PairedRatios`]).
 //!
 //! A trial is invalid if its baseline had a long outage. Invalid and incomplete trials are
 //! listed with their reason, and are excluded from all statistics over trials. A trial in which a member crashed after
@@ -38,7 +34,6 @@ mod estimate;
 mod failures;
 mod fault_activity;
 mod footprint;
-mod gauge;
 mod generator_limit;
 mod healthy_load;
 mod interference;
@@ -46,10 +41,8 @@ mod locality;
 mod lost_time;
 mod metric;
 mod node_cpus;
-mod paired;
 mod phase;
 mod ratio;
-mod regression;
 mod resource_loss;
 mod rule;
 mod scale;
@@ -81,7 +74,7 @@ mod check;
 pub use bystander::{BystanderPairs, BystanderWindow};
 pub use cell::{CellEvidence, CellPhase};
 pub use client_shortage::ClientShortage;
-pub use comparison::{Comparison, Correction, Selection};
+pub use comparison::{Comparison, Selection};
 pub use cpu_usage::BaselineCpu;
 pub use crashes::Crashes;
 pub use diagnosis::{Cause, DeadComparison, Diagnosis, LateService, MemoryGain, Sighting, Symptom};
@@ -89,23 +82,17 @@ pub use effects::Effects;
 pub use estimate::Estimate;
 pub use failures::{FailureCount, Failures};
 pub use footprint::Footprint;
-pub use gauge::Gauge;
 pub use generator_limit::GeneratorLimit;
 pub use healthy_load::HealthyLoad;
 pub use interference::{Interference, InterferenceSource};
 pub use locality::{HealthyNodes, Locality, Resource};
 pub use metric::Metric;
-pub use paired::{
-    Outlasting, PairedRatios, Reading, WindowLog, WindowPair, p99_ms, summarise_window,
-};
-pub use ratio::{Doubts, Looks, Ratio, student};
+pub use ratio::{Doubts, Looks, Ratio, student, typical_value};
 pub use resource_loss::{LimitedResource, ResourceLoss};
 pub use rule::Rule;
 pub use scale::{MIN_DUE_REQUESTS, NOTICEABLE_SPEED, SEVERE_THROUGHPUT};
 pub use starvation::Starvation;
-pub use stored::{
-    CellMetrics, FailureSamples, MetricSamples, WindowsRatio, qualified_name, tolerated_harm,
-};
+pub use stored::{CellMetrics, FailureSamples, MetricSamples, qualified_name, tolerated_harm};
 pub use summary::{PhaseSummary, Quantiles, SteadyTail};
 pub use timeline::{Outage, Recovery, Series, TimeSlot, Timeline};
 pub use trial::TrialAnalysis;

@@ -5,7 +5,7 @@ use std::ops::Bound::{Excluded, Included};
 use std::ops::Range;
 use std::time::Duration;
 
-use records::{ErrorKind, EventKind, IntervalRow, TrialEvent, WindowRecord, tolerated_overhang};
+use records::{ErrorKind, EventKind, IntervalRow, TrialEvent, tolerated_overhang};
 use vocab::time::TrialTime;
 
 use crate::rule::Rule;
@@ -35,13 +35,10 @@ fn continued_outages(rows: &[IntervalRow], events: &[TrialEvent]) -> Vec<Range<T
     };
     let failures = BTreeSet::from_iter(rows.iter().filter(has_failed).map(|row| row.start));
     let successes = rows.iter().filter(|row| row.ok > 0).map(|row| row.start);
-    let switches = events.iter().filter(|event| {
-        matches!(
-            event.kind,
-            EventKind::FaultCleared | EventKind::WindowStarted
-        )
-    });
-    let breaks = BTreeSet::from_iter(successes.chain(switches.map(|event| event.at)));
+    let ends = events
+        .iter()
+        .filter(|event| event.kind == EventKind::FaultCleared);
+    let breaks = BTreeSet::from_iter(successes.chain(ends.map(|event| event.at)));
     let pairs = failures.iter().zip(failures.iter().skip(1));
     pairs
         .filter(|(first, next)| {
@@ -88,16 +85,6 @@ impl LostTime {
         lost.sort_by_key(|time| time.start);
         lost.dedup();
         LostTime(lost)
-    }
-
-    /// Marks the windows that lacked clients as not measured, unless they have failures.
-    pub(crate) fn discard_windows(&self, windows: &mut [WindowRecord]) {
-        for window in windows {
-            let is_lost = !self.within(&(window.start..window.end())).is_zero();
-            window
-                .measured
-                .take_if(|measured| is_lost && measured.errors == Some(0));
-        }
     }
 
     pub(crate) fn total(&self) -> Duration {

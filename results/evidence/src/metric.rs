@@ -84,15 +84,6 @@ impl Metric {
         Metric::P99TimeWeighted,
     ];
 
-    /// The metrics that are read from all windows in advance. Other percentiles are read on demand.
-    pub(crate) const OF_WINDOWS: [Metric; 5] = [
-        Metric::Throughput,
-        Metric::Mean,
-        Metric::P50,
-        Metric::P99,
-        Metric::Errors,
-    ];
-
     /// The metrics that a comparison judges by default. Each additional metric makes "undecided" more likely, and the
     /// mean adds little, because in a closed loop it is the inverse of the throughput.
     pub const COMPARED: [Metric; 3] = [Metric::Throughput, Metric::P50, Metric::P99];
@@ -139,9 +130,10 @@ impl Metric {
         self.quantile().is_some_and(|share| share > 0.5)
     }
 
-    /// Whether the metric is available for each kind of operation, and for a window that is shorter than a second.
-    pub fn suits_windows(&self) -> bool {
-        Metric::OF_WINDOWS.contains(self) || self.quantile().is_some()
+    /// Whether the metric is available for each kind of operation.
+    pub fn is_by_kind(&self) -> bool {
+        matches!(self, Metric::Throughput | Metric::Mean | Metric::Errors)
+            || self.quantile().is_some()
     }
 
     /// Whether the metric has no meaningful ratio, because its value without a fault is usually zero, or is set by one request.
@@ -214,8 +206,8 @@ impl Metric {
     /// Formats a value of this metric with its unit.
     pub fn show(&self, value: f64) -> String {
         match self {
-            // Rounded to `0/s`, a trickle would look like an outage.
-            Metric::Throughput if value > 0.0 && value < 1.0 => format!("{value:.2}/s"),
+            // A whole number would be too coarse to confirm a ratio, and `0/s` would look like an outage.
+            Metric::Throughput if value > 0.0 && value < 10.0 => format!("{value:.2}/s"),
             Metric::Throughput => format!("{}/s", thousands(value)),
             Metric::Errors if value == 0.0 => "0 %".to_owned(),
             Metric::Errors => format!("{} %", significant(100.0 * value.min(1.0))),

@@ -43,7 +43,7 @@ impl NodeCpus {
             let grown = counter(last)?.checked_sub(counter(first)?)?;
             (nanos > 0.0).then(|| grown as f64 / nanos)
         };
-        // Earlier versions recorded only the whole machine.
+        // Without counters of its own CPUs, a node is judged by its whole machine.
         let (capacity, busy, stolen) = match self.pinned.zip(used(|sample| sample.pinned_cpu_ns)) {
             Some((pinned, busy)) => (pinned, busy, used(|sample| sample.pinned_steal_ns)?),
             None => (

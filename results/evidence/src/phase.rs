@@ -8,8 +8,6 @@ use records::{ErrorKind, IntervalRow, Ops};
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
 
-use crate::metric::Metric;
-use crate::paired::{Reading, side_of};
 use crate::rule::Rule;
 use crate::summary::{PhaseSummary, Quantiles, SteadyTail};
 use crate::timeline::{Series, TimeSlot, length, unanswered};
@@ -141,40 +139,4 @@ fn longest<'a, 'b: 'a>(rows: impl Iterator<Item = &'a &'b IntervalRow>) -> Optio
         .map(|row| row.figures.max)
         .collect::<Option<Vec<_>>>();
     all?.into_iter().reduce(f64::max)
-}
-
-/// Summarises the requests that the windows have compared. The time without the faults takes the place of the baseline.
-pub(crate) fn compared(trial: &TrialData, phases: &[PhaseSummary]) -> Vec<PhaseSummary> {
-    let summaries = phases.iter().filter_map(|whole| {
-        let side = side_of(whole.phase)?;
-        let value = |metric| {
-            let reading = Reading::find(&trial.readings, &metric, whole.ops)?;
-            trial.log.value(reading, side)
-        };
-        let requests = trial.log.requests(&trial.readings, whole.ops, side);
-        let of_all = requests.as_ref().and_then(|requests| {
-            Some(Quantiles {
-                p50: value(Metric::P50)?,
-                p99: value(Metric::P99)?,
-                ..Quantiles::of_all(&requests.served, requests.not_served)
-            })
-        });
-        let mut summary = PhaseSummary {
-            rps: value(Metric::Throughput)?,
-            mean: value(Metric::Mean),
-            timed_out: 0.0,
-            of_all,
-            ..whole.clone()
-        };
-        if let Some(requests) = requests {
-            summary.not_served = requests.not_served;
-            summary.distribution = Arc::new((&requests.served).into());
-            // The fault phase keeps all its failures, in whichever window they happened.
-            if whole.phase == Phase::Baseline {
-                (summary.errors, summary.dropped, summary.tail) = (requests.failed, None, None);
-            }
-        }
-        Some(summary)
-    });
-    summaries.collect()
 }

@@ -1,8 +1,8 @@
 mod correction;
 mod few;
 mod looks;
+mod mean;
 mod noise;
-mod pairs;
 mod quotient;
 pub mod student;
 mod tail;
@@ -11,10 +11,11 @@ mod trials;
 use crate::metric::Metric;
 
 pub use looks::Looks;
+pub use mean::typical_value;
 pub(crate) use noise::{MIN_REPORTED_SHARE, heavier_by, max_noise_harm};
-pub(crate) use pairs::{Average, Pair};
 pub(crate) use {
     few::{limited, reach},
+    mean::{Mean, quotient},
     trials::{SINGLE_TRIAL_ERROR_FACTOR, TrialPair},
 };
 
@@ -24,9 +25,10 @@ pub(crate) use {
 /// An absolute value is treated as the ratio to one unit of its metric.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Ratio {
-    /// The median ratio of trials, or the ratio of the pooled requests of windows. A latency ratio is infinite if too
-    /// many requests were not served.
+    /// The quotient of the two `values`. It is zero or infinite if most trials were not served.
     pub estimate: f64,
+    /// The mean of the trials' values, and that of their references.
+    pub values: [f64; 2],
     /// The 95 % interval; `None` for a single value.
     pub interval: Option<(f64, f64)>,
     /// The smallest and the largest of the ratios.
@@ -36,8 +38,10 @@ pub struct Ratio {
     /// The number of trials or pairs that could not be compared, because their baseline served too few requests or
     /// their faults were not active.
     pub not_compared: usize,
-    /// The median ratio before the gauge and the control trials were allowed for, if they were.
-    pub measured: Option<f64>,
+    /// The number of compared trials that had no throughput, or an infinite latency.
+    pub unserved: usize,
+    /// The number of trials that are left out, because their baselines were far below those of the others.
+    pub low_baselines: usize,
     /// What the checks of a verdict need to know besides the interval.
     pub doubts: Doubts,
     /// For a high percentile, the numbers of requests behind the value and behind its reference, and the number that each needs.
@@ -49,10 +53,12 @@ pub struct Ratio {
 pub struct Doubts {
     /// Other work on the machines was clearly heavier on one side.
     pub disturbed: Option<(f64, f64)>,
-    /// The baselines dipped or were still rising, and no control trial lasted long enough to show what that does.
+    /// The baselines dipped or were still rising.
     pub unsteady_baseline: Option<(f64, f64)>,
-    /// The controls got worse by themselves, but were too short to correct the trials.
-    pub short_controls: Option<(f64, f64)>,
+    /// The control trials changed without any fault.
+    pub drift: Option<(f64, f64)>,
+    /// Some trials were not served, and are missing from the means.
+    pub unserved: Option<(f64, f64)>,
     /// A trial with a longer fault was worse.
     pub growing_harm: Option<(f64, f64)>,
     /// Requests waited for a free client, which is no fault of the system.
@@ -70,7 +76,9 @@ impl Ratio {
             range: (estimate, estimate),
             count: 1,
             not_compared: 0,
-            measured: None,
+            values: [estimate, 1.0],
+            unserved: 0,
+            low_baselines: 0,
             doubts: Doubts::default(),
             tail_requests: None,
         }
@@ -85,6 +93,32 @@ impl Ratio {
     pub(crate) fn worsened(&self, harm: f64, metric: &Metric) -> Option<(f64, f64)> {
         let (end, (low, high)) = (self.worse_end(metric)? * metric.harm(harm), self.interval?);
         Some((low.min(end), high.max(end)))
+    }
+
+    /// Says which trials are missing from the means, as in `1 of 5 trials not served`.
+    pub fn left_out(&self) -> Option<String> {
+        let all = self.count + self.not_compared + self.low_baselines;
+        // If no trial was served, the value says so itself.
+        let unserved = if self.unserved < all {
+            self.unserved
+        } else {
+            0
+        };
+        let counts = [
+            (unserved, "not served"),
+            (self.not_compared, "not compared"),
+            (self.low_baselines, "left out for a low baseline"),
+        ];
+        let parts = counts.iter().filter(|(count, _)| *count > 0);
+        let parts =
+            Vec::from_iter(parts.map(|(count, why)| format!("{count} of {all} trials {why}")));
+        (!parts.is_empty()).then(|| parts.join(", "))
+    }
+
+    /// Returns [`Ratio::left_out`] in parentheses with a leading space, or an empty string.
+    pub fn left_out_suffix(&self) -> String {
+        self.left_out()
+            .map_or_else(String::new, |trials| format!(" ({trials})"))
     }
 
     /// Extends the interval to include `value`.

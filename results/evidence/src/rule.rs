@@ -1,4 +1,4 @@
-//! Names the rules between a second of load and the verdict on plain trials. `docs/method/statistics.md` has the same list.
+//! Names the rules between a second of load and the verdict. `docs/method/statistics.md` has the same list.
 //!
 //! A test switches off each rule in turn, and requires that a simulated store then gets a worse verdict.
 
@@ -19,44 +19,32 @@ string_enum! {
         LateAnswers = "Late answers",
         /// An outage at the end of a phase adds the requests that it kept the clients from sending.
         Unanswered = "Unanswered requests",
-        /// Ratios leave out the seconds that other work disturbed.
-        QuietSeconds = "Quiet seconds",
-        /// They count after all if the faults may have caused the disturbance.
-        SuspectDisturbance = "Suspect disturbance",
         /// A trial whose baseline had a long outage is invalid.
         WorkingBaseline = "Working baseline",
-        /// A baseline is converted to the speed that the CPUs had later.
-        Gauge = "Gauge",
-        /// The drift of the control trials is divided out.
-        Controls = "Controls",
-        /// The median of all baselines counts beside a trial's own one.
-        CommonBaseline = "Common baseline",
-        /// That median stands in for a baseline that was disturbed throughout.
+        /// A baseline far below the others of its cell is no reference.
+        LowBaseline = "Low baseline",
+        /// The seconds that no other work disturbed give the interval.
+        QuietSeconds = "Quiet seconds",
+        /// The other baselines stand in there for one that was disturbed throughout.
         StandIn = "Stand-in",
-        /// Controls excuse nothing in a trial that is longer than they are.
-        ShortControls = "Short controls",
         /// The interval of a few trials ends near them.
         FewTrials = "Few trials",
-        /// The interval includes the trials that rank next to the median.
-        MiddleTrials = "Middle trials",
-        /// The interval includes the one without a single control.
-        SingleControl = "Single control",
-        /// The interval includes the one without the gauge, if the fault may have moved that.
-        MovedGauge = "Moved gauge",
         /// A percentile with too few requests has no upper end.
         FewRequests = "Few requests",
         /// A pass does not rest on a fault that took almost nothing.
         FeltFault = "Felt fault",
         /// A failure does not rest on requests that waited for one of depbench's own clients.
         EnoughClients = "Enough clients",
+        /// A pass does not overlook the trials that were not served.
+        AllServed = "All served",
         /// A pass rests on all trials, because those without a ratio may be the worst.
         AllCompared = "All compared",
-        /// Without controls, other work on the machines cannot have brought the verdict about.
+        /// Other work on the machines cannot have brought the verdict about.
         Undisturbed = "Undisturbed",
-        /// Without controls, a pass does not rest on a baseline that dipped or was still rising.
+        /// A pass does not rest on a baseline that dipped or was still rising.
         SteadyBaseline = "Steady baseline",
-        /// A system that was still improving as its controls ended may have gone on improving.
-        WarmingUp = "Warming up",
+        /// A verdict must also hold without the change that the control trials show.
+        Drift = "Drift",
         /// One trial has a longer fault, and must keep the bound too.
         LongerTrial = "Longer trial",
         /// Harm that grew during that trial counts on top of its ratio.

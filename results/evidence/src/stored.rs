@@ -15,8 +15,8 @@ use crate::crashes::Crashes;
 use crate::failures::FailureCount;
 
 pub use prediction::tolerated_harm;
+pub use samples::MetricSamples;
 pub(crate) use samples::stored;
-pub use samples::{MetricSamples, WindowsRatio};
 
 /// The numbers of a cell.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -69,8 +69,7 @@ impl CellMetrics {
             FailureCount { requests: 0, .. } => u64::MAX,
             total => total.requests.saturating_sub(total.failed),
         };
-        let has_baseline = metric.relative && metric.windows.is_none();
-        count(metric.phase).min(if has_baseline {
+        count(metric.phase).min(if metric.relative {
             count(Phase::Baseline)
         } else {
             u64::MAX
@@ -80,20 +79,6 @@ impl CellMetrics {
     /// Whether a metric rests on too few requests for any bound on it to be decided.
     pub fn lacks_requests(&self, metric: &MetricSamples) -> bool {
         self.requests(metric) < metric.of.min_requests()
-    }
-
-    /// Adds the overall ratio of paired windows to data from earlier versions, which stored each pair as if it were a trial.
-    pub fn join_windows(&mut self) {
-        if self.settings["phases"]["paired"].is_null() {
-            return;
-        }
-        let of_trials = self.metrics.iter().filter(|metric| !metric.relative);
-        let trials = of_trials.map(MetricSamples::count).max();
-        for metric in &mut self.metrics {
-            if metric.relative && metric.phase == Phase::Fault {
-                metric.join_windows(trials.unwrap_or(1));
-            }
-        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Reduces the evidence of a cell to what `metrics.json` keeps.
 
-use records::{OpKind, Ops, WindowSummary};
+use records::{OpKind, Ops};
 use serde_json::Value;
 use vocab::ids::Phase;
 
@@ -9,7 +9,7 @@ use crate::comparison::Contrast;
 use crate::failures::FailureCount;
 use crate::metric::Metric;
 use crate::ratio::Looks;
-use crate::stored::{CellMetrics, FailureSamples, MetricSamples, WindowsRatio, stored};
+use crate::stored::{CellMetrics, FailureSamples, MetricSamples, stored};
 use crate::trial::TrialAnalysis;
 
 /// The mix fixes each kind's share of the throughput, so only latencies tell the kinds apart.
@@ -68,20 +68,13 @@ fn samples(cell: &CellEvidence, metrics: &[Metric], op: Option<OpKind>) -> Vec<M
 
 impl MetricSamples {
     /// Collects the values of the valid trials of a cell; `None` if none of them has this metric.
-    fn of(
+    pub(crate) fn of(
         cell: &CellEvidence,
         metric: &Metric,
         op: Option<OpKind>,
         phase: Phase,
         relative: bool,
     ) -> Option<MetricSamples> {
-        let is_paired = relative && phase == Phase::Fault && cell.tolerance.is_some();
-        let windows = match is_paired {
-            // The ratio of the windows is that of all kinds together.
-            true if op.is_some() => return None,
-            true => Some(WindowsRatio::of(cell.ratio(metric, phase)?)),
-            false => None,
-        };
         let ratio = cell
             .ratio(metric, phase)
             .filter(|_| relative && op.is_none());
@@ -92,67 +85,38 @@ impl MetricSamples {
             }))
         });
         let ops = op.map_or(Ops::All, Ops::Only);
-        let contrast = (relative && !is_paired).then(|| Contrast::of(cell, phase, metric, ops));
+        let values =
+            if relative {
+                Vec::from_iter(Contrast::of(cell, phase, metric, ops).of_each())
+            } else {
+                let trials = cell.valid_trials();
+                Vec::from_iter(trials.filter_map(|trial| {
+                    Some((trial, trial.comparable(phase, ops)?.value(metric)?))
+                }))
+            };
         let mut samples = MetricSamples {
             reservation,
             phase,
-            controls: contrast
-                .as_ref()
-                .map(|contrast| contrast.controls.len())
-                .filter(|count| *count > 0),
+            controls: None,
             of: metric.clone(),
             op,
             relative,
             quiet: Vec::new(),
             disturbed: Vec::new(),
             noise: Vec::new(),
-            windows,
         };
-        for trial in cell.valid_trials() {
-            let noise = |phase| match &contrast {
-                Some(contrast) => contrast.noise(trial, phase),
-                None => trial.interference.noise(phase),
-            };
-            let own = noise(phase);
-            let baseline = if relative {
-                noise(Phase::Baseline)
+        for (trial, value) in values {
+            let own = trial.interference.noise(phase);
+            let baseline = f64::from(relative) * trial.interference.noise(Phase::Baseline);
+            if own + baseline > 0.0 {
+                samples.disturbed.push(stored(value));
+                samples
+                    .noise
+                    .push(((own - baseline) * 100.0).round() / 100.0);
             } else {
-                0.0
-            };
-            let values = match &contrast {
-                Some(contrast) => Vec::from_iter(contrast.corrected(trial)),
-                None => samples.values_in(trial),
-            };
-            for value in values.into_iter().map(stored) {
-                if own + baseline > 0.0 {
-                    samples.disturbed.push(value);
-                    samples
-                        .noise
-                        .push(((own - baseline) * 100.0).round() / 100.0);
-                } else {
-                    samples.quiet.push(value);
-                }
+                samples.quiet.push(stored(value));
             }
         }
         samples.median().map(|_| samples)
-    }
-
-    fn values_in(&self, trial: &TrialAnalysis) -> Vec<f64> {
-        let of_phase = |phase| trial.comparable(phase, self.ops())?.value(&self.of);
-        let of_window = |window: &WindowSummary| match self.of {
-            Metric::Throughput => Some(window.rps),
-            Metric::P99 => window.p99_of_all,
-            _ => None,
-        };
-        let ratio = |value: Option<f64>, baseline: Option<f64>| {
-            Some(value? / baseline.filter(|value| value.is_normal())?)
-        };
-        if !self.relative {
-            return Vec::from_iter(of_phase(self.phase));
-        }
-        let pairs = trial.pairs.iter();
-        pairs
-            .filter_map(|pair| ratio(of_window(&pair.fault), of_window(&pair.free)))
-            .collect()
     }
 }

@@ -14,9 +14,7 @@ use crate::generator_limit::GeneratorLimit;
 use crate::healthy_load::HealthyLoad;
 use crate::interference::Interference;
 use crate::locality::Locality;
-use crate::paired::WindowLog;
-use crate::paired::{Reading, WindowPair};
-use crate::phase::{compared, summarise};
+use crate::phase::summarise;
 use crate::resource_loss::ResourceLoss;
 use crate::starvation::Starvation;
 use crate::summary::PhaseSummary;
@@ -30,16 +28,8 @@ pub struct TrialAnalysis {
     pub record: TrialRecord,
     /// A summary for each phase and kind of operation.
     pub phases: Vec<PhaseSummary>,
-    /// The requests that the windows have compared, if the fault phase is paired.
-    compared: Vec<PhaseSummary>,
     /// What the clients saw, second by second.
     pub timeline: Arc<Timeline>,
-    /// The pairs of windows, if the fault phase is paired.
-    pub pairs: Vec<WindowPair>,
-    /// The result of the windows for each metric.
-    pub readings: Vec<Reading>,
-    /// The windows with their requests, from which absolute values and further percentiles are read.
-    pub log: Arc<WindowLog>,
     /// The longest outage of each phase.
     pub(crate) outages: BTreeMap<Phase, LongestOutage>,
     /// The results of a fault that is applied to each follower in turn, the worst first.
@@ -58,14 +48,12 @@ pub struct TrialAnalysis {
     pub losses: Vec<ResourceLoss>,
     /// Interference from other work on the machines.
     pub interference: Interference,
-    /// The results without the seconds that this work disturbed, if there are any and the trial has no windows.
+    /// The results without the seconds that this work disturbed, if there are any.
     quiet: Option<Vec<PhaseSummary>>,
     /// The machine that lost most CPU time to its hypervisor, if any was starved.
     pub starvation: Option<Starvation>,
     /// For how much of the fault phase the faults were in force, including the seconds that no result counts.
     pub fault_length: Option<vocab::units::Span>,
-    /// The longest measured window with the faults, if the fault phase is paired.
-    pub longest_window: Option<vocab::units::Span>,
     /// The flush times and CPU waits of the healthy nodes, with and without the faults.
     pub locality: Locality,
     /// The evidence for causes and symptoms.
@@ -91,20 +79,14 @@ impl TrialAnalysis {
     pub fn of(trial: &TrialData, environment: &Environment) -> TrialAnalysis {
         let counted = trial.timeline.starts(TimeSlot::is_counted);
         let phases = summarise(trial, &counted);
-        let compared = compared(trial, &phases);
         let cpu = BaselineCpu::of(trial);
         let interference = Interference::of(trial, environment);
         let mut timeline = trial.timeline.clone();
-        if trial.readings.is_empty() {
-            timeline.mark_disturbed(&interference.moments);
-        }
+        timeline.mark_disturbed(&interference.moments);
         let quiet = timeline.starts(|slot| slot.left_out.is_none());
         TrialAnalysis {
             record: trial.record.clone(),
             effects: Effects::of(trial, &phases),
-            pairs: trial.pairs.clone(),
-            readings: trial.readings.clone(),
-            log: Arc::new(trial.log.clone()),
             outages: LongestOutage::by_phase(&trial.timeline),
             turns: trial.turns.clone(),
             generator_limit: GeneratorLimit::of(&cpu, environment),
@@ -112,7 +94,7 @@ impl TrialAnalysis {
             healthy: HealthyLoad::of(trial, &phases, environment),
             footprint: Footprint::of(trial),
             losses: ResourceLoss::all(&trial.probes),
-            diagnosis: Diagnosis::of(trial, &[&compared[..], &phases].concat(), &interference),
+            diagnosis: Diagnosis::of(trial, &phases, &interference),
             interference,
             quiet: (quiet != counted).then(|| summarise(trial, &quiet)),
             starvation: Starvation::of(trial, environment),
@@ -121,9 +103,7 @@ impl TrialAnalysis {
                 let activity = FaultActivity::of(&trial.events, worst_turn);
                 activity.in_force(phase.start, phase.length).into()
             }),
-            longest_window: trial.log.longest_fault(),
             timeline: Arc::new(timeline),
-            compared,
             locality: Locality::of(trial, environment),
             warmed_up_after: crate::warmup::length(trial.slots()),
             synced_files: Vec::from_iter(
@@ -140,16 +120,11 @@ impl TrialAnalysis {
         }
     }
 
-    /// Whether the faults were measured in paired windows.
-    pub fn has_windows(&self) -> bool {
-        !self.readings.is_empty()
-    }
-
-    /// The planned length of the fault phase, unless it has windows. Only trials in which it is the same are pooled.
-    pub fn plain_length(&self) -> Option<vocab::units::Span> {
+    /// The planned length of the fault phase. Only trials in which it is the same are pooled.
+    pub fn planned_fault_length(&self) -> Option<vocab::units::Span> {
         let mut phases = self.record.setup.phases.iter();
         let fault = phases.find(|span| span.phase == Phase::Fault);
-        Some(fault.filter(|_| !self.has_windows())?.length)
+        Some(fault?.length)
     }
 
     /// Whether the trial's measurements may be used.
@@ -157,19 +132,14 @@ impl TrialAnalysis {
         self.record.validity() == Validity::Valid
     }
 
-    /// Returns the results on which the effect of the faults is judged. With paired windows, the baseline stands for the time
-    /// without the faults that they were compared with.
+    /// Returns the results of a phase, if the effect of the faults can be judged on them.
     pub fn compared(&self, phase: Phase, ops: Ops) -> Option<&PhaseSummary> {
-        let mut all = self.compared.iter().chain(&self.phases);
-        all.find(|summary| summary.phase == phase && summary.ops == ops)
-            .filter(|summary| summary.comparable)
+        self.phase(phase, ops).filter(|summary| summary.comparable)
     }
 
     /// Returns the numbers of a whole phase, if they can be compared. A rare kind of operation may have had no request in it.
     pub(crate) fn comparable(&self, phase: Phase, ops: Ops) -> Option<&PhaseSummary> {
-        let summary = self
-            .phase(phase, ops)
-            .filter(|summary| summary.comparable)?;
+        let summary = self.compared(phase, ops)?;
         (ops == Ops::All || summary.n > 0 || FailureCount::of(summary).is_some()).then_some(summary)
     }
 
@@ -185,11 +155,6 @@ impl TrialAnalysis {
 
     pub(crate) fn has_disturbed_seconds(&self) -> bool {
         self.quiet.is_some()
-    }
-
-    pub(crate) fn is_disturbed_throughout(&self, phase: Phase) -> bool {
-        self.comparable(phase, Ops::All).is_some()
-            && self.in_quiet_seconds(phase, Ops::All).is_none()
     }
 
     /// Returns the clients' results in a whole phase.

@@ -21,7 +21,6 @@ use vocab::time::TrialTime;
 
 use crate::fault_activity::{CountedIntervals, FaultActivity};
 use crate::lost_time::LostTime;
-use crate::paired::{Reading, WindowLog, WindowPair, side_of};
 use crate::rule::Rule;
 use crate::timeline::{TimeSlot, Timeline};
 
@@ -36,11 +35,6 @@ pub struct TrialData {
     pub timeline: Timeline,
     /// The latencies of each interval that has a distribution, by its start and its kind of operation.
     pub latencies: BTreeMap<(TrialTime, Ops), SparseLatency>,
-    /// The pairs of windows, if the fault phase is paired.
-    pub pairs: Vec<WindowPair>,
-    pub(crate) log: WindowLog,
-    /// The result of the windows for each metric.
-    pub(crate) readings: Vec<Reading>,
     /// The results of a fault that is applied to each follower in turn. The first is the worst, and only its intervals count.
     pub turns: Vec<Turn>,
     /// The events recorded during the trial.
@@ -59,8 +53,6 @@ pub struct TrialData {
     pub own_metrics: Vec<OwnMetric>,
     /// Which members have waited for which, if the target reports that.
     pub waits: Option<WaitGraph>,
-    /// Whether the latencies of the fault phase are those of its windows.
-    has_window_requests: bool,
     pub(crate) counted: CountedIntervals,
 }
 
@@ -73,22 +65,16 @@ impl TrialData {
         Ok(TrialData::of(dir.contents()?))
     }
 
-    /// Builds the timeline and the windows of a trial.
+    /// Builds the timeline of a trial.
     pub fn of(mut trial: TrialContents) -> TrialData {
         let lost = LostTime::extract(&mut trial.intervals, &trial.events);
         let seconds = seconds::Seconds::of(&trial);
         let turns = Turn::all(&trial, &seconds.total);
         let activity = FaultActivity::of(&trial.events, turns.first().map(|turn| &turn.node));
         let counted = CountedIntervals::of(&trial.record, &seconds.total, &activity);
-        let has_window_requests = !trial.window_requests.is_empty();
-        let mut log = WindowLog::take_from(&mut trial, &activity);
-        lost.discard_windows(&mut log.windows);
         let timeline = seconds.into_timeline(&trial, &counted, lost);
         TrialData {
-            record: judged(trial.record, &timeline, &counted, &turns, &log),
-            pairs: log.pairs(),
-            readings: log.readings(),
-            log,
+            record: judged(trial.record, &timeline, &counted, &turns),
             turns,
             timeline,
             intervals: trial.intervals,
@@ -101,7 +87,6 @@ impl TrialData {
             observations: trial.observations,
             own_metrics: trial.own_metrics,
             waits: trial.waits,
-            has_window_requests,
             counted,
         }
     }
@@ -116,15 +101,6 @@ impl TrialData {
     /// The intervals of load, all kinds of operation together, in the order of time.
     pub fn slots(&self) -> &[TimeSlot] {
         &self.timeline.total.slots
-    }
-
-    /// The shortest time from sending to success in an interval. Earlier versions timed requests only from when they were due,
-    /// which is the same unless they had to queue.
-    pub(crate) fn fastest_ms(&self, row: &IntervalRow) -> Option<f64> {
-        let has_no_queue = row.known_late() == Some(0) && row.dropped == 0;
-        let lowest = self.latencies.get(&(row.start, row.op));
-        let lowest = lowest.and_then(|latency| latency.quantile_ms(0.0, 0));
-        row.fastest_ms.or(lowest.filter(|_| has_no_queue))
     }
 
     /// Returns the planned time range of a phase. The intervals of a load program may begin later and end earlier.
@@ -142,11 +118,6 @@ impl TrialData {
 
     /// The latencies that belong to [`crate::TrialAnalysis::compared`], for all kinds of operation together.
     pub fn compared_latency(&self, phase: Phase) -> Latency {
-        if let Some(requests) =
-            side_of(phase).and_then(|side| self.log.requests(&self.readings, Ops::All, side))
-        {
-            return requests.served;
-        }
         PhaseLatencies::of(self, self.slots().iter().filter(|slot| slot.is_counted()))
             .merged(phase, Ops::All)
     }
@@ -157,7 +128,6 @@ fn judged(
     timeline: &Timeline,
     counted: &CountedIntervals,
     turns: &[Turn],
-    log: &WindowLog,
 ) -> TrialRecord {
     if let TrialState::Complete { validity, .. } = &mut record.state
         && *validity == Validity::Valid
@@ -174,10 +144,6 @@ fn judged(
         } else if let Some(phase) = counted.missed_phase() {
             let reason =
                 format!("the faults that were planned for the {phase} phase were not active in it");
-            *validity = Validity::invalid(InvalidCause::FaultLate, reason);
-        } else if log.has_nothing_measured() {
-            let reason = "injecting or clearing the faults took up so much of every window that \
-                          nothing could be compared; lengthen the windows";
             *validity = Validity::invalid(InvalidCause::FaultLate, reason);
         } else if record.takes_turns && turns.is_empty() {
             let reason = "the turn of a follower was too short to be measured".to_owned();

@@ -18,6 +18,7 @@ use vocab::units::Span;
 /// Describes a local cluster without any nodes.
 pub fn environment() -> Environment {
     Environment {
+        format: records::RunFormat::CURRENT,
         run: "slow-follower-20261120T101502Z".parse().unwrap(),
         experiment: "slow-follower".parse().unwrap(),
         began: Wall::from_unix_nanos(1_795_000_000_123_456_789),

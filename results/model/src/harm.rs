@@ -68,11 +68,12 @@ impl Harm {
             Metric::P99,
         ];
         let mut metric = metrics[random.random_range(0..metrics.len())].clone();
+        let slowdown = (0.2 * 10_f64.powf(random.random())).exp();
+        let rate = 10.0 * random.random_range(3.0..7.0_f64).exp();
         let mut store = Store {
             spread: 0.15,
-            slowdown: (0.2 * 10_f64.powf(random.random())).exp(),
-            injection: [0, 0, 0, 0, 0, 0, 1, 1, 2, 4][random.random_range(0..10)],
-            ..Store::sound(10.0 * random.random_range(3.0..7.0_f64).exp())
+            slowdown,
+            ..Store::sound(rate)
         };
         let mut has = |own: Harm| self == own || (self > Harm::Steady && random.random_bool(0.15));
         let [is_late, lingers, is_mixed] =

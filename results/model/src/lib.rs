@@ -9,12 +9,14 @@ mod machine;
 mod recording;
 mod simulation;
 mod store;
+mod tick;
 
 pub use harm::Harm;
-pub use machine::{Gauge, Machine};
+pub use machine::Machine;
 pub use recording::{Recording, analyse, plain_value};
 pub use simulation::Simulation;
 pub use store::{Start, Store};
+pub use tick::RequestSlice;
 
 fn setting(name: &str) -> Option<u64> {
     Some(std::env::var(name).ok()?.parse().expect(name))

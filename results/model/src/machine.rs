@@ -1,7 +1,6 @@
 //! The speed of a simulated machine over time.
 //!
-//! Plain trials replay recordings of real stores with their gauges. Those have one value a second, which is too coarse for paired
-//! windows, so these get invented noise of about the same size.
+//! A machine either replays a recording of a real store, or has invented noise of about the same size.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -18,8 +17,6 @@ const STEPS: usize = 500;
 pub(crate) struct Step {
     /// The throughput of a healthy store, relative to its mean while it is not disturbed.
     pub(crate) speed: f64,
-    /// What the gauge reads, in any unit.
-    pub(crate) gauge: f64,
     /// Whether the machine's counters show other work.
     pub(crate) is_disturbed: bool,
 }
@@ -27,13 +24,12 @@ pub(crate) struct Step {
 /// The recordings by their names. `traces.txt` describes its own format.
 static TRACES: LazyLock<BTreeMap<&str, Vec<Step>>> = LazyLock::new(|| {
     let steps = |word: &str| {
-        let (speed, gauge) = word.trim_end_matches('!').split_once('/').unzip();
+        let whole_second = word.trim_end_matches('!').strip_suffix('s');
         let step = Step {
-            speed: speed.unwrap_or(word).parse().unwrap(),
-            gauge: gauge.map_or(1.0, |nanos| nanos.parse::<f64>().unwrap().recip()),
+            speed: whole_second.unwrap_or(word).parse().unwrap(),
             is_disturbed: word.ends_with('!'),
         };
-        std::iter::repeat_n(step, 1 + usize::from(gauge.is_some()))
+        std::iter::repeat_n(step, 1 + usize::from(whole_second.is_some()))
     };
     let trace = |block: &'static str| {
         let (name, words) = block.strip_prefix("# ").unwrap().split_once('\n').unwrap();
@@ -59,8 +55,8 @@ pub enum Machine {
     /// A background job runs for 2 to 6 s, after pauses of 5 to 15 s. It takes 40 % of the invented machine, and
     /// `scripts/noisy-neighbour.sh` took about three quarters of the recorded one.
     Neighbour,
-    /// A machine that was also running compilers, with nodes of the default weight. Its speed varies by over 40 %. A real gauge
-    /// does not see that kind of change, and no second is quiet enough to stand out.
+    /// A machine that was also running compilers, with nodes of the default weight. Its speed varies by over 40 %.
+    /// No second is quiet enough to stand out.
     Overloaded,
 }
 
@@ -96,7 +92,6 @@ impl Machine {
     pub(crate) fn recording(self, random: &mut StdRng) -> Vec<Step> {
         let exact = |speed| Step {
             speed,
-            gauge: speed,
             is_disturbed: false,
         };
         let steps = match self {
@@ -118,44 +113,6 @@ fn rotated<T>(mut steps: Vec<T>, random: &mut StdRng) -> Vec<T> {
     let from = random.random_range(0..steps.len());
     steps.rotate_left(from);
     steps
-}
-
-/// An imperfect measurement of a machine's speed.
-#[derive(Debug, Clone)]
-pub struct Gauge {
-    /// The factor by which the reading differs from the store's speed in each half second. The sequence repeats.
-    pub errors: Vec<f64>,
-    /// The standard deviation of the reading for one tick, beyond those errors.
-    pub noise: f64,
-    /// The factors by which the fault itself changes a reading, and by which the harmed store does.
-    pub bias: [f64; 2],
-}
-
-impl Gauge {
-    /// Invents a gauge that follows the speed, drifts by itself, and is as noisy as on a shared virtual machine.
-    pub fn invent(random: &mut StdRng) -> Gauge {
-        Gauge {
-            errors: drifting(random.random_range(0.0..0.05), random),
-            noise: 0.06,
-            bias: [1.0; 2],
-        }
-    }
-
-    /// `state` says whether the fault is active, and whether the store is harmed.
-    pub(crate) fn read(
-        &self,
-        speed: f64,
-        step: usize,
-        state: [bool; 2],
-        random: &mut StdRng,
-    ) -> f64 {
-        let biases = self.bias.iter().zip(state);
-        let bias: f64 = biases
-            .filter_map(|(bias, applies)| applies.then_some(bias))
-            .product();
-        let noise = (self.noise * random.sample::<f64, _>(StandardNormal)).exp();
-        speed * self.errors[step % self.errors.len()] * bias * noise
-    }
 }
 
 /// Half of the variance is new in every step, and half fades within a few seconds.

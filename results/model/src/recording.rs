@@ -5,18 +5,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use evidence::{Metric, TrialAnalysis, TrialData, WindowLog};
+use evidence::{Metric, TrialAnalysis, TrialData};
 use records::{
     Environment, ErrorKind, EventKind, FailureDetail, Interval, IntervalRow, LatencyFigures,
-    NodeSample, Ops, PhaseSpan, RequestSlice, RunDir, SampleScope, SparseLatency, TrialContents,
-    TrialEvent, TrialRecord, TrialSetup, TrialState, TrialWriter, Validity,
+    NodeSample, Ops, PhaseSpan, RunDir, SampleScope, SparseLatency, TrialContents, TrialEvent,
+    TrialRecord, TrialSetup, TrialState, TrialWriter, Validity,
 };
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
 use vocab::units::Span;
 
 use crate::fixture;
-use crate::simulation::Simulation;
+use crate::tick::RequestSlice;
 
 static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(fixture::with_one_node);
 
@@ -31,15 +31,12 @@ pub struct Recording {
     pub disturbed: BTreeSet<TrialTime>,
     /// Whether the load had a fixed rate.
     pub fixed_rate: bool,
-    /// The windows, if the fault phase was paired.
-    pub log: WindowLog,
 }
 
 impl Recording {
     /// Writes the files of the trial, in which s1 leads and `slow` has the fault. The caller finishes them.
     pub fn write(&self, run: &RunDir, mut setup: TrialSetup, slow: &str) -> TrialWriter {
         setup.phases = self.spans();
-        setup.stopping = self.log.sequential.then_some(Simulation::RULE);
         let mut writer = run.trial(setup, fixture::wall()).unwrap();
         writer.fixed_rate(self.fixed_rate);
         for event in self.events(slow) {
@@ -54,12 +51,6 @@ impl Recording {
             latencies.add_to(&mut interval.latency);
             writer.interval(&interval).unwrap();
         }
-        if !self.log.windows.is_empty() {
-            for window in &self.log.windows {
-                writer.window(window).unwrap();
-            }
-            writer.window_requests(&self.log.slices).unwrap();
-        }
         writer
     }
 
@@ -68,6 +59,12 @@ impl Recording {
         setup.phases = self.spans();
         let mut trial = TrialContents::new(TrialRecord {
             fixed_rate: self.fixed_rate,
+            fault_phases: self
+                .switches
+                .first()
+                .map(|_| Phase::Fault)
+                .into_iter()
+                .collect(),
             state: TrialState::Complete {
                 validity: Validity::Valid,
                 ended: fixture::wall(),
@@ -79,10 +76,6 @@ impl Recording {
             trial.intervals.push(row);
         }
         (trial.events, trial.samples) = (self.events("s2"), self.samples());
-        if !self.log.windows.is_empty() {
-            trial.windows = Some(self.log.windows.clone());
-            trial.window_requests.clone_from(&self.log.slices);
-        }
         trial
     }
 
@@ -137,16 +130,15 @@ impl Recording {
             .phases
             .values()
             .flat_map(|slices| of_kind(slices, slices[0].op));
-        let (mut samples, mut totals) = (Vec::new(), [0.0; 3]);
+        let (mut samples, mut totals) = (Vec::new(), [0.0; 2]);
         let mut ticks = ticks.peekable();
         loop {
-            let [own, machine, runs] = totals.map(|total| Some(total as u64));
+            let [own, machine] = totals.map(|total| Some(total as u64));
             (
                 sample.cpu_ns,
                 sample.machine_cpu_ns,
                 sample.machine_steal_ns,
             ) = (own, machine, Some(0));
-            (sample.gauge_ns, sample.gauge_runs) = (own, runs);
             samples.push(sample.clone());
             let due = sample.at.plus(Span::millis(500));
             if ticks.peek().is_none() {
@@ -156,7 +148,6 @@ impl Recording {
                 let nanos = 1e9 * tick.length.as_secs_f64();
                 totals[0] += nanos;
                 totals[1] += nanos * (1.0 + f64::from(self.disturbed.contains(&tick.start)));
-                totals[2] += nanos * 1e3 * tick.cpu_speed.unwrap_or(0.0);
                 sample.at = tick.end();
             }
         }
@@ -195,7 +186,7 @@ fn of_kind(slices: &[impl Borrow<RequestSlice>], ops: Ops) -> impl Iterator<Item
 
 fn counts(slices: &[impl Borrow<RequestSlice>], ops: Ops) -> (u64, u64) {
     of_kind(slices, ops).fold((0, 0), |(ok, failed), slice| {
-        (ok + slice.ok, failed + slice.errors.unwrap())
+        (ok + slice.ok, failed + slice.errors)
     })
 }
 

@@ -1,20 +1,19 @@
-//! Runs trials of a store in virtual time, with the real schedule and meter of paired windows.
+//! Runs trials of a store in virtual time.
 
 use std::time::Duration;
 
 use evidence::Metric;
 use rand::prelude::*;
-use records::{Goal, Ops, RequestSlice, StoppingRule};
-use verdict::Expectation;
-use verdict::windows::{Schedule, WindowLengths, WindowMeter, WindowPlan};
+use records::{Goal, Ops, StoppingRule};
 use vocab::ids::Phase;
 use vocab::numbers::MedianRange;
 use vocab::units::Span;
 
 use crate::fixture::seconds;
-use crate::machine::{Gauge, Machine};
+use crate::machine::Machine;
 use crate::recording::{Recording, plain_value};
 use crate::store::{Running, Start, Store};
+use crate::tick::RequestSlice;
 
 /// A store on a machine.
 pub struct Simulation {
@@ -24,10 +23,6 @@ pub struct Simulation {
     pub speeds: Vec<f64>,
     /// Whether the machine's counters show other work in each of those half seconds. If this is empty, they never do.
     pub disturbed: Vec<bool>,
-    /// What measures that speed, if anything does.
-    pub gauge: Option<Gauge>,
-    /// When its windows stop.
-    pub rule: StoppingRule,
     /// The source of all chance.
     pub random: StdRng,
     /// The time since the first trial began.
@@ -35,7 +30,7 @@ pub struct Simulation {
 }
 
 impl Simulation {
-    /// The default length of a hold.
+    /// The length of the longer fault that precedes a pass.
     pub const HOLD: Duration = Duration::from_secs(20);
 
     /// The default rule of `measure`.
@@ -51,23 +46,16 @@ impl Simulation {
             store,
             speeds: machine.speeds(&mut random),
             disturbed: Vec::new(),
-            gauge: None,
-            rule: Simulation::RULE,
             random,
             now: Duration::ZERO,
         }
     }
 
-    /// Replays the recording of a machine: its speed, its gauge, and the disturbances that its counters showed.
+    /// Replays the recording of a machine: its speed, and the disturbances that its counters showed.
     pub fn replay(&mut self, machine: Machine) {
         let steps = machine.recording(&mut self.random);
         self.speeds = steps.iter().map(|step| step.speed).collect();
         self.disturbed = steps.iter().map(|step| step.is_disturbed).collect();
-        self.gauge = Some(Gauge {
-            errors: steps.iter().map(|step| step.gauge / step.speed).collect(),
-            noise: 0.0,
-            bias: [1.0; 2],
-        });
     }
 
     fn tick(&mut self, running: &mut Running, faulty: bool, factor: f64) -> Vec<RequestSlice> {
@@ -77,16 +65,7 @@ impl Simulation {
             (first..first + length.max(1)).map(|step| self.speeds[step % self.speeds.len()]);
         let speed = factor * steps.sum::<f64>() / length.max(1) as f64;
         self.now += self.store.tick;
-        let mut ended = running.tick(&self.store, faulty, speed, &mut self.random);
-        let state = [faulty, running.is_harmed()];
-        let cpu_speed = self
-            .gauge
-            .as_ref()
-            .map(|gauge| gauge.read(speed, first, state, &mut self.random));
-        for slice in &mut ended {
-            slice.cpu_speed = cpu_speed;
-        }
-        ended
+        running.tick(&self.store, faulty, speed, &mut self.random)
     }
 
     /// Runs a whole trial. For each phase, `conditions` says whether the store is under its fault, and gives a factor for its speed.
@@ -116,62 +95,6 @@ impl Simulation {
             }
         }
         Recording {
-            fixed_rate: self.store.is_open_loop,
-            ..recording
-        }
-    }
-
-    /// Runs a trial in windows of half a second, until the expectation is decided.
-    pub fn paired_trial(&mut self, baseline: Duration, expected: &Expectation) -> Recording {
-        let (tick, injection) = (self.store.tick, self.store.injection);
-        let window = (5 * tick, tick);
-        let schedule = Schedule {
-            plan: WindowPlan {
-                pairs: 10,
-                given: WindowLengths {
-                    on: window,
-                    off: window,
-                },
-                hold: Some(Simulation::HOLD),
-            },
-            rule: Some(self.rule),
-            expected: std::slice::from_ref(expected),
-        };
-        let (mut running, mut recording) = (Running::default(), Recording::default());
-        let mut meter = WindowMeter::new(true, self.store.is_open_loop, 50 * tick);
-        let mut run = |this: &mut Simulation, meter: &mut WindowMeter, phase, faulty, until| {
-            let mut switched = running.age;
-            if meter.switching(faulty, switched) {
-                switched += tick * if faulty { injection } else { 0 };
-                meter.switched(faulty, switched);
-                recording.switches.push(switched);
-            }
-            while running.age < until {
-                let is_active = faulty && running.age >= switched;
-                for ended in this.tick(&mut running, is_active, 1.0) {
-                    recording
-                        .phases
-                        .entry(phase)
-                        .or_default()
-                        .push(ended.clone());
-                    meter.requests(phase, ended, 0);
-                }
-            }
-            until
-        };
-        let mut at = run(self, &mut meter, Phase::Baseline, false, baseline);
-        let (end, mut pairs) = (at + Simulation::RULE.longest.duration(), 0);
-        while let Some(step) = schedule.next(meter.log(), end.saturating_sub(at)) {
-            let windows = step.windows(at, &mut pairs, || self.random.random());
-            meter.plan(&windows);
-            for window in windows {
-                at = run(self, &mut meter, Phase::Fault, window.faulty, window.end());
-            }
-            assert!(at <= end, "the schedule exceeds its time");
-            at = run(self, &mut meter, Phase::Fault, false, at + 2 * tick);
-        }
-        Recording {
-            log: meter.log().clone(),
             fixed_rate: self.store.is_open_loop,
             ..recording
         }

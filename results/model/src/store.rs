@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use rand::prelude::*;
 use rand_distr::Binomial;
-use records::{OpKind, RequestSlice, SparseLatency};
+use records::{OpKind, SparseLatency};
 
 use crate::fixture::seconds;
+use crate::tick::RequestSlice;
 
 /// Each tick draws one latency between each two of these quantiles.
 const STRATA: [f64; 6] = [0.0, 0.4, 0.6, 0.95, 0.995, 1.0];
@@ -53,8 +54,6 @@ pub struct Store {
     pub is_regular: bool,
     /// Whether the harmed store waits for something else than the CPU, so that the speed of the machine does not matter to it.
     pub waits_when_harmed: bool,
-    /// How long it takes to inject the fault.
-    pub injection: u32,
 }
 
 /// How a store behaves without any fault, from the start of its baseline.
@@ -108,7 +107,7 @@ pub(crate) struct Running {
 }
 
 impl Running {
-    pub(crate) fn is_harmed(&self) -> bool {
+    fn is_harmed(&self) -> bool {
         self.harm_left > 0
     }
 
@@ -219,12 +218,8 @@ impl Running {
                 length: store.tick.into(),
                 op: op.into(),
                 ok: latencies.count(),
-                errors: Some(failed),
-                dropped: Some(0),
+                errors: failed,
                 latencies,
-                mean: None,
-                timed_out: 0.0,
-                cpu_speed: None,
             }
         };
         store.mix.iter().map(requests).collect()

@@ -6,7 +6,7 @@ use vocab::time::TrialTime;
 
 use crate::{
     CanaryReading, IntervalRow, MemberObservation, NodeSample, OpKind, Ops, OwnMetric,
-    ProbeReading, RequestSlice, SparseLatency, TrialEvent, TrialRecord, WaitGraph, WindowRecord,
+    ProbeReading, SparseLatency, TrialEvent, TrialRecord, WaitGraph,
 };
 
 /// The contents of a trial's files. A simulation makes them directly, and [`crate::TrialDir::contents`] reads them.
@@ -34,10 +34,6 @@ pub struct TrialContents {
     pub own_metrics: Vec<OwnMetric>,
     /// The times at which health checks succeeded.
     pub health_checks: Vec<(TrialTime, OpKind)>,
-    /// The windows of a paired fault phase, if the trial has stored them.
-    pub windows: Option<Vec<WindowRecord>>,
-    /// The requests of those windows and of the baseline.
-    pub window_requests: Vec<RequestSlice>,
     /// Which members have waited for which, if the target reports that.
     pub waits: Option<WaitGraph>,
 }
@@ -57,8 +53,6 @@ impl TrialContents {
             observations: Vec::new(),
             own_metrics: Vec::new(),
             health_checks: Vec::new(),
-            windows: None,
-            window_requests: Vec::new(),
             waits: None,
         }
     }

@@ -4,11 +4,15 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::{ExperimentName, NodeName, RunName};
 use vocab::time::Wall;
 
+use crate::format::RunFormat;
 use crate::topic::Topic;
 
 /// The machines and software of a run, as stored in `environment.json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Environment {
+    /// The format of the run's files.
+    #[serde(default = "RunFormat::unnumbered")]
+    pub format: RunFormat,
     /// The unique name of this execution of the experiment.
     pub run: RunName,
     /// The experiment that was run.

@@ -14,7 +14,7 @@ string_enum! {
         LoadStarted = "load-started",
         /// A phase began; the detail is its name.
         PhaseStarted = "phase-started",
-        /// A window of a paired fault phase began; the detail is `fault-free` or `fault`, and the pair's number or `held`.
+        /// A paired window began. Only runs of earlier versions have this event, and their logs still show it.
         WindowStarted = "window-started",
         /// Load ended.
         LoadEnded = "load-ended",

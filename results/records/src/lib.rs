@@ -3,10 +3,12 @@
 mod answer_times;
 mod canary;
 mod contents;
+mod convert;
 mod disk;
 mod environment;
 mod error;
 mod event;
+mod format;
 mod interval;
 mod observation;
 mod own_metric;
@@ -14,7 +16,6 @@ mod probe;
 mod quorum_test;
 mod sample;
 mod server_cpus;
-mod slice;
 mod stopping;
 mod string_enum;
 mod topic;
@@ -22,7 +23,6 @@ mod trial;
 mod validity;
 mod waits;
 pub mod wall_text;
-mod window;
 
 pub use answer_times::AnswerTimes;
 pub use canary::CanaryReading;
@@ -34,6 +34,7 @@ pub use disk::{
 pub use environment::{Environment, Machine, NodeClock, NodeEnvironment, ProgramVersion};
 pub use error::ResultsError;
 pub use event::{EventKind, TrialEvent};
+pub use format::RunFormat;
 pub use interval::{
     ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures, OpKind, Ops,
     tolerated_overhang,
@@ -45,7 +46,6 @@ pub use probe::{ProbeMoment, ProbeReading};
 pub use quorum_test::QuorumTest;
 pub use sample::{Counter, NodeSample, SampleScope};
 pub use server_cpus::ServerCpus;
-pub use slice::RequestSlice;
 pub use stopping::{Goal, StoppingRule};
 pub use topic::Topic;
 pub use trial::{
@@ -54,4 +54,3 @@ pub use trial::{
 };
 pub use validity::{InvalidCause, TrialOutcome, Validity};
 pub use waits::{WaitCount, WaitEdge, WaitGraph, WaitNode};
-pub use window::{WindowRecord, WindowSeries, WindowSummary};

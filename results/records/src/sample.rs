@@ -92,10 +92,6 @@ node_sample! {
     machine_steal_ns,
     /// Bytes read from and written to disks by the node's whole machine.
     machine_disk_bytes,
-    /// How often the node's gauge has done its fixed piece of work.
-    gauge_runs,
-    /// The CPU time that those runs took, in nanoseconds.
-    gauge_ns,
     /// CPU time used by anybody on the CPUs that the node is pinned to, in nanoseconds.
     pinned_cpu_ns,
     /// The part of that time that went to interrupts, in nanoseconds.

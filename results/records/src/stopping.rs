@@ -6,7 +6,7 @@ use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::{Share, Span};
 
 /// Measures each cell until the result is decided or precise enough, instead of for a fixed time. It adds trials, and control
-/// trials without a fault among them. With `phases.paired`, it first adds pairs of windows.
+/// trials without a fault among them.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct StoppingRule {
@@ -17,7 +17,7 @@ pub struct StoppingRule {
     #[serde(default = "longest")]
     pub longest: Span,
     /// The approximate time limit for all cells together. Cells that finish early leave their time to the others. The planned
-    /// trials and windows always run, and a cell without paired windows gets at least three trials.
+    /// trials always run, and a cell gets at least three trials.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub total: Option<Span>,
 }

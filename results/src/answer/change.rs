@@ -192,12 +192,13 @@ pub(super) fn with_size(ratio: Ratio) -> String {
     }
 }
 
-/// Describes a change with at most one number, which is left out if the interval leaves even its direction open.
+/// Describes a change with one number. Its interval is added if that leaves even the direction open.
 pub(super) fn in_brief(ratio: Ratio) -> String {
     match change(ratio) {
-        Some(_) if ratio.range.1 == 0.0 => Change::FellTo(0.0).to_string(),
-        change @ Some(Change::Unclear | Change::Within(_)) => in_words(change, ratio),
-        _ => in_words(None, ratio),
+        Some(Change::About(_) | Change::FellTo(_) | Change::RoseTo(_)) if ratio.range.1 > 0.0 => {
+            in_words(None, ratio)
+        }
+        _ => with_size(ratio),
     }
 }
 

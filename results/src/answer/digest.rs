@@ -1,11 +1,13 @@
 //! The answer on one screen. The terminal, the report and `summary.md` all render this one model.
 
 mod claims;
+mod clause;
 mod contrast;
 mod entries;
-mod grid;
 mod harm;
 mod headline;
+mod matrix;
+mod measure;
 mod next;
 mod notes;
 mod render;
@@ -15,6 +17,7 @@ mod table;
 use sheet::Sheet;
 use verdict::{Analysis, BoundVerdict};
 
+use self::headline::Headline;
 pub use self::headline::estimate_so_far;
 use super::Answer;
 use super::finding;
@@ -29,12 +32,10 @@ pub struct Digest {
     pub headline: String,
     /// The cluster, the load and the length of the faults, if all cells share them.
     pub setup: Option<String>,
-    /// The metrics of a single cell, or a row for each of several.
+    /// The metrics of a single cell, or the matrix of several.
     pub table: Sheet,
-    /// Why some ratios of the table differ from the measured ones.
-    pub footnote: Option<String>,
-    /// The table for a terminal that has no room for all columns or rows.
-    narrow_table: table::Table,
+    /// The table for a terminal that has no room for all rows.
+    short_table: Sheet,
     /// The notes, the most important first.
     pub notes: Vec<Note>,
     /// The command to run next.
@@ -91,7 +92,7 @@ pub enum NoteKind {
 impl Digest {
     /// Condenses an answer. `dir` is the run's directory, as the next command should name it.
     pub fn of(analysis: &Analysis, answer: &Answer, dir: &std::path::Path) -> Digest {
-        let (findings, names) = (finding::of_all(analysis), names::full(&analysis.cells));
+        let (mut findings, names) = (finding::of_all(analysis), names::full(&analysis.cells));
         // If nothing is expected, cells that cannot run here leave no question open, and get only a note.
         let is_skipped = |id: &str| {
             analysis
@@ -110,15 +111,16 @@ impl Digest {
             Tone::Neutral
         };
 
-        let table = table::of(analysis, answer, &findings, &names, false);
+        let headline = Headline::of(analysis, &findings);
+        // The notes begin with the cell that the headline begins with.
+        findings.sort_by_key(|finding| Some(finding.cell) != headline.cell);
         Digest {
             tone,
-            headline: headline::of(analysis, &findings),
-            notes: notes::of(analysis, answer, &findings, &names),
+            headline: headline.text,
+            notes: notes::of(analysis, answer, &findings, &names, &headline.quoted),
             setup: headline::setup(analysis),
-            table: table.sheet,
-            footnote: table.footnote,
-            narrow_table: table::of(analysis, answer, &findings, &names, true),
+            table: table::of(analysis, &headline.quoted, false),
+            short_table: table::of(analysis, &headline.quoted, true),
             next: next::command(analysis, dir),
             cells: analysis.cells.len(),
         }

@@ -58,12 +58,16 @@ pub(super) fn rows(analysis: &Analysis, phase: Phase) -> Vec<Row> {
 }
 
 fn show(estimate: Estimate, number: fn(f64) -> String, unit: &str) -> String {
-    let median = number(estimate.median);
-    match estimate.interval {
-        _ if estimate.median.is_infinite() => NOT_SERVED.to_owned(),
-        Some((low, f64::INFINITY)) => format!("{median}{unit} [{}, ∞]", number(low)),
-        Some((low, high)) => format!("{median}{unit} [{}, {}]", number(low), number(high)),
-        None => format!("{median}{unit}"),
+    let value = number(estimate.value);
+    let shown = match estimate.interval {
+        _ if estimate.value.is_infinite() => NOT_SERVED.to_owned(),
+        Some((low, f64::INFINITY)) => format!("{value}{unit} [{}, ∞]", number(low)),
+        Some((low, high)) => format!("{value}{unit} [{}, {}]", number(low), number(high)),
+        None => format!("{value}{unit}"),
+    };
+    match estimate.unserved {
+        count if count == 0 || count == estimate.trials => shown,
+        count => format!("{shown} ({count} of {} trials not served)", estimate.trials),
     }
 }
 
@@ -71,7 +75,7 @@ fn show(estimate: Estimate, number: fn(f64) -> String, unit: &str) -> String {
 pub(super) fn legend(rows: &[Row]) -> String {
     let mut parts = Vec::new();
     if rows.iter().any(|row| row.has_interval) {
-        parts.push("medians with 95 % intervals");
+        parts.push("geometric means of all trials, with 95 % intervals");
     }
     if rows.iter().any(|row| row.has_single_trial) {
         parts.push("one trial gives no interval");

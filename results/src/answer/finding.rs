@@ -79,7 +79,6 @@ pub(super) fn of_all(analysis: &Analysis) -> Vec<Finding> {
                 changes(cell, Phase::Recovery)
             )
         });
-        let windows = cell.window_notes();
         let diagnosis = diagnosis(cell, analysis.faults_name_nodes.contains(&cell.id));
         Finding {
             cell: index,
@@ -94,7 +93,6 @@ pub(super) fn of_all(analysis: &Analysis) -> Vec<Finding> {
                 .collect(),
             numbers: numbers(cell),
             after: [
-                windows,
                 Vec::from_iter(super::turns::sentence(cell)),
                 super::exits::sentences(cell),
                 losses::sentences(cell),
@@ -227,12 +225,13 @@ fn of_valid_trials(cell: &CellAnalysis) -> String {
         .or_else(|| cell.phase(Phase::Recovery));
     measured.map_or_else(
         || "nothing was measured after the warm-up".to_owned(),
-        level,
+        |phase| level(cell, phase),
     )
 }
 
 /// Describes the absolute throughput and latency of a phase.
-fn level(phase: &CellPhase) -> String {
+fn level(cell: &CellAnalysis, phase: &CellPhase) -> String {
+    let value = |metric| cell.shown_value(&metric, phase.phase);
     let rps = phase.rps;
     let spread = match rps.count {
         1 => String::new(),
@@ -242,7 +241,7 @@ fn level(phase: &CellPhase) -> String {
             thousands(rps.max)
         ),
     };
-    let latency = match phase.of_all.map(|all| (all.p50.median, all.p99.median)) {
+    let latency = match value(Metric::P50).zip(value(Metric::P99)) {
         Some((p50, p99)) if p99.is_finite() => format!(
             "; the median latency was {} ms and p99 {} ms",
             significant(p50),
@@ -253,7 +252,7 @@ fn level(phase: &CellPhase) -> String {
     };
     format!(
         "throughput was {} operations a second{spread}{latency}",
-        thousands(rps.median)
+        thousands(value(Metric::Throughput).unwrap_or_default())
     )
 }
 
@@ -263,7 +262,7 @@ fn changes(cell: &CellAnalysis, phase: Phase) -> String {
     let Some(throughput) = cell.ratio(&Metric::Throughput, phase) else {
         let level = cell
             .phase(phase)
-            .map(|phase| format!("{}, but ", level(phase)));
+            .map(|phase| format!("{}, but ", level(cell, phase)));
         return format!(
             "{}there is nothing to compare with",
             level.unwrap_or_default()

@@ -5,7 +5,7 @@ use verdict::BoundVerdict;
 
 use super::{Answer, Paragraph};
 
-/// The maximum number of lines in a collapsed section. GitHub limits a step summary to 1 MiB.
+/// The maximum number of lines in a list. GitHub limits a step summary to 1 MiB.
 const MAX_LINES: usize = 300;
 
 impl Answer {
@@ -66,7 +66,8 @@ fn paragraph(Paragraph { name, text, .. }: &Paragraph) -> String {
     }
 }
 
-fn limited(mut lines: impl Iterator<Item = String>) -> String {
+/// Joins the lines that a summary has room for, and counts the others.
+pub(super) fn limited(mut lines: impl Iterator<Item = String>) -> String {
     let text: String = lines.by_ref().take(MAX_LINES).collect();
     match lines.count() {
         0 => text.trim_start().to_owned(),

@@ -4,6 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use verdict::CellAnalysis;
 
+/// The label by which cases name their faults.
+const FAULT_LABEL: &str = "fault";
+
 /// Returns a unique name for each cell. The name is empty if there is only one cell.
 pub(super) fn full(cells: &[CellAnalysis]) -> Vec<String> {
     let names = by_fields(cells, |_| true);
@@ -14,18 +17,44 @@ pub(super) fn full(cells: &[CellAnalysis]) -> Vec<String> {
 /// cells would then have the same name and description.
 pub(super) fn beside(cells: &[CellAnalysis], faults: &[String]) -> Vec<String> {
     let full = full(cells);
-    // Omit the fields below `faults`, and the label `fault` of a case.
-    let names = by_fields(cells, |path| path != "fault" && !path.starts_with("faults"));
+    let names = by_fields(cells, |path| !is_of_fault(path));
     unique(names, |index| &faults[index], |index| full[index].clone())
 }
 
-/// Splits the name of each cell into that of its system, and the conditions under which it ran.
-pub(super) fn systems_and_conditions(cells: &[CellAnalysis]) -> Vec<(String, String)> {
-    let conditions = settings(cells, |path| !is_of_system(path)).map(|all| all.join(", "));
-    by_fields(cells, is_of_system)
-        .into_iter()
-        .zip(conditions)
-        .collect()
+/// Splits the name of each cell into its system, the rest of its set-up, and its faults. No two cells have the same three parts.
+pub(super) fn in_parts(cells: &[CellAnalysis]) -> Vec<[String; 3]> {
+    let setups = settings(cells, |path| !is_of_system(path) && !is_of_fault(path));
+    let faults = settings(cells, |path| is_of_fault(path) && path != FAULT_LABEL);
+    // The label speaks for itself beside "no fault".
+    let faults = faults.zip(cells).map(|(settings, cell)| {
+        let label = cell.parameters.get(FAULT_LABEL).map(plain);
+        Vec::from_iter(label.into_iter().chain(settings)).join(", ")
+    });
+    let (systems, faults) = (by_fields(cells, is_of_system), Vec::from_iter(faults));
+    let groups = Vec::from_iter(
+        systems
+            .iter()
+            .zip(&faults)
+            .map(|(system, fault)| format!("{system}\n{fault}")),
+    );
+    let setups = Vec::from_iter(setups.map(|all| all.join(", ")));
+    let setups = unique(
+        setups,
+        |index| &groups[index],
+        |index| cells[index].id.to_string(),
+    );
+    let all = systems.into_iter().zip(setups).zip(faults);
+    Vec::from_iter(all.map(|((system, setup), fault)| [system, setup, fault]))
+}
+
+fn is_of_fault(path: &str) -> bool {
+    path == FAULT_LABEL || path.starts_with("faults")
+}
+
+fn plain(value: &serde_json::Value) -> String {
+    value
+        .as_str()
+        .map_or_else(|| value.to_string(), str::to_owned)
 }
 
 /// Whether a swept field belongs to the system, as opposed to its cluster, load or faults.
@@ -54,10 +83,11 @@ fn settings(cells: &[CellAnalysis], wanted: fn(&str) -> bool) -> impl Iterator<I
             .iter()
             .filter(|(path, _)| cells.len() > 1 && wanted(path));
         Vec::from_iter(settings.filter_map(|(path, value)| {
-            let value = value
-                .as_str()
-                .map_or_else(|| value.to_string(), str::to_owned);
-            Some(setting_in_words(path, fields.get(path.as_str())?, &value))
+            Some(setting_in_words(
+                path,
+                fields.get(path.as_str())?,
+                &plain(value),
+            ))
         }))
     })
 }

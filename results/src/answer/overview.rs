@@ -95,20 +95,20 @@ fn numbers(cell: &CellAnalysis) -> [Option<String>; 2] {
     let phase = cell
         .phase(Phase::Baseline)
         .or_else(|| cell.phase(Phase::Recovery));
+    let value = |metric| cell.shown_value(&metric, phase?.phase);
     [
-        phase.map(|phase| Metric::Throughput.show(phase.rps.median)),
-        phase
-            .and_then(|phase| phase.of_all)
-            .map(|all| match all.p99.median {
-                f64::INFINITY => NOT_SERVED.to_owned(),
-                p99 => format!("{} ms", significant(p99)),
-            }),
+        value(Metric::Throughput).map(|rps| Metric::Throughput.show(rps)),
+        value(Metric::P99).map(|p99| match p99 {
+            f64::INFINITY => NOT_SERVED.to_owned(),
+            p99 => format!("{} ms", significant(p99)),
+        }),
     ]
 }
 
 pub(super) fn ratio(ratio: Ratio) -> String {
     match ratio.interval {
         _ if ratio.estimate.is_infinite() => NOT_SERVED.to_owned(),
+        Some((0.0, 0.0)) => "0x".to_owned(),
         Some((low, high)) => format!(
             "{}x [{}, {}]",
             number(ratio.estimate),
@@ -183,12 +183,6 @@ fn observations(cell: &CellAnalysis) -> Vec<String> {
             "healthy nodes slowed".to_owned(),
         ),
         (biased(cell).is_some(), "uneven noise".to_owned()),
-        (
-            cell.tolerance
-                .as_ref()
-                .is_some_and(|windows| !windows.notes().is_empty()),
-            "a note on the windows".to_owned(),
-        ),
     ];
     all.extend(
         remarks

@@ -344,6 +344,7 @@ pub(super) fn found(judged: &ExpectationResult) -> String {
         _ if judged.expectation.is_absolute() => {
             format!("it was {}", ratio.show_as(&judged.expectation.of))
         }
+        _ if ratio.estimate == 0.0 && ratio.count > 1 => "it was 0".to_owned(),
         Some(spread) => format!("it was {} ({spread})", number(ratio.estimate)),
         None => format!("it was {} in a single trial", number(ratio.estimate)),
     };
@@ -354,9 +355,9 @@ pub(super) fn found(judged: &ExpectationResult) -> String {
         ),
         None => found,
     };
-    match ratio.not_compared {
-        0 => found,
-        count => format!("{found}, and {count} of the measurements could not be compared"),
+    match ratio.left_out().filter(|_| ratio.estimate.is_finite()) {
+        None => found,
+        Some(trials) => format!("{found}, with {trials}"),
     }
 }
 

@@ -1,6 +1,6 @@
 //! The warnings and events that a reader needs beside the numbers of a cell.
 
-use evidence::{Metric, NOTICEABLE_SPEED, Ratio, Recovery, Symptom};
+use evidence::{Metric, NOTICEABLE_SPEED, Ratio, Recovery, Symptom, typical_value};
 use records::Ops;
 use sheet::thousands;
 use verdict::{CellAnalysis, Check, Reason};
@@ -70,15 +70,8 @@ pub(super) fn events(cell: &CellAnalysis) -> Vec<String> {
         cell.valid_trials()
             .filter(|trial| trial.effects.leader_changes > 0)
     };
-    let times = changed().filter_map(|trial| {
-        Some(
-            trial
-                .effects
-                .time_to_leader_change
-                .filter(|_| !trial.has_windows())?
-                .as_secs_f64(),
-        )
-    });
+    let times =
+        changed().filter_map(|trial| Some(trial.effects.time_to_leader_change?.as_secs_f64()));
     let when = times
         .reduce(f64::max)
         .map(|seconds| format!(", within {seconds:.1} s of the fault's start"));
@@ -87,42 +80,28 @@ pub(super) fn events(cell: &CellAnalysis) -> Vec<String> {
             .map(|words| words + &when.unwrap_or_default()),
     );
     remarks.extend(recovery(cell));
-    remarks.extend(correction(cell));
+    remarks.extend(drift(cell));
     remarks
 }
 
-/// Explains a ratio that visibly differs from that of the values beside it.
-fn correction(cell: &CellAnalysis) -> Option<String> {
-    let ratio = throughput(cell)?;
-    let measured = ratio.measured?;
-    let drift = match cell.controls.len() {
-        0 => String::new(),
-        count => format!(
-            ", and for the drift in {} without a fault",
-            counted(count, "trial")
-        ),
-    };
-    let quiet = if cell.leaves_out_disturbances(Phase::Fault) {
-        "leave out the seconds that other work disturbed. They also "
-    } else {
-        ""
-    };
-    ((measured - ratio.estimate).abs() > Metric::Throughput.default_tolerance()).then(|| {
+/// Says what the control trials measured, if that is a noticeable change.
+fn drift(cell: &CellAnalysis) -> Option<String> {
+    let ratios = cell
+        .controls
+        .iter()
+        .filter_map(|trial| Some(1.0 - trial.effects.degradation?));
+    let ratio = typical_value(&Metric::Throughput, ratios)?;
+    (ratio.min(ratio.recip()) < NOTICEABLE_SPEED).then(|| {
         format!(
-            "as measured, the throughput was {} times normal, but the ratios {quiet}allow for the speed of the CPUs{drift}",
-            number(measured)
+            "in {} without the fault, the throughput changed by itself to {} times that of the baseline",
+            counted(cell.controls.len(), "control trial"),
+            number(ratio)
         )
     })
 }
 
 /// Returns the sentences without which the numbers of the `shown` metrics would be misread.
 pub(super) fn warnings(cell: &CellAnalysis, shown: &[Metric]) -> Vec<String> {
-    let doubt = [Metric::Throughput, Metric::P50]
-        .iter()
-        .find_map(|metric| cell.comparison(Phase::Fault).doubt(metric, Ops::All));
-    let doubt = doubt
-        .filter(|_| is_vague(cell))
-        .map(|why| format!("the lasting effect is uncertain, because {why}"));
     // If the flaw could change the verdict on an expectation, it is already given as the reason.
     let flaw = poor_baseline(cell, shown).filter(|_| cell.expectations.is_empty());
     cell.not_local()
@@ -134,7 +113,6 @@ pub(super) fn warnings(cell: &CellAnalysis, shown: &[Metric]) -> Vec<String> {
                 generator_at_limit(cell),
                 biased(cell),
                 gain(cell, flaw.as_ref()).or(flaw),
-                doubt,
             ]
             .into_iter()
             .flatten(),
@@ -173,26 +151,17 @@ pub(super) fn remarks(cell: &CellAnalysis) -> Vec<String> {
         .flatten(),
     );
     remarks.extend(events(cell));
-    if let Some(left_out @ 1..) = throughput(cell).map(|ratio| ratio.not_compared) {
-        let noun = if cell.tolerance.is_some() {
-            "pair"
-        } else {
-            "trial"
-        };
-        remarks.push(format!(
-            "this leaves out {} that could not be compared",
-            counted(left_out, noun)
-        ));
-    }
+    let left_out = throughput(cell).and_then(|ratio| ratio.left_out());
+    remarks.extend(
+        left_out.map(|trials| format!("these numbers rest on only some trials ({trials})")),
+    );
     remarks
 }
 
 /// Names a flaw of the baseline that could hide a noticeable loss, or that makes the fault look like a gain.
 fn poor_baseline(cell: &CellAnalysis, metrics: &[Metric]) -> Option<String> {
     metrics.iter().find_map(|metric| {
-        let ratio = cell
-            .ratio(metric, Phase::Fault)
-            .filter(|_| cell.tolerance.is_none())?;
+        let ratio = cell.ratio(metric, Phase::Fault)?;
         let ranges = [ratio.interval?, ratio.doubts.unsteady_baseline?];
         let [end, possible] = ranges.map(|(low, high)| metric.harm(metric.worse(low, high)));
         let matters = end < NOTICEABLE_SPEED * possible && (metric.more_is_better() || end < 1.0);

@@ -22,12 +22,20 @@ pub(super) fn write(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsErro
 }
 
 fn estimates(analysis: &Analysis) -> Sheet {
-    let mut sheet = Sheet::new(KEY.into_iter().chain(["median", "low", "high", "trials"]));
+    let mut sheet = Sheet::new(
+        KEY.into_iter()
+            .chain(["median", "mean", "low", "high", "trials"]),
+    );
     for cell in &analysis.cells {
         for (phase, metric) in quantities() {
             if let Some(value) = cell.estimate(&metric, phase) {
-                let numbers = numbers(value.median, value.interval, value.trials);
-                sheet.push(key(cell, phase, &metric).into_iter().chain(numbers));
+                let numbers = numbers(value.value, value.interval, value.trials);
+                sheet.push(
+                    key(cell, phase, &metric)
+                        .into_iter()
+                        .chain([number(value.median, 4)])
+                        .chain(numbers),
+                );
             }
         }
     }

@@ -335,59 +335,6 @@ fn escapes_user_text_in_markdown() {
 }
 
 #[test]
-fn caveats_about_windows_follow_the_numbers() {
-    let run = run();
-    let phases = [
-        (Phase::Baseline, Span::seconds(1)),
-        (Phase::Fault, Span::seconds(6)),
-    ];
-    let setup = TrialSetup {
-        phases: PhaseSpan::in_turn(phases),
-        ..setup("etcd", 1)
-    };
-    let mut writer = run.trial(setup, wall()).unwrap();
-    writer
-        .interval(&second(Phase::Baseline, 0.0, &[1000; 100]))
-        .unwrap();
-    for window in 0..6_u32 {
-        let (start, faulty) = (f64::from(window + 1), window % 2 == 1);
-        let detail = format!(
-            "{} {}",
-            if faulty { "fault" } else { "fault-free" },
-            window / 2 + 1
-        );
-        writer
-            .event(&event(start, EventKind::WindowStarted).with_detail(detail))
-            .unwrap();
-        if faulty {
-            for (at, kind) in [
-                (start, EventKind::FaultCommanded),
-                (start, EventKind::FaultEffective),
-                (start + 1.0, EventKind::FaultCleared),
-            ] {
-                writer
-                    .event(&event(at, kind).of("slow".parse().unwrap()))
-                    .unwrap();
-            }
-        }
-        writer
-            .interval(&second(Phase::Fault, start, &[1000; 100]))
-            .unwrap();
-    }
-    writer.event(&event(6.5, EventKind::LeaderChanged)).unwrap();
-    writer.finish(Validity::Valid, wall()).unwrap();
-    let text = terminal(&Analysis::of(&run).unwrap());
-    assert_begins(
-        &text,
-        &["With the fault, throughput did not clearly change (1.00, from 0 to "],
-    );
-    assert!(
-        text.contains("). The windows may not show what a lasting fault does"),
-        "{text}"
-    );
-}
-
-#[test]
 fn a_slightly_slower_service_has_recovered() {
     let is_reported = |fault: usize, recovery: usize| {
         let run = run();

@@ -51,14 +51,20 @@ fn throughput_rows(run: &RunDir, file: &str) -> Vec<String> {
 }
 
 #[test]
-fn ratios_pair_the_valid_trials_of_each_block() {
+fn a_ratio_between_cells_is_the_quotient_of_their_values() {
+    let (run, _) = analysed(&[("a", 0, &[100, 400]), ("b", 0, &[200, 800])]);
+    assert_eq!(
+        throughput_rows(&run, "ratios.csv"),
+        ["a,2.0000,1.9139,2.0900,2", "b,0.5000,0.4785,0.5225,2"]
+    );
+    // These trials cannot all be paired. Their geometric means are 330.19 and 928.32.
     let (run, _) = analysed(&[
         ("a", 0, &[100, INVALID, 400, 900]),
         ("b", 0, &[200, 5000, 800, INVALID]),
     ]);
     assert_eq!(
         throughput_rows(&run, "ratios.csv"),
-        ["a,2.0000,1.9139,2.0900,2", "b,0.5000,0.4785,0.5225,2"]
+        ["a,2.8114,0.1671,66.5000,3", "b,0.3557,0.0150,5.9850,3"]
     );
 }
 
@@ -86,7 +92,10 @@ fn comparable_cells_follow_the_first_that_has_results() {
 #[test]
 fn one_valid_trial_gives_no_interval_and_says_so() {
     let (run, analysis) = analysed(&[("a", 0, &[100, INVALID])]);
-    assert_eq!(throughput_rows(&run, "estimates.csv"), ["100.0000,,,1"]);
+    assert_eq!(
+        throughput_rows(&run, "estimates.csv"),
+        ["100.0000,100.0000,,,1"]
+    );
     let answer = Answer::of(&analysis);
     for text in [answer.baseline_table(None), answer.markdown()] {
         assert!(text.contains("one trial gives no interval"), "{text}");

@@ -123,7 +123,7 @@ fn data_up_to_the_last_interval_survives_a_killed_process() {
 #[test]
 fn a_truncated_file_reads_as_a_prefix() {
     let (_run, trial) = filled_trial();
-    let whole = TrialData::load(&trial).unwrap();
+    let (whole, rows) = (TrialData::load(&trial).unwrap(), trial.intervals().unwrap());
     for name in [
         "intervals.csv",
         "latency.hlog",
@@ -137,7 +137,7 @@ fn a_truncated_file_reads_as_a_prefix() {
             fs::write(&path, &bytes[..length]).unwrap();
             let cut = TrialData::load(&trial)
                 .unwrap_or_else(|error| panic!("{name} at {length}: {error}"));
-            assert!(whole.intervals.starts_with(&cut.intervals));
+            assert!(rows.starts_with(&trial.intervals().unwrap()));
             assert!(whole.events.starts_with(&cut.events));
             assert!(whole.samples.starts_with(&cut.samples));
             assert!(whole.probes.starts_with(&cut.probes));

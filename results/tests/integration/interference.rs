@@ -168,22 +168,24 @@ fn in_either_phase(_cell: usize, number: u32) -> u64 {
     [2, 10, 4, 12, 9][number as usize - 1]
 }
 
+/// The bursts take three seconds of eight, from three faults and from two baselines.
 #[test]
-fn ratios_leave_out_the_seconds_that_other_work_disturbed() {
+fn the_quiet_seconds_give_the_interval_but_not_the_ratio() {
     let analysis = beside_bursts(in_either_phase, 250);
+    let ratio = analysis.cells[1]
+        .ratio(&Metric::Throughput, Phase::Fault)
+        .unwrap();
+    let disturbed = |usual: f64| (5.0 * usual + 2.0 * 250.0 + 0.75 * usual) / (8.0 * usual);
+    let measured = 0.8 * disturbed(800.0).powf(0.6) / disturbed(1000.0).powf(0.4);
+    let (low, high) = ratio.interval.unwrap();
+    assert!((ratio.estimate - measured).abs() < 0.005, "{ratio:?}");
+    assert!(
+        low == ratio.estimate && (0.8..0.81).contains(&high),
+        "{ratio:?}"
+    );
     assert_eq!(
         verdicts(&analysis),
         [BoundVerdict::Inside, BoundVerdict::Outside]
-    );
-    let ratios = [Metric::Throughput, Metric::P99].map(|metric| {
-        let ratio = analysis.cells[1].ratio(&metric, Phase::Fault).unwrap();
-        format!("{:.2} {:.1}", ratio.estimate, ratio.measured.unwrap())
-    });
-    assert_eq!(ratios, ["0.80 0.6", "1.00 9.0"]);
-    let text = Answer::of(&analysis).markdown();
-    assert!(
-        text.contains("leave out the seconds that other work disturbed"),
-        "{text}"
     );
 }
 

@@ -8,6 +8,7 @@ mod crashes;
 mod diagnosis;
 mod estimates;
 mod files;
+mod headlines;
 mod hostile;
 mod interference;
 mod objectives;

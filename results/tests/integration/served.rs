@@ -140,60 +140,6 @@ fn failed_and_dropped_requests_count_as_slowest() {
 }
 
 #[test]
-fn windows_without_service_are_not_better_than_others() {
-    let run = run();
-    let mut seconds = vec![served(Baseline, 100)];
-    let mut events = Vec::new();
-    for (pair, free) in [(1, 100), (2, 100), (3, 0)] {
-        let at = seconds.len() as f64;
-        let (before, with) = (format!("fault-free {pair}"), format!("fault {pair}"));
-        events.extend([(at, before), (at + 2.0, with)]);
-        seconds.extend([served(Fault, free); 2]);
-        seconds.extend([(Fault, 10, 0, 90); 2]);
-    }
-    let events: Vec<_> = events
-        .iter()
-        .map(|(at, detail)| (*at, EventKind::WindowStarted, detail.as_str()))
-        .collect();
-    write(&run, 1, &seconds, &events);
-    let throughput = r#"{"of": "throughput", "at_least": "0.05x"}"#;
-    let analysis = analyse(&run, &[P99_AT_MOST_TWICE, throughput]);
-    let cell = &analysis.cells[0];
-    let p99 = cell.ratio(&results::Metric::P99, Fault).unwrap();
-    let found = (p99.estimate, p99.count, p99.not_compared);
-    assert_eq!(found, (f64::INFINITY, 2, 1));
-    assert_eq!(cell.expectations[0].verdict, BoundVerdict::Outside);
-    // Two pairs are within the bound; the third had nothing to compare with.
-    assert_eq!(cell.expectations[1].verdict, BoundVerdict::Undecided);
-    let pairs = std::fs::read_to_string(run.path().join("pairs.csv")).unwrap();
-    let first = pairs.lines().nth(1).unwrap();
-    assert!(first.ends_with(",1.000,inf,0,180"), "{pairs}");
-}
-
-#[test]
-fn a_p99_that_is_not_served_without_the_fault_is_no_reference_for_windows() {
-    for failed in [500, 0] {
-        let run = run();
-        let mut seconds = vec![(Baseline, 980, 20, 0); 2];
-        let mut names = Vec::new();
-        for pair in 1..=5 {
-            names.extend([format!("fault-free {pair}"), format!("fault {pair}")]);
-            seconds.extend([(Fault, 980, 20, 0); 2]);
-            seconds.extend([(Fault, 1000 - failed, failed as u64, 0); 2]);
-        }
-        let events = (2..).step_by(2).zip(&names);
-        let events = Vec::from_iter(
-            events.map(|(at, name)| (f64::from(at), EventKind::WindowStarted, name.as_str())),
-        );
-        write(&run, 1, &seconds, &events);
-        let analysis = analyse(&run, &[P99_AT_MOST_TWICE]);
-        let result = &analysis.cells[0].expectations[0];
-        assert_eq!(result.verdict, BoundVerdict::Undecided, "{result}");
-        assert_eq!(analysis.cells[0].ratio(&Metric::P99, Fault), None);
-    }
-}
-
-#[test]
 fn trials_with_few_requests_cannot_keep_a_bound_on_p99() {
     let with = |fault| judged(&[served(Baseline, 100), fault], &[], P99_AT_MOST_TWICE);
     assert_eq!(with(served(Fault, 123)).1, BoundVerdict::Inside);
@@ -202,32 +148,6 @@ fn trials_with_few_requests_cannot_keep_a_bound_on_p99() {
     let line = analysis.cells[0].expectations[0].to_string();
     assert!(line.contains("only 366 requests"), "{line}");
     assert_eq!(with((Fault, 10, 10, 0)).1, BoundVerdict::Outside);
-}
-
-#[test]
-fn windows_with_few_requests_cannot_keep_a_bound_on_p99() {
-    for (trials, rate, expected) in [
-        (1, 30, BoundVerdict::Undecided),
-        (1, 100, BoundVerdict::Inside),
-        (3, 10, BoundVerdict::Undecided),
-        (3, 30, BoundVerdict::Inside),
-    ] {
-        let run = run();
-        let seconds = [vec![served(Baseline, rate)], vec![served(Fault, rate); 20]].concat();
-        let names = Vec::from_iter(
-            (1..=5).flat_map(|pair| [format!("fault-free {pair}"), format!("fault {pair}")]),
-        );
-        let events = (1..).step_by(2).zip(&names);
-        let events = Vec::from_iter(
-            events.map(|(at, name)| (f64::from(at), EventKind::WindowStarted, name.as_str())),
-        );
-        (1..=trials).for_each(|number| write(&run, number, &seconds, &events));
-        let result = &analyse(&run, &[P99_AT_MOST_TWICE]).cells[0].expectations[0];
-        assert_eq!(
-            result.verdict, expected,
-            "{trials} trials at {rate}/s: {result}"
-        );
-    }
 }
 
 #[test]

@@ -65,74 +65,6 @@ fn throughput_below_normal_is_not_recovered() {
 }
 
 #[test]
-fn windows_are_compared_in_pairs() {
-    let run = run();
-    let mut writer = run.trial(setup("etcd", 1), wall()).unwrap();
-    let mut at = 0.0;
-    let mut seconds_of = |writer: &mut TrialWriter, phase, counts: &[usize], micros: u64| {
-        for count in counts {
-            let interval = second(phase, at, &vec![micros; *count]);
-            writer.interval(&interval).unwrap();
-            at += 1.0;
-        }
-        at
-    };
-    seconds_of(&mut writer, Phase::Baseline, &[77, 77], 9000);
-    // The throughput drifts upwards by a half; with the faults it is a tenth less, and p99 doubled.
-    let mut start = 2.0;
-    for pair in 1..=3 {
-        let free = 100 + 50 * (pair - 1);
-        for (what, counts, micros) in [
-            ("fault-free", [free, free], 1000),
-            ("fault", [free * 9 / 10, free * 9 / 10], 2000),
-        ] {
-            // The event is a little later than the window.
-            let started = event(start + 0.012, EventKind::WindowStarted);
-            writer
-                .event(&started.with_detail(format!("{what} {pair}")))
-                .unwrap();
-            start = seconds_of(&mut writer, Phase::Fault, &counts, micros);
-        }
-    }
-    seconds_of(&mut writer, Phase::Recovery, &[500], 1000);
-    writer.finish(Validity::Valid, wall()).unwrap();
-
-    let analysis = Analysis::of(&run).unwrap();
-    let cell = &analysis.cells[0];
-    let pairs = &cell.trials[0].pairs;
-    let shown: Vec<_> = pairs
-        .iter()
-        .map(|pair| (pair.free.rps, pair.fault.rps))
-        .collect();
-    assert_eq!(shown, [(100.0, 90.0), (150.0, 135.0), (200.0, 180.0)]);
-    let tolerance = cell.tolerance.as_ref().unwrap();
-    assert_eq!(tolerance.pairs, 3);
-    let [rps, p99] = [results::Metric::Throughput, results::Metric::P99]
-        .map(|metric| tolerance.ratio(&metric).unwrap());
-    assert!(
-        (rps.estimate - 0.9).abs() < 1e-9 && rps.range == (0.9, 0.9) && rps.interval.is_some(),
-        "{rps:?}"
-    );
-    assert!((p99.estimate - 2.0).abs() < 0.01, "{p99:?}");
-    // A phase that mixes windows with and without the faults is not compared with the baseline.
-    assert_eq!(cell.ratio(&Metric::Throughput, Phase::Fault), Some(rps));
-    assert_eq!(cell.trials[0].effects.degradation, None);
-
-    write_tables(&run, &analysis).unwrap();
-    let text = std::fs::read_to_string(run.path().join("tolerance.csv")).unwrap();
-    assert!(
-        text.lines()
-            .nth(1)
-            .unwrap()
-            .contains(",3,0.9000,0.8802,0.9203,2.0"),
-        "{text}"
-    );
-    let pairs = std::fs::read_to_string(run.path().join("pairs.csv")).unwrap();
-    assert_eq!(pairs.lines().count(), 4);
-    assert!(table::text(&analysis).contains("3 pairs: throughput 0.90x"));
-}
-
-#[test]
 fn invalid_trials_are_listed_and_never_averaged() {
     let run = run();
     let reason = "fault `slow` had no effect: CPU share stayed at 60%".to_owned();
@@ -143,7 +75,7 @@ fn invalid_trials_are_listed_and_never_averaged() {
     for (number, baseline, fault, validity) in [
         (1, 100, 50, Validity::Valid),
         (2, 200, 180, Validity::Valid),
-        (3, 10, 6, Validity::Valid),
+        (3, 100, 60, Validity::Valid),
         (4, 1, 999, invalid),
     ] {
         let [b, f] = [baseline, fault];
@@ -152,17 +84,18 @@ fn invalid_trials_are_listed_and_never_averaged() {
     let analysis = Analysis::of(&run).unwrap();
     let fault = analysis.cells[0].phase(Phase::Fault).unwrap();
     let rps = fault.rps;
-    assert_eq!((rps.median, rps.min, rps.max), (50.0, 6.0, 180.0));
+    assert_eq!((rps.median, rps.min, rps.max), (60.0, 50.0, 180.0));
     let ratio = analysis.cells[0]
         .ratio(&Metric::Throughput, Phase::Fault)
         .unwrap();
-    assert_eq!((ratio.estimate, ratio.range), (0.6, (0.5, 0.9)));
+    assert!((ratio.estimate.powi(3) - 0.5 * 0.9 * 0.6).abs() < 1e-9);
+    assert_eq!(ratio.range, (0.5, 0.9));
     assert_eq!(analysis.cells[0].invalid(), [(4, reason.clone())]);
 
     let text = table::text(&analysis);
     for expected in [
         format!("etcd, trial 4  invalid: {reason}").as_str(),
-        "0.60x [0.38, 1.20]",
+        "0.65x [0.38, 1.20]",
         "[..] is the 95 % interval",
     ] {
         assert!(text.contains(expected), "{expected} in {text}");
@@ -176,8 +109,8 @@ fn invalid_trials_are_listed_and_never_averaged() {
     assert!(trials.lines().any(invalid), "{trials}");
     let summary = read("summary.csv");
     for expected in [
-        "etcd,etcd,{},fault,all,3,1,472,0,50.0,6.0,180.0,1.000",
-        ",0.6000,0.3759,1.1970,",
+        "etcd,etcd,{},fault,all,3,1,580,0,60.0,50.0,180.0,1.000",
+        ",0.6463,0.3759,1.1970,",
         ",0.5000,0.9000,",
     ] {
         assert!(summary.contains(expected), "{expected} in {summary}");

@@ -56,8 +56,8 @@ pub struct CandidateMetric {
     pub ops: Ops,
     /// Whether the verdict of the run depends on it.
     pub is_judged: bool,
-    /// The medians of the reference and of the candidate.
-    pub medians: [Option<f64>; 2],
+    /// The geometric means of the reference and of the candidate.
+    pub values: [Option<f64>; 2],
     /// The ratio of the candidate to the reference.
     pub ratio: Option<Ratio>,
     /// What a reader cannot tell from the interval.
@@ -116,7 +116,7 @@ impl CandidateComparison {
                         phase,
                         ops,
                         is_judged,
-                        medians: [reference, value],
+                        values: [reference, value],
                         ratio,
                         reason,
                         outcome,

@@ -15,8 +15,10 @@ pub enum Check {
     Undisturbed,
     /// A pass does not rest on a baseline that dipped or was still rising.
     SteadyBaseline,
-    /// A failure does not rest on drift that the controls were too short to correct.
-    ShortControls,
+    /// A verdict does not rest on a change that the control trials showed without any fault.
+    Drift,
+    /// A pass does not overlook the trials that were not served.
+    AllServed,
     /// A pass does not rest on faults that ended before their harm had fully shown.
     SettledHarm,
     /// A failure does not rest on requests that waited for one of depbench's own clients.
@@ -27,14 +29,15 @@ pub enum Check {
 
 impl Check {
     /// All checks, in the order in which their reasons are given.
-    pub const ALL: [Check; 7] = [
+    pub const ALL: [Check; 8] = [
         Check::FeltFault,
         Check::EnoughClients,
+        Check::AllServed,
         Check::AllCompared,
         Check::Undisturbed,
         Check::SteadyBaseline,
+        Check::Drift,
         Check::SettledHarm,
-        Check::ShortControls,
     ];
 
     /// Whether this check objects to the verdict that the estimate of a ratio suggests.
@@ -51,7 +54,8 @@ impl Check {
             Check::FeltFault => doubts.mild_fault.filter(|_| Rule::FeltFault.applies()),
             Check::SteadyBaseline => doubts.unsteady_baseline,
             Check::SettledHarm => doubts.growing_harm,
-            Check::ShortControls => doubts.short_controls,
+            Check::Drift => doubts.drift,
+            Check::AllServed => doubts.unserved.filter(|_| Rule::AllServed.applies()),
         };
         possible.is_some_and(|range| {
             bound.of_range(range) != bound.of_range((ratio.estimate, ratio.estimate))
@@ -94,7 +98,8 @@ impl fmt::Display for Check {
             Check::EnoughClients => "requests waited inside depbench for a free client, so deciding it takes more clients",
             Check::FeltFault => "the fault took almost nothing, so deciding it takes a more severe fault or a higher load",
             Check::SettledHarm => "the harm grew in the trial with a longer fault, or one trial was far worse than the others, so deciding it takes more long faults",
-            Check::ShortControls => "the system got worse even without a fault, and the control trials were too short to show how much, so deciding it takes longer faults in all trials",
+            Check::Drift => "the control trials changed so much without any fault that this could be the cause, so lengthen `phases.warmup`",
+            Check::AllServed => "the mean leaves out the trials that were not served, because they had no throughput or too many failed requests",
         })
     }
 }

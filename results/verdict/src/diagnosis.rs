@@ -40,7 +40,7 @@ pub struct CellDiagnosis<'a> {
     pub unknown: Option<String>,
     /// The symptoms that most trials show.
     pub symptoms: Vec<Repeated<Symptom>>,
-    /// The trial that the first evidence is from.
+    /// The trial that the evidence of the causes is from.
     #[serde(skip)]
     pub example: &'a TrialAnalysis,
 }
@@ -76,16 +76,18 @@ impl CellAnalysis {
                 evidence,
             });
         }
+        // The slow member can differ between trials, so the causes quote one trial that shows as many of them as possible.
+        let lacking = |trial: &TrialAnalysis| {
+            let shown = &trial.diagnosis.causes;
+            Vec::from_iter(causes.iter().map(|cause| !shown.contains_key(&cause.name)))
+        };
+        let best = valid.iter().min_by_key(|trial| lacking(trial));
+        let example = best.filter(|_| !causes.is_empty()).or(trials.first())?;
         for (place, cause) in causes.iter_mut().enumerate() {
             let which = if place == 0 { "The" } else { "Another" };
-            cause.evidence = format!("{which} likely cause is {}", cause.evidence);
+            let own = example.diagnosis.causes.get(&cause.name);
+            cause.evidence = format!("{which} likely cause is {}", own.unwrap_or(&cause.evidence));
         }
-        let shows_cause = |trial: &&&TrialAnalysis| {
-            causes
-                .first()
-                .is_some_and(|cause| trial.diagnosis.causes.contains_key(&cause.name))
-        };
-        let example = valid.iter().find(shows_cause).or(trials.first())?;
         let unknown = (hurt && causes.is_empty()).then(|| {
             let blind = valid.iter().find_map(|trial| trial.diagnosis.blind.clone());
             blind.unwrap_or_else(|| {

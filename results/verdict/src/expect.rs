@@ -185,7 +185,7 @@ impl Validate for Expectation {
                 "write `of: mean`, or show it in a figure",
             );
         }
-        if matches!(self.op, Some(Ops::Only(_))) && !self.of.suits_windows() {
+        if matches!(self.op, Some(Ops::Only(_))) && !self.of.is_by_kind() {
             problems.add_with_help(
                 at.key("op"),
                 format!("`{}` is measured only for all operations together", self.of),
@@ -241,8 +241,8 @@ impl fmt::Display for ExpectationResult {
         let Some(ratio) = self.ratio else {
             return f.write_str(match self.valid_trials {
                 0 => "no valid trial",
-                _ => "nothing to compare: the baseline served too few requests, the faults were not active for long enough \
-                      (try longer windows), or the load program does not report this metric",
+                _ => "nothing to compare: the baseline served too few requests, the faults were not active for long enough, \
+                      or the load program does not report this metric",
             });
         };
         f.write_str(&if self.expectation.is_absolute() {
@@ -253,12 +253,10 @@ impl fmt::Display for ExpectationResult {
         if self.expectation.op.is_none() {
             f.write_str(&self.for_kind())?;
         }
-        if let Some(remark) = &self.reason {
-            write!(f, ": {remark}")?;
-        }
-        match ratio.not_compared {
-            0 => Ok(()),
-            others => write!(f, "; {others} more could not be compared"),
+        f.write_str(&ratio.left_out_suffix())?;
+        match &self.reason {
+            Some(remark) => write!(f, ": {remark}"),
+            None => Ok(()),
         }
     }
 }

@@ -13,7 +13,7 @@ mod spec;
 mod subject;
 mod waits;
 
-pub use chart::{Chart, Gap, Mark, Series};
+pub use chart::{Chart, Gap, Height, Mark, Series};
 pub use claim::{ClaimComparison, ClaimResult, ClaimSpec, ClaimTally, ClaimVerdict, Observation};
 pub use data::{FigureData, PanelContent, PanelData};
-pub use spec::{Axis, Claim, ClaimScope, FigureSpec, PanelKind, PanelSpec, PublishedSpec};
+pub use spec::{Axis, FigureSpec, PanelKind, PanelSpec, PublishedSpec};

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use evidence::{Comparison, Crashes, Metric, Outlasting, Ratio};
+use evidence::{Comparison, Crashes, Metric, Ratio};
 use records::Ops;
 
 use crate::bound::{Bound, BoundVerdict};
@@ -34,8 +34,6 @@ pub enum Reason {
     Check(Check),
     /// A percentile has only the first number of requests, and needs the second.
     TooFewRequests([u64; 2]),
-    /// The windows may not show what a lasting fault does.
-    Windows(Outlasting),
     /// An outage lasted until the end of its phase, so its length is unknown.
     UnendedOutage,
     /// A CPU budget paused a healthy server in this share of its periods.
@@ -72,7 +70,7 @@ pub fn judge(
         [Some(crashes), None] => (BoundVerdict::Outside, Some(Reason::Crashed(crashes))),
         [None, None] => (
             bound.judge(ratio),
-            ratio.and_then(|ratio| reason(bound, ratio, metric, comparison.doubt(metric, ops))),
+            ratio.and_then(|ratio| reason(bound, ratio, metric)),
         ),
     };
     Judgement {
@@ -92,7 +90,7 @@ pub(crate) fn applied(
     kinds: &[Ops],
     is_absolute: bool,
 ) -> Vec<(Ops, Bound)> {
-    let is_by_kind = metric.suits_windows() && !(is_absolute && metric.more_is_better());
+    let is_by_kind = metric.is_by_kind() && !(is_absolute && metric.more_is_better());
     let of_bound = |&bound: &Bound| {
         let ops = match op {
             None if bound.limits_harm(metric) && is_by_kind => kinds.to_vec(),
@@ -103,12 +101,7 @@ pub(crate) fn applied(
     bounds.iter().flat_map(of_bound).collect()
 }
 
-fn reason(
-    bound: Bound,
-    ratio: Ratio,
-    metric: &Metric,
-    doubt: Option<Outlasting>,
-) -> Option<Reason> {
+fn reason(bound: Bound, ratio: Ratio, metric: &Metric) -> Option<Reason> {
     match Check::judge(bound, &ratio) {
         _ if ratio.interval.is_none() => Some(Reason::SingleValue),
         (_, Some(check)) => Some(Reason::Check(check)),
@@ -117,10 +110,7 @@ fn reason(
         {
             Some(Reason::UnendedOutage)
         }
-        (BoundVerdict::Undecided, _) => ratio
-            .too_few_requests()
-            .map(Reason::TooFewRequests)
-            .or(doubt.map(Reason::Windows)),
+        (BoundVerdict::Undecided, _) => ratio.too_few_requests().map(Reason::TooFewRequests),
         _ => None,
     }
 }
@@ -177,10 +167,6 @@ impl fmt::Display for Reason {
                 f,
                 "this rests on only {found} requests, but this percentile needs {needed}, so \
                  lengthen the phases or raise the load"
-            ),
-            Reason::Windows(doubt) => write!(
-                f,
-                "{doubt}, so deciding it takes plain trials, which need a longer time limit"
             ),
         }
     }

@@ -17,7 +17,6 @@ pub mod regression;
 mod search;
 mod sightings;
 mod stopping;
-pub mod windows;
 
 pub use analysis::Analysis;
 pub use assertion::Assertion;

@@ -3,10 +3,11 @@
 //! A group is a run of commands of one client: `client u64 | acked u64 | first u64 | count u32`, then each command with
 //! its length before it (`u32`, little endian). It is built once, where the client is connected, and goes unchanged
 //! through both logs, so that every copy of a command is identical. Commands of sessions share one group, whoever sent
-//! them: their stamps tell them apart. A batch is some groups one after the other.
+//! them: their stamps tell them apart, and `first` only [names](GroupName) the group. A batch is some groups one after the other.
 //!
-//! The top bit of `acked` marks an [ordered](CommandRun::is_ordered) group. Logs of version 0.2.0 and earlier have none.
+//! The top bit of `acked` marks an [ordered](CommandRun::is_ordered) group.
 
+use std::collections::VecDeque;
 use std::fmt;
 
 use bytes::{BufMut, Bytes, BytesMut};
@@ -14,6 +15,15 @@ use bytes::{BufMut, Bytes, BytesMut};
 /// The sender of a command: either a client's session, or a replica that forwards the commands of plain clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ClientId(pub u64);
+
+/// Identifies a group, all of whose copies are identical.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct GroupName {
+    /// The sender.
+    pub client: ClientId,
+    /// The sequence number of the first command.
+    pub first: u64,
+}
 
 /// A client's command, with the client's acknowledgement of earlier replies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -125,6 +135,14 @@ impl<'a> Iterator for CommandRuns<'a> {
 }
 
 impl<'a> CommandRun<'a> {
+    /// Identifies the group.
+    pub const fn name(&self) -> GroupName {
+        GroupName {
+            client: self.client,
+            first: self.first,
+        }
+    }
+
     /// Iterates over the commands in order. Returns `None` if their sequence numbers are invalid.
     pub fn commands(self) -> Option<impl Iterator<Item = BatchCommand<'a>>> {
         self.first.checked_add(u64::from(self.count))?;
@@ -147,8 +165,15 @@ impl<'a> CommandRun<'a> {
 /// Collects groups of commands into batches.
 #[derive(Debug, Default)]
 pub struct BatchBuilder {
-    bytes: BytesMut,
+    groups: VecDeque<Bytes>,
+    bytes: usize,
     commands: u64,
+}
+
+/// Reads a group that is known to be whole.
+fn group_of(bytes: &[u8]) -> CommandRun<'_> {
+    let group = CommandRuns { rest: bytes }.next();
+    group.expect("only whole groups are collected")
 }
 
 impl BatchBuilder {
@@ -161,10 +186,12 @@ impl BatchBuilder {
     }
 
     /// Appends groups that are already encoded.
-    pub fn extend(&mut self, groups: &[u8]) {
-        let counts = CommandRuns { rest: groups }.map(|group| u64::from(group.count));
-        self.commands += counts.sum::<u64>();
-        self.bytes.put_slice(groups);
+    pub fn extend(&mut self, groups: &Bytes) {
+        for group in (CommandRuns { rest: groups }) {
+            self.commands += u64::from(group.count);
+            self.bytes += group.bytes.len();
+            self.groups.push_back(groups.slice_ref(group.bytes));
+        }
     }
 
     /// The number of commands that are not taken yet.
@@ -172,27 +199,60 @@ impl BatchBuilder {
         self.commands
     }
 
+    /// The size of the groups that are not taken yet.
+    pub const fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Iterates over the groups that are not taken yet.
+    pub fn groups(&self) -> impl Iterator<Item = CommandRun<'_>> {
+        self.groups.iter().map(|bytes| group_of(bytes))
+    }
+
     /// Whether nothing was gathered.
     pub fn is_empty(&self) -> bool {
-        self.bytes.is_empty()
+        self.groups.is_empty()
+    }
+
+    /// Discards groups from the front for as long as they are obsolete.
+    pub fn skip(&mut self, is_obsolete: impl Fn(&CommandRun<'_>) -> bool) {
+        while self.pop_if(&is_obsolete).is_some() {}
+    }
+
+    fn pop_if(&mut self, is_wanted: impl FnOnce(&CommandRun<'_>) -> bool) -> Option<Bytes> {
+        let first = Some(group_of(self.groups.front()?)).filter(is_wanted)?;
+        self.commands -= u64::from(first.count);
+        self.bytes -= first.bytes.len();
+        self.groups.pop_front()
     }
 
     /// Removes and returns a batch of the first groups, of at most `limit` bytes. A first group that is longer is
     /// returned alone.
     pub fn take(&mut self, limit: usize) -> Batch {
-        if self.bytes.len() <= limit {
-            return Batch(std::mem::take(self).bytes.freeze());
-        }
-        let mut end = 0;
-        for group in (CommandRuns { rest: &self.bytes }) {
-            let longer = end + group.bytes.len();
-            if end > 0 && longer > limit {
-                break;
+        self.take_needed(limit, |_| false).unwrap_or(Batch::empty())
+    }
+
+    /// Like [`take`](Self::take), but discards the obsolete groups. Returns `None` if there are no others.
+    pub fn take_needed(
+        &mut self,
+        limit: usize,
+        is_obsolete: impl Fn(&CommandRun<'_>) -> bool,
+    ) -> Option<Batch> {
+        let (mut taken, mut bytes) = (Vec::new(), 0);
+        let mut is_needed = false;
+        while let Some(group) = self.pop_if(|group| {
+            is_needed = !is_obsolete(group);
+            !is_needed || bytes == 0 || bytes + group.bytes.len() <= limit
+        }) {
+            if is_needed {
+                bytes += group.len();
+                taken.push(group);
             }
-            end = longer;
-            self.commands -= u64::from(group.count);
         }
-        Batch(self.bytes.split_to(end).freeze())
+        match taken.len() {
+            0 | 1 => taken.pop().map(Batch),
+            _ => Some(Batch(taken.concat().into())),
+        }
     }
 }
 

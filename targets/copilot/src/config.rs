@@ -77,6 +77,15 @@ pub struct Sizes {
     /// How many entries a takeover or a new view recovers at the same time. The limit lets a pilot that is far behind fetch a
     /// snapshot meanwhile.
     pub recoveries: u64,
+    /// Commands up to this size cost no more than a question about them, so they are sent again without one.
+    pub small_bytes: usize,
+    /// The size of a pilot's undecided proposals at which it waits. It is well below the queue for a peer, so that a peer which keeps
+    /// up with the quorum misses nothing.
+    pub window_bytes: usize,
+    /// The size of the commands that may wait at a pilot. It is above what the clients of seven replicas can have unanswered.
+    pub queued_bytes: usize,
+    /// The size of the entries that a replica keeps although it cannot execute them until it has caught up.
+    pub gap_bytes: usize,
 }
 
 impl Default for Sizes {
@@ -87,6 +96,10 @@ impl Default for Sizes {
             group_bytes: 256 << 10,
             piece_bytes: 256 << 10,
             recoveries: 256,
+            small_bytes: 1 << 10,
+            window_bytes: 4 << 20,
+            queued_bytes: 64 << 20,
+            gap_bytes: 128 << 20,
         }
     }
 }
@@ -97,7 +110,8 @@ pub struct Timing {
     /// A pilot that has proposed waits this long for the other one's proposal before it proposes again (ping-pong
     /// batching).
     pub batching: Duration,
-    /// How long a decided entry waits for undecided ones of the other log before its pilot takes those over.
+    /// How long a decided entry waits for undecided ones of the other log before its pilot takes those over. Large
+    /// entries wait longer.
     pub takeover: Duration,
     /// How long a pilot waits for a fast quorum when it has a regular one. A voter that misses this time is not waited for
     /// until it meets it again.
@@ -106,7 +120,7 @@ pub struct Timing {
     pub heartbeat: Duration,
     /// A pilot that is silent for this long loses its role.
     pub suspicion: Duration,
-    /// After this long without a result a command is sent to both pilots again.
+    /// After this long without a result a command is sent again to the pilots that lack it.
     pub retry: Duration,
 }
 
@@ -127,7 +141,7 @@ impl Default for Timing {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {
     /// The replica is not in its own group.
-    #[error("{0} is not among the members")]
+    #[error("{0} is not among the members. Give it a `--member` option too")]
     NotAMember(ReplicaId),
     /// The number of replicas is not an odd number of at least three.
     #[error("the group has {0} replicas; expected an odd number of at least 3, such as 3, 5 or 7")]

@@ -60,6 +60,10 @@ impl Sender {
             self.executed.resize(place + 1, false);
         }
         self.executed[place] = true;
+        // Each ordered group would otherwise look through all commands before it, of which overload leaves thousands.
+        while self.executed.pop_front_if(|is_done| *is_done).is_some() {
+            self.low += 1;
+        }
     }
 }
 

@@ -6,7 +6,7 @@
 //!
 //! - A plain command stays executed, because no sender is forgotten.
 //! - A command of a session counts only if it is [settled](Store::is_settled), which outlasts the session.
-//! - Opening a session, or a command without a generation from an older log, is never settled. Every replica waits for it.
+//! - Opening a session, or a command without a generation, is never settled. Every replica waits for it.
 
 use bytes::BytesMut;
 use kv::Store;

@@ -1,14 +1,11 @@
 //! The messages between replicas.
-//!
-//! Each request begins with an [`Envelope`](crate::roster::Envelope). Version 0.2.0 and earlier use the numbers 1 to 9. They
-//! would execute today's entries differently, so the numbers differ and the versions ignore each other.
 
 use bytes::Bytes;
 
+use crate::batch::GroupName;
 use crate::core::{
-    Ballot, Choice, Commit, Index, PerPilot, PilotRole, ReplicaId, Value, View, ViewState,
+    Ballot, BriefChoice, Choice, Commit, Index, PerPilot, PilotRole, Value, View, ViewState,
 };
-use crate::roster::Incarnation;
 use crate::wire::fields;
 
 /// The number of the call that carries a [`FastAccept`].
@@ -27,7 +24,6 @@ pub const SUBMIT: u8 = 22;
 pub const HEARTBEAT: u8 = 23;
 /// The number of the call that carries a [`ViewRequest`].
 pub const VIEW: u8 = 24;
-
 /// The number of the call that carries a [`SnapshotRequest`].
 pub const SNAPSHOT: u8 = 25;
 /// The number of the call with which a replacement asks for a peer's views.
@@ -36,9 +32,14 @@ pub const VIEWS: u8 = 26;
 pub const VALIDATE: u8 = 27;
 /// The number of the call with which a replacement asks how far a peer knows each log.
 pub const LOG_ENDS: u8 = 28;
-
-/// This bit is set in all numbers if the fast quorum is three of five, so that versions without that setting ignore them too.
-pub const THREE_OF_FIVE: u8 = 32;
+/// The number of the call that carries an [`Accept`] with a [`BriefChoice`]. A replica that lacks the batch answers with no bytes.
+pub const BRIEF_ACCEPT: u8 = 29;
+/// The number of the call that carries a [`Learn`], and is answered with a list of [`Decided`].
+pub const RECALL: u8 = 30;
+/// The number of an empty call, which is answered after all earlier requests about entries.
+pub const PROBE: u8 = 31;
+/// The number of the call that carries an [`Inquiry`].
+pub const INQUIRE: u8 = 32;
 
 /// A pilot proposes an entry of its log.
 #[derive(Clone, Debug)]
@@ -57,7 +58,7 @@ pub struct FastAccept {
 
 /// Asks to accept a choice: on the regular path, or to recover an entry.
 #[derive(Clone, Debug)]
-pub struct Accept {
+pub struct Accept<C = Choice> {
     /// Selects the pilot's log or the copilot's log.
     pub role: PilotRole,
     /// The position of the entry in its pilot's log.
@@ -65,9 +66,25 @@ pub struct Accept {
     /// The receiver rejects the request if it has promised a higher ballot.
     pub ballot: Ballot,
     /// The commands and the dependency to accept, or a no-op.
-    pub choice: Choice,
+    pub choice: C,
     /// The view of the other role in which the sender knows the dependency.
     pub dep_view: View,
+}
+
+/// An [`Accept`] for a replica that holds the batch.
+pub type BriefAccept = Accept<BriefChoice>;
+
+impl<C> Accept<C> {
+    /// The same request with another form of its choice.
+    pub const fn with<D>(&self, choice: D) -> Accept<D> {
+        Accept {
+            role: self.role,
+            index: self.index,
+            ballot: self.ballot,
+            choice,
+            dep_view: self.dep_view,
+        }
+    }
 }
 
 /// Asks what may have been chosen for an entry, to recover it.
@@ -109,6 +126,28 @@ pub struct Decided {
     pub dep_seen: Option<View>,
 }
 
+impl Decided {
+    /// The announcement of a decision.
+    pub fn of(role: PilotRole, index: Index, commit: &Commit) -> Self {
+        Self {
+            role,
+            index,
+            origin: commit.choice.value.as_ref().map(|value| value.origin),
+            dep: commit.choice.dep,
+            dep_seen: commit.dep_seen,
+        }
+    }
+}
+
+/// Asks a pilot which of some submitted groups it lacks. The answer lists those.
+#[derive(Clone, Debug)]
+pub struct Inquiry {
+    /// The role for whose log the groups were submitted.
+    pub role: PilotRole,
+    /// The groups whose commands the sender waits for.
+    pub groups: Vec<GroupName>,
+}
+
 /// Asks for missed decisions.
 #[derive(Clone, Copy, Debug)]
 pub struct Learn {
@@ -132,8 +171,6 @@ pub struct Heartbeat {
     pub committed: PerPilot<Index>,
     /// The index up to which the sender has executed each log.
     pub executed: PerPilot<Index>,
-    /// The log incarnation that the sender knows for each peer.
-    pub incarnations: Vec<(ReplicaId, Incarnation)>,
 }
 
 /// Asks for the next piece of a snapshot, because missed decisions were truncated.
@@ -172,13 +209,15 @@ pub type ViewReply = Index;
 
 fields!(FastAccept: role, index, value, dep, dep_view);
 fields!(Accept: role, index, ballot, choice, dep_view);
+fields!(BriefAccept: role, index, ballot, choice, dep_view);
+fields!(Inquiry: role, groups);
 fields!(Prepare: role, index, ballot);
 fields!(Validate: role, index, ballot, dep);
 fields!(Decided: role, index, origin, dep, dep_seen);
 fields!(Learn: role, from);
 fields!(SnapshotRequest: attempt, piece);
 fields!(SnapshotPiece: snapshot, chunks, is_last);
-fields!(Heartbeat: views, serves, committed, executed, incarnations);
+fields!(Heartbeat: views, serves, committed, executed);
 fields!(ViewRequest: role, number, trial);
 
 #[cfg(test)]
@@ -194,7 +233,9 @@ mod tests {
         fn any_bytes_are_read_without_panic(bytes: Vec<u8>) {
             let bytes = Bytes::from(bytes);
             let _whatever = FastAccept::decode(bytes.clone());
-            let _whatever = Accept::decode(bytes.clone());
+            let _whatever = <Accept>::decode(bytes.clone());
+            let _whatever = BriefAccept::decode(bytes.clone());
+            let _whatever = Inquiry::decode(bytes.clone());
             let _whatever = Decided::decode(bytes.clone());
             let _whatever = Decisions::decode(bytes.clone());
             let _whatever = Heartbeat::decode(bytes.clone());

@@ -5,57 +5,50 @@
 //! hear of for each member, and the [handshake](depfast::handshake) refuses any other. Only a replacement
 //! (`replica/replace.rs`) can take the place of a known log, by naming a greater epoch.
 
-use bytes::{Bytes, BytesMut};
+use std::collections::BTreeMap;
+use std::io;
+
 pub use depfast::handshake::Incarnation;
+use kv::MemberEndpoints;
+use kv::owner::NotTheOwner;
 
 use crate::core::{FastQuorum, ReplicaId};
-use crate::wire::{Wire, fields};
+use crate::wire::fields;
 
-/// Precedes the body of every request, because version 0.3.0 expects it.
-#[derive(Clone, Copy, Debug)]
-pub struct Envelope {
-    /// The sender's log.
-    pub sender: Incarnation,
-    /// The recipient's log, if the sender has heard of one.
-    pub recipient: Option<Incarnation>,
+/// The replica that has written a log, and its group. Under another ID or among other members, the log's votes would count twice.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LogOwner {
+    pub(crate) id: ReplicaId,
+    pub(crate) members: Vec<ReplicaId>,
 }
 
-/// The log incarnations that a replica knows for its group. They are kept in the log file.
+fields!(LogOwner: id, members);
+
+impl LogOwner {
+    pub(crate) fn new(id: ReplicaId, members: &BTreeMap<ReplicaId, MemberEndpoints>) -> Self {
+        let members = members.keys().copied().collect();
+        Self { id, members }
+    }
+}
+
+/// Whose log this is, and the log incarnations that its replica knows for its group. They are kept in the log file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Roster {
+    /// The replica and the members of its group.
+    pub owner: LogOwner,
     /// This replica's log.
     pub own: Incarnation,
     /// Whether the replica votes. A replacement does not until it has caught up.
     pub is_voter: bool,
     /// The latest known log of each peer.
     pub peers: Vec<(ReplicaId, Incarnation)>,
+    /// Whether a peer may have heard from this log. Until then, nothing depends on it.
+    pub has_met_peers: bool,
     /// Whether the group's fast quorum is three of five. A recovery that assumed the other quorum could lose writes.
     pub is_three_of_five: bool,
 }
 
-fields!(Envelope: sender, recipient);
-
-/// The last field is written only if it is set. Versions that do not know it then refuse the log, and read all others.
-impl Wire for Roster {
-    fn put(&self, out: &mut BytesMut) {
-        (self.own, self.is_voter).put(out);
-        self.peers.put(out);
-        if self.is_three_of_five {
-            true.put(out);
-        }
-    }
-
-    fn take(from: &mut Bytes) -> Option<Self> {
-        let (own, is_voter, peers) = Wire::take(from)?;
-        let is_three_of_five = !from.is_empty() && bool::take(from)?;
-        Some(Self {
-            own,
-            is_voter,
-            peers,
-            is_three_of_five,
-        })
-    }
-}
+fields!(Roster: owner, own, is_voter, peers, has_met_peers, is_three_of_five);
 
 /// The replica was started with a fast quorum that it must not use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -92,15 +85,47 @@ pub struct Replaced;
 
 impl Roster {
     /// The roster of a log that had none.
-    pub(crate) fn new(id: u64, is_replacement: bool, is_three_of_five: bool) -> Self {
+    pub(crate) fn new(
+        owner: LogOwner,
+        id: u64,
+        is_replacement: bool,
+        is_three_of_five: bool,
+    ) -> Self {
         Self {
+            owner,
             own: Incarnation {
                 id,
                 epoch: is_replacement.into(),
             },
             is_voter: !is_replacement,
             peers: Vec::new(),
+            has_met_peers: false,
             is_three_of_five,
+        }
+    }
+
+    /// Returns the roster with which a replica runs on this log. `new` is the one that its options would give a new log.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the log has another fast quorum, or has met a peer under another owner.
+    pub(crate) fn claim(self, new: &Self) -> io::Result<Self> {
+        if self.is_three_of_five != new.is_three_of_five {
+            let mismatch = QuorumMismatch::Log(Self::setting(self.is_three_of_five));
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, mismatch));
+        }
+        let (owner, peers) = (new.owner.clone(), self.peers.iter().map(|(id, _)| *id));
+        if self.has_met_peers && self.owner.id != owner.id {
+            Err(NotTheOwner::Member(self.owner.id.0).into())
+        } else if self.has_met_peers && self.owner != owner {
+            Err(NotTheOwner::Members(self.owner.members).into())
+        } else if peers
+            .clone()
+            .any(|peer| peer == owner.id || !owner.members.contains(&peer))
+        {
+            Err(NotTheOwner::Members(peers.collect()).into())
+        } else {
+            Ok(Self { owner, ..self })
         }
     }
 
@@ -117,13 +142,5 @@ impl Roster {
     pub fn of(&self, peer: ReplicaId) -> Option<Incarnation> {
         let found = self.peers.iter().find(|(id, _)| *id == peer);
         found.map(|(_, incarnation)| *incarnation)
-    }
-
-    /// The envelope of a request to a peer.
-    pub fn envelope(&self, peer: ReplicaId) -> Envelope {
-        Envelope {
-            sender: self.own,
-            recipient: self.of(peer),
-        }
     }
 }

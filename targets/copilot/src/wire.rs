@@ -3,17 +3,23 @@
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 pub use depfast::wire::{Wire, fields};
 
-use crate::batch::Batch;
+use crate::batch::{Batch, ClientId, GroupName};
 use crate::core::{
-    AcceptReply, Ballot, Choice, Commit, Conflicts, ExecutedDeps, FastReply, Index, PerPilot,
-    PilotRole, PrepareReport, Record, Rejection, Value, View, ViewState, Vote,
+    AcceptReply, Ballot, BriefChoice, Choice, Commit, Conflicts, ExecutedDeps, FastReply, Index,
+    PerPilot, PilotRole, PrepareReport, Record, Rejection, Value, View, ViewState, Vote,
 };
+
+/// More than the fields that follow a batch in a record or a request.
+const TRAILING_BYTES: usize = 128;
 
 fields!(View: number, pilot, start);
 fields!(ViewState: current, promised);
 fields!(Ballot: view, round, proposer);
 fields!(Value: origin, batch);
 fields!(Choice: value, dep);
+fields!(BriefChoice: origin, dep);
+fields!(ClientId: 0);
+fields!(GroupName: client, first);
 fields!(Vote: value, proposed, dep);
 fields!(Commit: choice, dep_seen);
 fields!(PrepareReport: accepted, vote);
@@ -55,6 +61,8 @@ impl Wire for PilotRole {
 
 impl Wire for Batch {
     fn put(&self, out: &mut BytesMut) {
+        // The fields that follow would otherwise double the buffer, and copy the batch again.
+        out.reserve(self.bytes().len() + TRAILING_BYTES);
         self.bytes().put(out);
     }
 
@@ -119,6 +127,12 @@ impl Wire for Record {
             Self::ViewEntered(role, view) => put_choice(out, 6, &(role, view)),
             Self::Fenced(role, index, dep) => put_choice(out, 7, &(role, index, dep)),
             Self::ProposedUpTo(role, index) => put_choice(out, 8, &(role, index)),
+            Self::BrieflyAccepted(role, index, ballot, brief) => {
+                put_choice(out, 9, &(role, index, ballot, brief));
+            }
+            Self::BrieflyCommitted(role, index, brief, dep_seen) => {
+                put_choice(out, 10, &(role, index, brief, dep_seen));
+            }
         }
     }
 
@@ -155,6 +169,14 @@ impl Wire for Record {
             8 => {
                 let (role, index) = Wire::take(from)?;
                 Self::ProposedUpTo(role, index)
+            }
+            9 => {
+                let (role, index, ballot, brief) = Wire::take(from)?;
+                Self::BrieflyAccepted(role, index, ballot, brief)
+            }
+            10 => {
+                let (role, index, brief, dep_seen) = Wire::take(from)?;
+                Self::BrieflyCommitted(role, index, brief, dep_seen)
             }
             _ => return None,
         })

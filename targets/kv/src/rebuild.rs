@@ -9,11 +9,10 @@
 //! logs have new IDs, and each knows all the others from the start. The [handshake](depfast::handshake) therefore refuses an old
 //! member, and any replica with an empty directory that claims a new member's place.
 //!
-//! # Which directories count towards a majority
+//! # What is promised
 //!
-//! A majority has every acknowledged write only if each of its members remembers all that it has answered. So a directory does
-//! not count if its log is known to be cut short, if its replica had no vote yet, or if another one shows that it was replaced.
-//! What such a directory holds is still used.
+//! The result has every acknowledged write whose entry one of the directories holds, so a further directory never costs one. Whether
+//! they are those of a majority is not asked, because nothing tells a member's last directory from an earlier copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -30,9 +29,7 @@ pub type Logs = BTreeMap<NodeId, Incarnation>;
 /// Whose log a directory holds.
 #[derive(Clone, Debug, Default)]
 pub struct Source {
-    /// The member, unless the directory is too old to tell.
-    pub id: Option<NodeId>,
-    /// Its log, which has no ID if it is older than the handshake.
+    /// Its log. It has no ID if nothing can show its group.
     pub log: Incarnation,
     /// The logs by which it knows its peers.
     pub peer_logs: Logs,
@@ -40,21 +37,6 @@ pub struct Source {
     pub is_empty: bool,
     /// Whether the log is known to have been longer.
     pub is_cut_short: bool,
-    /// Whether its replica was replacing a member, and did not vote yet.
-    pub is_learner: bool,
-}
-
-/// Why a directory does not count towards a majority.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Uncounted {
-    /// Its log is known to have been longer.
-    CutShort,
-    /// It does not say whose it is, or has never met the group.
-    Unknown,
-    /// Its replica had not become a voting member, or was removed or replaced.
-    NoMember,
-    /// An earlier directory is that of the same member.
-    Duplicate,
 }
 
 /// How a protocol combines the logs of one group.
@@ -68,8 +50,8 @@ pub trait Merge: Default + 'static {
     /// Takes in a log. Only one store is kept, so that memory does not grow with the number of directories.
     fn add(&mut self, log: Self::Log);
 
-    /// Returns the result. For each log in turn, `voters` has the member for which it counts towards a majority.
-    fn finish(self, voters: &[Option<NodeId>]) -> Salvage;
+    /// Returns the result.
+    fn finish(self) -> Salvage;
 }
 
 /// All that the old logs hold.
@@ -81,19 +63,10 @@ pub struct Salvage {
     pub entries: u64,
     /// How many of those are in none of the logs, although later ones are.
     pub gaps: u64,
-    /// The last members of the old group, as far as the logs tell.
-    pub members: BTreeSet<NodeId>,
-    /// The members whose directories count.
-    pub present: BTreeSet<NodeId>,
-    /// The positions of the other directories, and why they do not count.
-    pub uncounted: Vec<(usize, Uncounted)>,
-}
-
-impl Salvage {
-    /// Whether the directories are those of a majority, so that the store has every acknowledged write.
-    pub fn is_complete(&self) -> bool {
-        2 * self.present.len() > self.members.len()
-    }
+    /// How many commands were left out, because they are only in proposals that the group has dropped.
+    pub dropped: usize,
+    /// The positions of the directories whose logs are known to have been longer.
+    pub cut_short: Vec<usize>,
 }
 
 /// The directories at these two positions have nothing in common, so they belong to different groups.
@@ -110,8 +83,11 @@ pub struct Survivors<M> {
 impl<M: Merge> Survivors<M> {
     /// Takes in what [`Merge::read`] has returned.
     pub fn add(&mut self, (source, log): (Source, M::Log)) {
+        // An empty log is not checked for its group, so nothing else may be taken from it.
+        if !source.is_empty {
+            self.logs.add(log);
+        }
         self.sources.push(source);
-        self.logs.add(log);
     }
 
     /// Merges the logs.
@@ -120,60 +96,27 @@ impl<M: Merge> Survivors<M> {
     ///
     /// Fails if they are not all of one group.
     pub fn finish(self) -> Result<Salvage, DifferentGroups> {
-        let group = one_group(&self.sources)?;
-        let voter = |(position, source): (usize, &Source)| {
-            let id = source
-                .id
-                .filter(|_| group.contains(&position))
-                .ok_or(Uncounted::Unknown)?;
-            let known = group
-                .iter()
-                .filter_map(|other| self.sources[*other].log_of(id));
-            let (own, others): (Vec<_>, _) = known.partition(|log| log.id == source.log.id);
-            let epoch = |logs: Vec<Incarnation>| logs.iter().map(|log| log.epoch).max();
-            let is_displaced = epoch(own) <= epoch(others);
-            if source.is_cut_short {
-                Err(Uncounted::CutShort)
-            } else if is_displaced && !source.log.has_id() {
-                Err(Uncounted::Unknown)
-            } else if source.is_learner || is_displaced {
-                Err(Uncounted::NoMember)
-            } else {
-                Ok(id)
-            }
-        };
-        let voters = Vec::from_iter(self.sources.iter().enumerate().map(voter));
-        let mut salvage = self
-            .logs
-            .finish(&Vec::from_iter(voters.iter().map(|voter| voter.ok())));
-        for (position, voter) in voters.iter().enumerate() {
-            let why = match voter {
-                Err(why) => *why,
-                Ok(id) if !salvage.present.contains(id) => Uncounted::NoMember,
-                Ok(_) if voters[..position].contains(voter) => Uncounted::Duplicate,
-                Ok(_) => continue,
-            };
-            salvage.uncounted.push((position, why));
-        }
-        Ok(salvage)
+        expect_one_group(&self.sources)?;
+        let positions = 0..self.sources.len();
+        Ok(Salvage {
+            cut_short: positions
+                .filter(|at| self.sources[*at].is_cut_short)
+                .collect(),
+            ..self.logs.finish()
+        })
     }
 }
 
 impl Source {
-    fn log_of(&self, id: NodeId) -> Option<Incarnation> {
-        let own = (self.id == Some(id)).then_some(self.log);
-        own.or_else(|| self.peer_logs.get(&id).copied())
-    }
-
     fn known_logs(&self) -> impl Iterator<Item = u64> {
         let logs = self.peer_logs.values().chain([&self.log]);
         logs.filter(|log| log.has_id()).map(|log| log.id)
     }
 }
 
-/// Returns the positions of the sources that are linked by logs which they know in common. Only an empty one may be left over.
+/// Checks that the sources are linked by logs which they know in common. Only an empty one may be left over.
 /// Logs without IDs cannot be told apart, and are taken on trust.
-fn one_group(sources: &[Source]) -> Result<BTreeSet<usize>, DifferentGroups> {
+fn expect_one_group(sources: &[Source]) -> Result<(), DifferentGroups> {
     let all = || sources.iter().enumerate();
     let has_entries = || all().filter(|(_, source)| !source.is_empty);
     let (with_id, without): (Vec<_>, _) =
@@ -189,7 +132,7 @@ fn one_group(sources: &[Source]) -> Result<BTreeSet<usize>, DifferentGroups> {
     }
     match with_id.iter().find(|(at, _)| !group.contains(at)) {
         Some((stranger, _)) => Err(DifferentGroups(with_id[0].0, *stranger)),
-        None => Ok(group),
+        None => Ok(()),
     }
 }
 
@@ -200,54 +143,4 @@ pub fn new_logs(members: &BTreeMap<NodeId, MemberEndpoints>, rng: &mut Rng) -> L
         (*member, Incarnation { id, epoch: 0 })
     };
     members.iter().map(log).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Stands for a group of the members 1 to 3.
-    #[derive(Default)]
-    struct Three;
-
-    impl Merge for Three {
-        type Log = ();
-
-        async fn read(_: Env) -> io::Result<(Source, ())> {
-            Err(io::ErrorKind::Unsupported.into())
-        }
-
-        fn add(&mut self, (): ()) {}
-
-        fn finish(self, voters: &[Option<NodeId>]) -> Salvage {
-            Salvage {
-                members: (1..=3).map(NodeId).collect(),
-                present: voters.iter().flatten().copied().collect(),
-                ..Salvage::default()
-            }
-        }
-    }
-
-    #[test]
-    fn only_the_latest_log_of_a_member_counts() {
-        let log = |id, epoch| Incarnation { id, epoch };
-        let source = |id, log, peer, peers| Source {
-            id: Some(NodeId(id)),
-            log,
-            peer_logs: Logs::from([(NodeId(peer), peers)]),
-            ..Source::default()
-        };
-        for (second, why) in [
-            (log(21, 1), None),
-            (log(20, 0), Some(Uncounted::NoMember)),
-            (log(0, 0), Some(Uncounted::Unknown)),
-        ] {
-            let mut survivors = Survivors::<Three>::default();
-            survivors.add((source(1, log(10, 0), 2, log(21, 1)), ()));
-            survivors.add((source(2, second, 1, log(10, 0)), ()));
-            let salvage = survivors.finish().unwrap();
-            assert_eq!(salvage.is_complete(), why.is_none());
-            assert_eq!(salvage.uncounted, Vec::from_iter(why.map(|why| (1, why))));
-        }
-    }
 }

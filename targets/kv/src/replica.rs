@@ -10,13 +10,17 @@ use crate::server::MemberEndpoints;
 
 /// A member of a replicated store.
 ///
-/// Every ticket is answered exactly once, now or later, by [`Ticket::answer`] or [`Ticket::refuse`].
+/// Every ticket is answered exactly once, now or later, by [`Ticket::answer`] or [`Ticket::refuse`]. The front end limits the
+/// unanswered requests ([`ClientLimits`](crate::ClientLimits)), so a replica takes all that it is given.
 pub trait Replica {
     /// Orders a write, or a read of a session. Its ticket is answered when it is durable on a quorum and applied.
     fn write(&self, command: Command<'_>, ticket: Ticket);
 
     /// Answers a read, which sees every write that was answered before.
     fn read(&self, query: Query, ticket: Ticket);
+
+    /// The length of a key's value in this replica's store, which is 0 if there is none. It serves to estimate replies.
+    fn value_bytes(&self, key: &[u8]) -> usize;
 
     /// The replica's role and progress.
     fn status(&self) -> ReplicaStatus;
@@ -160,7 +164,7 @@ impl fmt::Display for ReplicaStatus {
 pub enum Refusal {
     /// Another member is the leader, or no leader is known. The request had no effect here.
     NotLeader(Option<NodeId>),
-    /// Too many requests are under way. The request had no effect.
+    /// The leader is too new, or about to leave. The request had no effect.
     Busy,
     /// Leadership was lost meanwhile: the request may or may not have taken effect, or may still.
     Unknown,

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::fmt;
 use std::io;
-use std::ops::RangeInclusive;
 use std::rc::Rc;
 use std::str::FromStr;
 
@@ -158,11 +157,11 @@ pub fn log_id(address: &str, number: u64) -> u64 {
 /// durable if one member of its majority has it only in memory.
 pub fn identity(
     protocol: Protocol,
-    versions: RangeInclusive<u32>,
+    version: u32,
     max_sessions: usize,
     durability: Durability,
 ) -> Identity {
-    let mut identity = Identity::new(&protocol.to_string(), versions);
+    let mut identity = Identity::new(&protocol.to_string(), version);
     identity.settings.extend([
         ("the limit on sessions".into(), max_sessions.to_string()),
         ("`--durability`".into(), durability.to_string()),

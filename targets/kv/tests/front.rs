@@ -35,6 +35,11 @@ impl Replica for Holding {
         self.tickets.borrow_mut().push(ticket);
     }
 
+    /// A key such as `500` has a value of that length.
+    fn value_bytes(&self, key: &[u8]) -> usize {
+        String::from_utf8_lossy(key).parse().unwrap_or(0)
+    }
+
     fn status(&self) -> ReplicaStatus {
         ReplicaStatus {
             id: NodeId(1),
@@ -142,6 +147,130 @@ fn a_client_has_a_bounded_number_of_requests_under_way() {
         server.answer_last(0);
     }
     assert_eq!(received.borrow().as_str(), ":0\r\n".repeat(10));
+}
+
+#[test]
+fn a_full_backlog_makes_clients_wait_in_turn_and_answers_local_commands() {
+    let server = Server::start(ClientLimits {
+        backlog_bytes: 250,
+        ..ClientLimits::default()
+    });
+    let set = |length| format!("SET a {}\r\n", "x".repeat(length));
+    let (_first, first) = server.connect(&set(100).repeat(3));
+    let (_long, long) = server.connect(&set(300));
+    let (_short, short) = server.connect(&set(1));
+    let (_other, other) = server.connect("PING\r\n");
+    assert_eq!((server.held(), other.borrow().as_str()), (2, "+PONG\r\n"));
+    let mut held = Vec::new();
+    for number in 1..=5 {
+        let ticket = server.replica.tickets.borrow_mut().remove(0);
+        ticket.answer(|out| encode::integer(out, number));
+        server.sim.run_for(MOMENT);
+        held.push(server.held());
+    }
+    // The long request runs alone, and the short one has not overtaken it.
+    assert_eq!(held, [2, 1, 1, 1, 0]);
+    let received = [first, long, short].map(|received| received.take());
+    assert_eq!(received, [":1\r\n:2\r\n:3\r\n", ":4\r\n", ":5\r\n"]);
+}
+
+#[test]
+fn clients_that_stop_within_a_long_request_hold_up_no_other() {
+    let server = Server::start(ClientLimits::default());
+    let request = format!(
+        "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$200000\r\n{}\r\n",
+        "x".repeat(200_000)
+    );
+    let stopped = Vec::from_iter((0..40).map(|_| server.connect(&request[..100_000])));
+    let _whole = server.connect(&request);
+    server.sim.run_for(Duration::from_millis(100));
+    assert_eq!(server.held(), 1);
+    let (stream, rest) = (stopped[0].0.clone(), request[100_000..].to_owned());
+    (server.sim.env()).spawn(async move { stream.write_all(rest.as_bytes()).await.unwrap() });
+    server.sim.run_for(MOMENT);
+    assert_eq!(server.held(), 2);
+}
+
+#[test]
+fn most_long_requests_stay_unread_while_the_backlog_is_full() {
+    let server = Server::start(ClientLimits::default());
+    let request = format!(
+        "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1000000\r\n{}\r\n",
+        "x".repeat(1_000_000)
+    );
+    let sent = Rc::new(RefCell::new(0));
+    for _ in 0..50 {
+        let (stream, request) = (server.sim.connect("one:1").unwrap(), request.clone());
+        let sent = Rc::clone(&sent);
+        server.sim.env().spawn(async move {
+            stream.write_all(request.as_bytes()).await.unwrap();
+            *sent.borrow_mut() += 1;
+            stream.read(&mut BytesMut::new()).await.unwrap();
+        });
+    }
+    server.sim.run_for(Duration::from_secs(1));
+    assert_eq!((server.held(), *sent.borrow()), (4, 20));
+    (0..50).for_each(|_| server.answer_last(0));
+    assert_eq!((server.held(), *sent.borrow()), (0, 50));
+}
+
+#[test]
+fn reads_wait_until_their_replies_would_have_room() {
+    let limits = ClientLimits {
+        unread_bytes: 10_000,
+        ..ClientLimits::default()
+    };
+    let write = format!("SET 0 {}\r\n", "x".repeat(5000));
+    for (first, read, held) in [
+        ("", "GET 1", 20),
+        ("", "GET 5000", 3),
+        ("", "GETDEL 5000", 3),
+        ("", "GETSET 5000 x", 3),
+        ("", "MGET 5000 5000", 2),
+        // The value is not long yet.
+        (&write, "GET 0", 3),
+    ] {
+        let server = Server::start(limits);
+        let _client = server.connect(&format!("{first}{}", format!("{read}\r\n").repeat(20)));
+        assert_eq!(server.held(), held, "{read}");
+    }
+}
+
+/// Sends `count` requests before it reads any reply. Returns the first word of each reply.
+fn send_everything_first(server: &Server, count: usize) -> Vec<String> {
+    let stream = server.sim.connect("one:1").unwrap();
+    let received = Rc::<RefCell<BytesMut>>::default();
+    let noted = Rc::clone(&received);
+    server.sim.env().spawn(async move {
+        let requests = format!("ECHO {}\r\n", "x".repeat(1000)).repeat(count);
+        stream.write_all(requests.as_bytes()).await.unwrap();
+        let mut input = BytesMut::new();
+        while stream.read(&mut input).await.unwrap() > 0 {
+            noted.borrow_mut().extend_from_slice(&input.split());
+        }
+    });
+    server.sim.run_for(Duration::from_secs(60));
+    let received = received.borrow();
+    let words = first_words(std::str::from_utf8(&received).unwrap()).into_iter();
+    Vec::from_iter(
+        words
+            .filter(|word| !word.starts_with('x'))
+            .map(str::to_owned),
+    )
+}
+
+#[test]
+fn a_client_that_sends_everything_first_gets_replies_up_to_a_limit_and_then_errors() {
+    let server = Server::start(ClientLimits {
+        unread_bytes: 10_000,
+        read_ahead_bytes: 4_000_000,
+        ..ClientLimits::default()
+    });
+    assert_eq!(send_everything_first(&server, 3900), ["$1000"; 3900]);
+    let mut replies = send_everything_first(&server, 12_000);
+    assert_eq!(replies.len(), 12_000);
+    replies.dedup();
+    assert_eq!(replies[..2], ["$1000", "-ERR"]);
 }
 
 #[test]

@@ -26,14 +26,11 @@ impl Raft {
     fn admit(&self, ticket: Ticket, add: impl FnOnce(&mut LeaderState, Ticket) -> bool) {
         let mut state = self.state.borrow_mut();
         match &mut state.role_state {
-            RoleState::Leader(leading) if leading.accepts_requests(self.batch_requests) => {
+            RoleState::Leader(leading) => {
                 if add(leading, ticket) {
                     self.work.set(());
                 }
-            }
-            RoleState::Leader(_) => {
-                self.env.mark("full batches");
-                ticket.refuse(Refusal::Busy);
+                self.propose_if_full(&mut state);
             }
             RoleState::Follower | RoleState::Candidate => {
                 ticket.refuse(Refusal::NotLeader(state.leader));
@@ -64,6 +61,10 @@ impl Replica for Raft {
         });
     }
 
+    fn value_bytes(&self, key: &[u8]) -> usize {
+        self.state.borrow().store.value_bytes(key)
+    }
+
     fn status(&self) -> ReplicaStatus {
         let state = self.state.borrow();
         ReplicaStatus {
@@ -79,7 +80,7 @@ impl Replica for Raft {
     }
 
     fn needs_generations(&self) -> bool {
-        self.all_read_generations() && !self.mutates(Mutation::NoGenerations)
+        !self.mutates(Mutation::NoGenerations)
     }
 
     fn has_disk_space(&self) -> bool {

@@ -50,8 +50,6 @@ pub struct Config {
     pub message_bytes: usize,
     /// How many bytes may wait for one peer in the RPC layer.
     pub queue_bytes: usize,
-    /// How many requests may wait for the leader's next batch. Further ones are refused.
-    pub batch_requests: usize,
     /// How many sessions may be open. It must be the same on all replicas, throughout the life of their logs.
     pub max_sessions: usize,
     /// The method that ensures that reads are up to date.
@@ -74,8 +72,6 @@ pub const MESSAGE_BYTES: usize = 1 << 20;
 /// The default of [`Config::queue_bytes`]. A peer that lags gets nothing new until it answers, so this only has to hold a
 /// window of messages.
 pub const QUEUE_BYTES: usize = 16 << 20;
-/// The default of [`Config::batch_requests`].
-pub const BATCH_REQUESTS: usize = 1 << 16;
 
 /// The method that ensures that reads are up to date.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -143,7 +139,7 @@ impl Default for Timing {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {
     /// The replica is not in its own group.
-    #[error("{0} is not among the members")]
+    #[error("{0} is not among the members. Give it a `--member` option too")]
     NotAMember(ReplicaId),
     /// The log uses this ID to say that there is no vote, so a vote for that member would be forgotten.
     #[error("the ID {} is reserved. Give the member another one", u32::MAX)]
@@ -185,7 +181,6 @@ impl Config {
             segment_bytes: SEGMENT_BYTES,
             message_bytes: MESSAGE_BYTES,
             queue_bytes: QUEUE_BYTES,
-            batch_requests: BATCH_REQUESTS,
             max_sessions: kv::store::MAX_SESSIONS,
             reads: Reads::default(),
             mitigation: false,

@@ -169,11 +169,7 @@ impl Raft {
         let group: GroupMembers = Rc::clone(state.membership.group());
         // Requests that have not left this node when the vote is decided are not needed.
         votes.drop_unsent();
-        for peer in group
-            .keys()
-            .copied()
-            .filter(|id| *id != self.me && self.is_admitted_by(state, *id))
-        {
+        for peer in group.keys().copied().filter(|id| *id != self.me) {
             let this = Rc::clone(self);
             let call = self.rpc.call(peer, VOTE, vec![request.clone()]);
             // A call that fails at once is judged within `add`. That is safe, because a failure does not touch the state,

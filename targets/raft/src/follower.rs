@@ -7,7 +7,7 @@ use depfast::Responder;
 use depfast::wire::Wire;
 use kv::ReplicaRole;
 
-use crate::message::{AppendReply, AppendRequest, FollowerLog, PROMISE_VERSION};
+use crate::message::{AppendReply, AppendRequest, FollowerLog};
 use crate::replica::Raft;
 use crate::state::RaftState;
 use crate::storage::{Batch, DiskSpace, Record};
@@ -33,7 +33,7 @@ impl Raft {
             FollowerLog::LacksFrom(LogIndex::ZERO)
         } else {
             self.accept_leader(&mut state, from, request.term);
-            promise = self.make_promise(from, request.lease);
+            promise = self.make_promise(request.lease);
             self.append_entries(&mut state, &request, batches)
         };
         let reply = AppendReply {
@@ -41,8 +41,7 @@ impl Raft {
             round: request.round,
             held,
             full: self.wal.space().get() == DiskSpace::Full,
-            promise: (self.rpc.handshake().version_of(from) >= Some(PROMISE_VERSION))
-                .then_some(promise),
+            promise,
         };
         drop(state);
         self.reply_when_durable(respond, reply.encode());

@@ -100,7 +100,7 @@ impl Raft {
                 Ok((SnapshotGap::From(incoming.writer.offset()), Some(incoming)))
             }
             Part::End => {
-                incoming.writer.finish().await?;
+                incoming.writer.finish(self.wal.place()).await?;
                 self.install().await?;
                 Ok((SnapshotGap::Nothing, None))
             }

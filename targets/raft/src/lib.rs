@@ -13,7 +13,8 @@
 //! | `election`, `follower`, `leader` | the three parts of the protocol |
 //! | `promise` | how long a follower refuses to vote, on which leases rest |
 //! | `manifest` | what a log says about itself, so that no other file is needed for safety |
-//! | `identity`, `older_peers` | the handshake with peers, and working with versions that have none |
+//! | `identity` | the handshake with peers |
+//! | `convert` | the directories of earlier releases |
 //! | `mitigation` | a slow leader transfers its leadership |
 //! | `snapshot`, `install` | snapshots and log compaction; installing a leader's snapshot |
 //! | [`rebuild`] | choosing among old logs, and writing the directories of a rebuilt group |
@@ -22,6 +23,7 @@
 mod apply;
 mod clients;
 pub mod config;
+mod convert;
 mod election;
 mod follower;
 mod identity;
@@ -33,7 +35,6 @@ mod membership;
 pub mod message;
 mod mitigation;
 mod mutation;
-mod older_peers;
 mod peers;
 mod promise;
 mod rate_limiter;

@@ -122,9 +122,10 @@ impl Membership {
         self.groups.last().expect("never empty").0
     }
 
-    /// The index from which the groups are known. It is zero unless they begin with those of a snapshot.
-    pub(crate) fn first_index(&self) -> LogIndex {
-        self.groups[0].0
+    /// Whether exactly these members make up a group that may still be in force.
+    pub(crate) fn has_group(&self, ids: &[ReplicaId]) -> bool {
+        let mut groups = self.groups.iter();
+        groups.any(|(_, group)| group.members.keys().eq(ids))
     }
 
     /// Whether a replica is a member that votes.

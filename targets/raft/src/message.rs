@@ -9,14 +9,8 @@ use depfast::wire::{Wire, fields};
 use crate::storage::SnapshotMeta;
 use crate::types::{LogIndex, Term};
 
-/// The versions of the messages and entries that this replica speaks.
-pub(crate) const VERSIONS: std::ops::RangeInclusive<u32> = 1..=LEASE_VERSION;
-/// The first version that can read [`AppendReply::promise`].
-pub(crate) const PROMISE_VERSION: u32 = 2;
-/// The first version that can read [`AppendRequest::lease`].
-pub(crate) const LEASE_VERSION: u32 = 3;
-/// Precedes that field. No batch of entries begins with a length of zero.
-const LEASE_MARK: [u8; 4] = [0; 4];
+/// The version of the messages and entries, which all members must share. Raise it whenever they change.
+pub(crate) const VERSION: u32 = 4;
 
 /// The number of the call that carries a [`VoteRequest`].
 pub const VOTE: u8 = 1;
@@ -26,11 +20,6 @@ pub const APPEND: u8 = 2;
 pub const TIMEOUT_NOW: u8 = 3;
 /// The number of the call that carries a [`SnapshotRequest`].
 pub const SNAPSHOT: u8 = 4;
-/// The number of a call that is answered at once. It and its answer may list the members that are known to have a log.
-pub const PING: u8 = 5;
-/// The number of an empty call that is answered with the round trip to a majority, in microseconds. Only versions up to
-/// 0.4.0 make it.
-pub const MEASURE: u8 = 6;
 /// The number of the calls with which a follower shows how fast it would be as the leader.
 pub const REHEARSE: u8 = 7;
 
@@ -72,8 +61,6 @@ pub struct VoteReply {
 pub struct TimeoutNow {
     /// The sender's term, by which the receiver recognizes a deposed leader.
     pub term: Term,
-    /// This is sent as zero and ignored. Versions up to 0.4.0 expect it, and delay their own next hand-over by it.
-    pub slow_leaders: u32,
 }
 
 /// A leader's request to append entries. Without entries, it is a heartbeat.
@@ -104,8 +91,8 @@ pub struct AppendReply {
     pub held: FollowerLog,
     /// Whether the follower's disk is full.
     pub full: bool,
-    /// For how long the follower promises not to vote. It is missing if either side runs version 0.4.0 or earlier.
-    pub promise: Option<Duration>,
+    /// For how long the follower promises not to vote.
+    pub promise: Duration,
 }
 
 /// The state of a follower's log relative to the leader's.
@@ -159,34 +146,29 @@ pub enum SnapshotGap {
 
 fields!(VoteRequest: term, ballot, last_index, last_term);
 fields!(VoteReply: term, granted);
-fields!(TimeoutNow: term, slow_leaders);
+fields!(TimeoutNow: term);
 fields!(SnapshotReply: term, expects);
+
+pub(crate) fn nanos(time: Duration) -> u64 {
+    u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)
+}
 
 impl Wire for AppendRequest {
     fn put(&self, out: &mut BytesMut) {
         (self.term, self.previous, self.previous_term).put(out);
-        (self.commit, self.round).put(out);
-        if let Some(lease) = self.lease {
-            out.put_slice(&LEASE_MARK);
-            out.put_u64_le(u64::try_from(lease.as_nanos()).unwrap_or(u64::MAX));
-        }
+        (self.commit, self.round, self.lease.map(nanos)).put(out);
     }
 
     fn take(from: &mut Bytes) -> Option<Self> {
         let (term, previous, previous_term) = Wire::take(from)?;
-        let (commit, round) = Wire::take(from)?;
-        let mut lease = None;
-        if from.starts_with(&LEASE_MARK) {
-            from.advance(LEASE_MARK.len());
-            lease = Some(Duration::from_nanos(from.try_get_u64_le().ok()?));
-        }
+        let (commit, round, lease): (_, _, Option<u64>) = Wire::take(from)?;
         Some(Self {
             term,
             previous,
             previous_term,
             commit,
             round,
-            lease,
+            lease: lease.map(Duration::from_nanos),
         })
     }
 }
@@ -194,9 +176,7 @@ impl Wire for AppendRequest {
 impl Wire for AppendReply {
     fn put(&self, out: &mut BytesMut) {
         (self.term, self.round, self.held, self.full).put(out);
-        if let Some(promise) = self.promise {
-            out.put_u64_le(u64::try_from(promise.as_nanos()).unwrap_or(u64::MAX));
-        }
+        nanos(self.promise).put(out);
     }
 
     fn take(from: &mut Bytes) -> Option<Self> {
@@ -206,7 +186,7 @@ impl Wire for AppendReply {
             round,
             held,
             full,
-            promise: from.try_get_u64_le().ok().map(Duration::from_nanos),
+            promise: Duration::from_nanos(Wire::take(from)?),
         })
     }
 }
@@ -323,10 +303,7 @@ mod tests {
             term,
             granted: true,
         });
-        expect_read(TimeoutNow {
-            term,
-            slow_leaders: 5,
-        });
+        expect_read(TimeoutNow { term });
         for lease in [None, Some(Duration::from_millis(500))] {
             expect_read(AppendRequest {
                 term,
@@ -341,7 +318,7 @@ mod tests {
             FollowerLog::UpTo(LogIndex(9)),
             FollowerLog::LacksFrom(LogIndex(10)),
         ] {
-            for promise in [None, Some(Duration::from_millis(500))] {
+            for promise in [Duration::ZERO, Duration::from_millis(500)] {
                 expect_read(AppendReply {
                     term,
                     round,

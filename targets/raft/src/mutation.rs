@@ -43,8 +43,8 @@ pub enum Mutation {
     OutdatedSnapshot,
     /// Keeps its lease when the members change.
     LeaseOfFormerVoters,
-    /// Takes its ID, its founders and its known logs from the files beside its log, whatever the log says.
-    IgnoreManifest,
+    /// Starts with the members of its log, whatever members its command names.
+    IgnoreCommand,
 }
 
 impl crate::Config {

@@ -9,7 +9,7 @@ use depfast::{Responder, Service};
 use crate::config::MemberEndpoints;
 use crate::leader::LeaderState;
 use crate::membership::GroupMembers;
-use crate::message::{APPEND, MEASURE, PING, REHEARSE, SNAPSHOT, TIMEOUT_NOW, VOTE};
+use crate::message::{APPEND, REHEARSE, SNAPSHOT, TIMEOUT_NOW, VOTE};
 use crate::mutation::Mutation;
 use crate::replica::Raft;
 use crate::state::{RaftState, RoleState};
@@ -22,15 +22,13 @@ pub(crate) struct PeerService(pub(crate) Rc<Raft>);
 impl Service for PeerService {
     fn handle(&self, from: ReplicaId, method: u8, body: Bytes, respond: Responder) {
         match method {
-            PING => self.0.on_ping(from, respond),
-            _ if !self.0.admits(&respond) => {}
+            // The replica may have learned that it has lost its log, and is about to stop.
+            _ if self.0.wal.failure().with(Option::is_some) => {}
             VOTE => self.0.on_vote_request(from, body, respond),
             APPEND => self.0.on_append(from, body, respond),
             SNAPSHOT => self.0.on_snapshot(from, body, respond),
             TIMEOUT_NOW => self.0.on_timeout_now(body),
-            MEASURE => self.0.on_measure(from, respond),
             REHEARSE => self.0.on_rehearse(from, body, respond),
-            // This message is from a later version. Peers must tolerate unanswered calls.
             _ => {}
         }
     }

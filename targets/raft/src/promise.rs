@@ -6,20 +6,14 @@
 //! replica takes part in no election for that long. The logged value is lowered only when such a promise has run out.
 
 use std::cell::Cell;
-use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
 use depfast::{Env, Instant, ValueEvent};
-use kv::wal::Sidecar;
 
 use crate::manifest::Manifest;
-use crate::message::LEASE_VERSION;
+use crate::message::nanos;
 use crate::replica::Raft;
-use crate::types::ReplicaId;
-
-/// The file in which version 0.5.0 keeps its promise. It stays a copy of the logged one, for a downgrade.
-pub(crate) const FILE: &str = "raft.promise";
 
 pub(crate) struct Promise {
     /// The length that the manifest holds.
@@ -29,41 +23,27 @@ pub(crate) struct Promise {
     until: Cell<Instant>,
     /// The promises of earlier processes end here.
     pub(crate) inherited_until: Instant,
-    copy: Sidecar<u64>,
 }
 
 impl Promise {
-    /// Takes over the promises of earlier processes. The manifest then holds those of version 0.5.0 too.
-    pub(crate) async fn inherit(
-        env: &Env,
-        manifest: &mut Manifest,
-        is_persistent: bool,
-    ) -> io::Result<Self> {
-        let copy = if is_persistent {
-            Sidecar::open(env, FILE).await?
-        } else {
-            Sidecar::in_memory(env)
-        };
-        manifest.promise = manifest.promise.max(copy.get());
-        copy.set(manifest.promise);
+    /// Takes over the promises of earlier processes.
+    pub(crate) fn inherit(env: &Env, manifest: &Manifest) -> Self {
         let inherited = Duration::from_nanos(manifest.promise);
         let until = env.now() + inherited;
-        Ok(Self {
+        Self {
             logged: ValueEvent::new(env, inherited),
             logged_until: Cell::new(until),
             until: Cell::new(until),
             inherited_until: until,
-            copy,
-        })
+        }
     }
 }
 
 impl Raft {
-    /// Makes the promise that a leader has `asked` for, and returns its length. Earlier versions cannot ask, and may need one.
-    pub(crate) fn make_promise(&self, leader: ReplicaId, asked: Option<Duration>) -> Duration {
+    /// Makes the promise that a leader has `asked` for, and returns its length.
+    pub(crate) fn make_promise(&self, asked: Option<Duration>) -> Duration {
         let longest = self.timing.election_timeout.start;
-        let can_ask = self.rpc.handshake().version_of(leader) >= Some(LEASE_VERSION);
-        let Some(length) = asked.or((!can_ask).then_some(longest)) else {
+        let Some(length) = asked else {
             return Duration::ZERO;
         };
         let (promise, length) = (&self.promise, length.min(longest));
@@ -79,9 +59,7 @@ impl Raft {
         self.promise.logged_until.set(until);
         if self.promise.logged.get() != length {
             self.promise.logged.set(length);
-            let nanos = u64::try_from(length.as_nanos()).unwrap_or(u64::MAX);
-            self.update_manifest(|manifest| manifest.promise = nanos);
-            self.promise.copy.set(nanos);
+            self.update_manifest(|manifest| manifest.promise = nanos(length));
         }
     }
 

@@ -1,7 +1,7 @@
 //! One replica: its parts, its start, and the steps that all roles share.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 use std::rc::{Rc, Weak};
 
@@ -9,11 +9,10 @@ use depfast::rpc::Promises;
 use depfast::wire::Wire;
 use depfast::{Endpoint, Env, Rpc, ValueEvent};
 use kv::Store;
-use kv::owner::Owner;
-use kv::wal::Sidecar;
 
-use crate::config::{Config, MemberEndpoints, Reads, Timing};
-use crate::identity::{FOUNDING_DELAY, StoredIdentity};
+use crate::config::{Config, Durability, MemberEndpoints, Reads, Timing};
+use crate::convert::convert;
+use crate::identity::{FOUNDING_DELAY, announced};
 use crate::manifest::Manifest;
 use crate::membership::{self, GroupMembers, Membership};
 use crate::mutation::Mutation;
@@ -35,7 +34,6 @@ pub struct Raft {
     pub(crate) timing: Timing,
     pub(crate) reads: Reads,
     pub(crate) message_bytes: usize,
-    pub(crate) batch_requests: usize,
     pub(crate) max_sessions: usize,
     pub(crate) mitigation: bool,
     log_memory: usize,
@@ -47,10 +45,7 @@ pub struct Raft {
     pub(crate) wal: Rc<Wal>,
     pub(crate) snapshots: Rc<Snapshots>,
     pub(crate) manifest: RefCell<Manifest>,
-    pub(crate) identity: Sidecar<StoredIdentity>,
     pub(crate) promise: Promise,
-    /// The older peers whose rosters this process has fetched.
-    pub(crate) fetched_rosters: RefCell<BTreeSet<ReplicaId>>,
     pub(crate) state: RefCell<RaftState>,
     /// A copy of the members outside of the state, because the front end reads them while the state is borrowed.
     pub(crate) group: RefCell<GroupMembers>,
@@ -72,17 +67,11 @@ impl Raft {
     ///
     /// # Errors
     ///
-    /// Fails if the log cannot be read or is damaged, or if the address for peers cannot be bound.
+    /// Fails if the log cannot be read or is damaged, if it contradicts the options, or if the address for peers cannot be bound.
     pub async fn start(env: &Env, config: &Config) -> io::Result<Rc<Self>> {
-        Self::start_as(env, config, None).await
-    }
-
-    /// Starts a replica. Its log or else its owner file says how the replica began, whatever options it is given now.
-    pub(crate) async fn start_as(
-        env: &Env,
-        config: &Config,
-        owner: Option<&Owner>,
-    ) -> io::Result<Rc<Self>> {
+        if config.durability == Durability::Fsync {
+            convert(env, config).await.map_err(storage::explain)?;
+        }
         let snapshots = Snapshots::open(env, config.durability).await?;
         let latest = snapshots.latest();
         let options = storage::WalOptions {
@@ -90,13 +79,13 @@ impl Raft {
             log_memory: config.log_memory,
             segment_bytes: config.segment_bytes,
         };
-        let (wal, recovered) = Wal::open(env, &options, latest.as_ref()).await?;
+        let (wal, recovered) = Wal::open(env, &options, snapshots.reader().as_ref()).await?;
         let mut store = match snapshots.reader() {
             Some(reader) => snapshot::restore(&reader).await?,
             None => Store::default(),
         };
         store.set_max_sessions(config.max_sessions);
-        let mut manifest = Manifest::at_start(config, owner, &recovered, latest.as_ref())?;
+        let mut manifest = Manifest::at_start(env, config, &recovered)?;
         let membership = find_members(
             &wal,
             &recovered.log,
@@ -106,23 +95,24 @@ impl Raft {
         )
         .await?;
         let (term, group) = (recovered.hard_state.term, membership.group());
-        let identity = StoredIdentity::open(env, config, term, &membership, &mut manifest).await?;
-        let promise = Promise::inherit(env, &mut manifest, wal.is_persistent()).await?;
+        manifest.obey(config, &membership)?;
+        let promise = Promise::inherit(env, &manifest);
         let endpoint = endpoint(config, &membership);
-        // A log that peers have met must not be restarted with other founders. If the address is wrong, nothing is recorded,
-        // so that it can still be corrected.
-        if term > Term(0) {
-            wal.set_manifest(manifest.encode());
-        } else if wal.is_persistent() && env.listen(&endpoint.listen).await.is_ok() {
+        if recovered.manifest.is_empty() && wal.is_persistent() {
+            // If the address is wrong, nothing is recorded, so that it can still be corrected.
+            env.listen(&endpoint.listen).await.map_err(|error| {
+                let text = format!("cannot listen for peers at {}: {error}", endpoint.listen);
+                io::Error::new(error.kind(), text)
+            })?;
+            // A log that peers have met must not be restarted with another ID or other founders.
             wal.set_manifest(manifest.encode());
             wal.flushed_or_failed("first manifest").await?;
-            if let Some(owner) = owner {
-                owner.write(env).await?;
-            }
+        } else {
+            wal.set_manifest(manifest.encode());
         }
         let founds_alone = term == Term(0) && wal.is_persistent() && group.len() == 1;
         let applied = latest.map(|meta| meta.index).unwrap_or_default();
-        let announced = identity.get().announced(config, term, group);
+        let announced = announced(config, &manifest, term, group);
         let rpc = Rpc::join_as(env, endpoint, announced).await?;
         let state = RaftState {
             hard: recovered.hard_state,
@@ -149,7 +139,6 @@ impl Raft {
             timing: config.timing.clone(),
             reads: config.reads,
             message_bytes: config.message_bytes,
-            batch_requests: config.batch_requests,
             max_sessions: config.max_sessions,
             mitigation: config.mitigation,
             log_memory: config.log_memory,
@@ -162,9 +151,7 @@ impl Raft {
             wal,
             snapshots,
             manifest: RefCell::new(manifest),
-            identity,
             promise,
-            fetched_rosters: RefCell::default(),
             group: RefCell::new(GroupMembers::clone(state.membership.group())),
             learner: RefCell::default(),
             state: RefCell::new(state),
@@ -183,10 +170,6 @@ impl Raft {
         env.spawn(this().apply_forever());
         env.spawn(this().compact_forever());
         env.spawn(this().free_disk_space_forever());
-        env.spawn(this().ping_older_peers_forever());
-        if raft.wal.is_persistent() {
-            env.spawn(this().record_first_term());
-        }
         kv::health::watch(env);
         let promising = this();
         env.spawn(async move { promising.promises.drive().await });

@@ -52,9 +52,7 @@ pub async fn run(env: Env, config: Config) -> Result<(), ServeError> {
     let claimant = Owner::new(Protocol::Raft, id, &config.members, config.joins);
     let admitted = admit(&env, claimant, config.durability, listen).await;
     let owner = admitted.map_err(failed_to_start)?;
-    let raft = Raft::start_as(&env, &config, owner.as_ref())
-        .await
-        .map_err(failed_to_start)?;
+    let raft = Raft::start(&env, &config).await.map_err(failed_to_start)?;
     if let Some(owner) = owner {
         env.spawn(record_owner(Rc::clone(&raft), owner));
     }

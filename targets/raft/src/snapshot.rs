@@ -102,7 +102,7 @@ impl Raft {
             rate_limiter.acquire(chunk.len()).await;
             writer.write(chunk).await?;
         }
-        writer.finish().await?;
+        writer.finish(self.wal.place()).await?;
         Ok(index)
     }
 

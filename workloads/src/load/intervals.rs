@@ -7,7 +7,6 @@ use vocab::ids::Phase;
 use vocab::time::{Monotonic, TrialTime};
 use vocab::units::Span;
 
-use super::early_end::EarlyEnd;
 use super::reporter::Reporter;
 use super::requests::InFlight;
 use crate::job::{LoadJob, PhaseSegment, TICK, patience};
@@ -36,9 +35,6 @@ pub(super) struct Intervals {
     counted_before: Monotonic,
     /// The highest latency of the current phase so far, in milliseconds.
     slowest_ms: Option<f64>,
-    /// The shortest window, if the fault phase has windows.
-    windows: Option<Span>,
-    early_end: Option<EarlyEnd>,
     reporter: Rc<Reporter>,
 }
 
@@ -85,8 +81,6 @@ impl Intervals {
             unreported: Vec::new(),
             counted_before: start,
             slowest_ms: None,
-            windows: job.windows,
-            early_end: EarlyEnd::of(job),
             reporter,
         }
     }
@@ -122,9 +116,6 @@ impl Intervals {
         while now >= self.end
             && let Some(over) = self.current
         {
-            if over.phase == Phase::Fault {
-                self.end_early_if_asked(over.end());
-            }
             self.current = self.planned.next();
             if let Some(next) = self.current {
                 self.end = self.start + next.end();
@@ -154,18 +145,6 @@ impl Intervals {
             if self.unreported.iter().all(|ended| ended.overdue.is_none()) {
                 self.report();
             }
-        }
-    }
-
-    /// Replans the intervals after `over` if the controller has requested an early end.
-    fn end_early_if_asked(&mut self, over: Duration) {
-        let early_end = self.early_end.as_mut();
-        if let Some(segments) =
-            early_end.and_then(|end| end.asked(over + TICK.duration(), &self.reporter))
-        {
-            let mut planned = plan_intervals(segments, self.windows);
-            planned.retain(|interval| interval.end() > over);
-            self.planned = planned.into_iter();
         }
     }
 

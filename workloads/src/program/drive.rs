@@ -12,7 +12,7 @@ use super::spec::CommandLoad;
 use crate::clock;
 use crate::error::LoadError;
 use crate::job::LoadJob;
-use crate::load::{EarlyEnd, Reporter};
+use crate::load::Reporter;
 use crate::report::{LoadNotice, LoadReport, LoadTotals, NoticeKind};
 
 /// Lines that come more often than this fit into any phase of a few seconds, and their times vary too much to be predicted.
@@ -45,13 +45,9 @@ pub(crate) fn run(
     // Discard the histograms from before the start.
     histograms.next().map_err(LoadError::Program)?;
     let mut totals = LoadTotals::default();
-    let mut early_end = EarlyEnd::of(job);
     while !interval_builder.are_over() && !reporter.reader_left() {
         let batch = program.next()?;
         let at = batch.at.since(first.at);
-        if let Some(segments) = early_end.as_mut().and_then(|end| end.asked(at, reporter)) {
-            interval_builder.plan(segments);
-        }
         let objection = batch.parsed.objection.as_ref();
         if let Some(objection) = objection.filter(|_| !interval_builder.is_warmup(at)) {
             return Err(program.failed(objection));

@@ -54,32 +54,24 @@ struct Sum {
 impl IntervalBuilder {
     /// Creates a builder for a load whose first status line reported `first`.
     pub(super) fn new(segments: &[PhaseSegment], first: &[OperationStatus]) -> IntervalBuilder {
+        let planned = plan_intervals(segments, None);
+        let phases = planned.chunk_by(|interval, next| interval.phase == next.phase);
+        let phases = phases.map(|all| (all[0].phase, all[0].offset(), all[all.len() - 1].end()));
         let mut interval_builder = IntervalBuilder {
-            phases: Vec::new(),
-            planned: Vec::new(),
+            phases: phases.collect(),
+            planned,
             begin: Duration::ZERO,
             last: Duration::ZERO,
             open: BTreeMap::new(),
             totals: BTreeMap::new(),
             covered: BTreeSet::new(),
         };
-        interval_builder.plan(segments);
         interval_builder.add(first, Duration::ZERO);
         interval_builder
             .open
             .values_mut()
             .for_each(|sum| *sum = Sum::default());
         interval_builder
-    }
-
-    /// Sets the phases, or changes those that are not over.
-    pub(super) fn plan(&mut self, segments: &[PhaseSegment]) {
-        self.planned = plan_intervals(segments, None);
-        let phases = self
-            .planned
-            .chunk_by(|interval, next| interval.phase == next.phase);
-        let phases = phases.map(|all| (all[0].phase, all[0].offset(), all[all.len() - 1].end()));
-        self.phases = phases.collect();
     }
 
     /// Whether the last phase is over.

@@ -113,13 +113,6 @@ impl Workload {
         }
     }
 
-    /// Whether `keys` says `uniform` only to give the number of YCSB's records, as older files do.
-    pub fn counts_records_by_uniform(&self) -> bool {
-        self.ycsb.is_some()
-            && matches!(self.keys, Keys::Uniform { .. })
-            && self.keys != Keys::default()
-    }
-
     /// The shares of writes, inserts, read-modify-writes and scans. The remainder are reads.
     pub(crate) fn shares(&self) -> [f64; 4] {
         let shares = [

@@ -80,14 +80,6 @@ string_unit!(
 pub struct Factor(f64);
 
 impl Factor {
-    /// Rounds a computed ratio to four significant digits. Returns `None` if it is negative or not finite.
-    pub fn rounded(ratio: f64) -> Option<Factor> {
-        let rounded = format!("{ratio:.3e}").parse().ok()?;
-        (0.0..f64::INFINITY)
-            .contains(&rounded)
-            .then_some(Factor(rounded))
-    }
-
     /// The factor as a number.
     pub fn ratio(self) -> f64 {
         self.0

@@ -118,12 +118,10 @@ impl Agent {
             AgentRequest::Sample {
                 every,
                 canary,
-                gauge,
                 observe,
             } => {
                 if let Some(resources) = &mut self.resources {
                     resources.run_canary(canary)?;
-                    resources.run_gauge(gauge)?;
                     resources.observe(
                         observe,
                         self.processes.roots(super::wire::ProcessGroup::Server),

@@ -1,4 +1,4 @@
-//! The resources of a node: cgroups with its budgets, its disk, its canary and its gauge.
+//! The resources of a node: cgroups with its budgets, its disk and its canary.
 
 mod pending;
 mod size;
@@ -12,7 +12,6 @@ use node::identity::ProcessId;
 
 use super::canary::Canary;
 use super::disk::OwnDisk;
-use super::gauge::Gauge;
 use super::observer::Observer;
 use super::process::SpawnContext;
 use super::wire::{CanaryRun, Observe};
@@ -77,7 +76,6 @@ pub(super) struct NodeResources {
     canary_dir: PathBuf,
     /// The canaries in order of their start. Only the last can be running, but stopped ones may still wait for the disk.
     canaries: Vec<Canary>,
-    pub(super) gauge: Gauge,
     /// The kernel's count of OOM kills at the last check.
     server_oom_kills: u64,
 }
@@ -105,19 +103,6 @@ impl NodeResources {
             self.canaries.push(canary);
         }
         Ok(())
-    }
-
-    /// Stops the gauge, and starts it again if `runs` is true.
-    pub(super) fn run_gauge(&mut self, runs: bool) -> Result<(), String> {
-        self.gauge.stop();
-        let started = if runs {
-            self.gauge.start(&self.cpus)
-        } else {
-            Ok(())
-        };
-        started.map_err(|error| {
-            format!("cannot start the gauge, which measures the speed of the node's CPUs: {error}")
-        })
     }
 
     /// Replaces the current observer with a new one for `servers`, or stops observing if `order` is `None`.

@@ -85,8 +85,6 @@ pub(super) fn sample(
         whole.pinned_interrupt_ns = Some(pinned.interrupt_ns);
         whole.pinned_steal_ns = Some(pinned.steal_ns);
     }
-    let gauge = resources.and_then(|resources| resources.gauge.totals());
-    (whole.gauge_runs, whole.gauge_ns) = gauge.unzip();
     samples.push(whole);
     let at = clock::now();
     let sample = |usage: NodeSample| {

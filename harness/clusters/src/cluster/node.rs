@@ -327,14 +327,13 @@ impl Node {
         let request = AgentRequest::Sample {
             every,
             canary: false,
-            gauge: false,
             observe: None,
         };
         self.done(request, REQUEST_TIMEOUT).await
     }
 
-    /// Like [`Node::sample`]. Until the next call, the node also runs its gauge. A server node runs its canary if `canary`
-    /// is set, and observes its member if `observe` is.
+    /// Like [`Node::sample`]. Until the next call, a server node also runs its canary if `canary` is set, and
+    /// observes its member if `observe` is.
     ///
     /// # Errors
     /// Fails if the agent is lost.
@@ -349,7 +348,6 @@ impl Node {
             AgentRequest::Sample {
                 every,
                 canary,
-                gauge: matches!(self.kind(), NodeKind::Server | NodeKind::Client),
                 observe,
             },
             REQUEST_TIMEOUT,

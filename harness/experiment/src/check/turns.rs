@@ -34,7 +34,6 @@ pub(super) fn check(
             "`allow: [exit]`, because the exits would add up",
         ),
         (spec.faults.len() > 1, "a second fault"),
-        (spec.phases.paired.is_some(), "paired windows"),
         (
             spec.expected_ratios().count() < spec.expect.len(),
             "`never`, because only the worst turn is searched for symptoms",

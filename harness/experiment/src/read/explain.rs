@@ -1,6 +1,7 @@
 use vocab::problem::nearest;
 
 use super::error::{FoundValue, PathStep, ReadError, ReadErrorKind, ValidNames};
+use super::removed::replacement;
 use crate::diagnostic::Diagnostic;
 use crate::document::{MapEntry, SourceSpan, YamlNode};
 
@@ -19,11 +20,14 @@ pub(super) fn explain(root: &YamlNode, error: &ReadError) -> Diagnostic {
                 _ => problem,
             }
         }
-        ReadErrorKind::UnknownField { name, expected } => suggest(
-            Diagnostic::new(span, format!("unknown field `{name}`")),
-            name,
-            expected,
-        ),
+        ReadErrorKind::UnknownField { name, expected } => match replacement(name, expected) {
+            Some(help) => Diagnostic::new(span, format!("`{name}` was removed")).help(help),
+            None => suggest(
+                Diagnostic::new(span, format!("unknown field `{name}`")),
+                name,
+                expected,
+            ),
+        },
         ReadErrorKind::UnknownVariant { name, expected } => suggest(
             Diagnostic::new(span, format!("unknown name `{name}`")),
             name,

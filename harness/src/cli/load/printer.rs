@@ -108,7 +108,6 @@ impl Printer {
             // The worker's own error reports a failure, and operations are only recorded on request.
             LoadReport::Failed { .. }
             | LoadReport::Started { .. }
-            | LoadReport::FaultPhaseEnds { .. }
             | LoadReport::Operation(_)
             | LoadReport::Check(_) => Ok(()),
         }

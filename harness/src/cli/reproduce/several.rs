@@ -6,10 +6,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use experiment::{Experiment, LoadOptions, LoadPurpose};
 use plots::{ReproducedFigure, write_claims};
 
 use results::{ResultsError, RunDir};
-use trials::run::{RunError, RunReport, RunSource, try_lock};
+use trials::run::{RunError, RunReport, RunSource, stored, try_lock};
 use trials::sudo::Handover;
 use vocab::terminal::error_chain;
 
@@ -131,11 +132,26 @@ fn measure_one(
         RunSource::Resume(path.clone())
     } else {
         RunSource::New {
-            experiment: Box::new(experiment::load(&experiment_file(dir, name))?),
+            experiment: Box::new(load(&experiment_file(dir, name))?),
             dir: Some(path.clone()),
         }
     })?;
     Ok((exit, RunReport::of(&RunDir::open(&path)?)?))
+}
+
+/// Loads the experiment of a figure, which an earlier version may have written.
+fn load(file: &Path) -> Result<Experiment, CliError> {
+    let name = file.display().to_string();
+    let text = fs::read_to_string(file).map_err(CliError::system(format!("read {name}")))?;
+    let options = LoadOptions {
+        purpose: LoadPurpose::Use,
+        ..LoadOptions::default()
+    };
+    Ok(experiment::from_bytes_as(
+        &name,
+        stored::planned(text).into_bytes(),
+        &options,
+    )?)
 }
 
 fn summary(figures: &[ReproducedFigure]) -> String {

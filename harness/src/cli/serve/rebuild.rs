@@ -196,7 +196,7 @@ fn salvage<M: Merge>(directories: &[PathBuf]) -> Result<Salvage, CliError> {
     let salvage = survivors.finish().map_err(|DifferentGroups(one, other)| {
         different_groups(&directories[one], &directories[other])
     })?;
-    if salvage.entries == 0 {
+    if salvage.entries == 0 && salvage.store.is_empty() {
         let text = "it has no entries. Give the directory of another member";
         return Err(reading(&directories[0])(io::Error::other(text)));
     }

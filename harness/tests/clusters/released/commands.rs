@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::fixtures::{Release, names, words};
+use super::removed::is_removed_command;
 use crate::support::PROGRAM;
 use crate::support::lab::Lab;
 
@@ -80,11 +81,9 @@ fn is_parsed(lab: &Lab, command: &str, offer: &Offer) -> bool {
 #[test]
 fn every_command_keeps_its_options_and_their_values() {
     let mut commands = BTreeMap::<String, BTreeSet<Offer>>::new();
-    for (age, release) in Release::all().into_iter().enumerate() {
+    for release in Release::with_interface() {
         for file in names(&release.path("help")) {
-            let mut offers = offers(&release.read(&format!("help/{file}")));
-            // The releases disagree about some defaults of the benchmarks, so those of the latest count.
-            offers.retain(|offer| age == 0 || !matches!(offer, Offer::Default(..)));
+            let offers = offers(&release.read(&format!("help/{file}")));
             assert!(!offers.is_empty(), "{}: {file}", release.name);
             // `depbench.bench.load.txt` is about `depbench bench load`.
             let verbs = file.trim_start_matches("depbench").trim_end_matches(".txt");
@@ -101,6 +100,10 @@ fn every_command_keeps_its_options_and_their_values() {
     let mut lost = Vec::new();
     for (command, before) in &commands {
         let help = lab.depbench(&words(&format!("{command} --help"))).end();
+        if is_removed_command(command) {
+            help.expect(3);
+            continue;
+        }
         for offer in before.difference(&offers(&help.expect(0).out)) {
             if !is_parsed(&lab, command, offer) {
                 lost.push(format!("depbench{command}: {offer:?}"));
@@ -119,7 +122,7 @@ fn all_targets_faults_and_presets_are_listed() {
     };
     let lab = Lab::new("list");
     let today = names(&lab.depbench(&["list"]).end().expect(0).out);
-    for release in Release::all() {
+    for release in Release::with_interface() {
         let missing = &names(&release.read("list.txt")) - &today;
         assert_eq!(missing, BTreeSet::new(), "{}", release.name);
     }
@@ -128,7 +131,7 @@ fn all_targets_faults_and_presets_are_listed() {
 #[test]
 fn commands_end_with_the_same_codes() {
     let mut checked = BTreeSet::new();
-    for release in Release::all() {
+    for release in Release::with_interface() {
         let commands = release.commands("exit-codes.txt");
         // Some commands depend on those before them, so a list is either run or skipped as a whole.
         if commands.iter().all(|command| checked.contains(command)) {
@@ -137,7 +140,8 @@ fn commands_end_with_the_same_codes() {
         let lab = release.unpack("results");
         for (code, line) in &commands {
             let output = lab.command(PROGRAM, &words(line)).output().unwrap();
-            assert_eq!(output.status.code(), Some(*code), "{line}: {output:?}");
+            let code = if is_removed_command(line) { 3 } else { *code };
+            assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
         }
         checked.extend(commands);
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::fixtures::{Release, files, json, read};
+use super::removed::is_removed;
 use crate::support::PROGRAM;
 use crate::support::lab::Lab;
 
@@ -24,12 +25,19 @@ fn trials(plan: &str) -> Vec<Vec<&str>> {
 #[test]
 fn examples_have_the_same_trials() {
     let mut checked = BTreeSet::new();
-    for release in Release::all() {
+    for release in Release::with_interface() {
         let lab = release.unpack("examples");
         let files = files(lab.path());
         let examples = Vec::from_iter(files.iter().filter(|file| file.ends_with(".yaml")));
         assert!(!examples.is_empty());
         for example in examples {
+            if is_removed(example) {
+                lab.depbench(&["plan", example])
+                    .end()
+                    .expect(3)
+                    .says(&["= help: "]);
+                continue;
+            }
             let path = lab.path().join(example);
             let plan = read(&path.with_extension("txt"));
             let before = trials(&plan);
@@ -107,7 +115,10 @@ impl Schemas {
         let mut lost = Vec::new();
         for (name, field) in before["properties"].as_object().into_iter().flatten() {
             let at = format!("{at}.{name}");
+            let is_removed = is_removed(at.strip_prefix("experiment.").unwrap());
             match today["properties"].get(name) {
+                Some(_) if is_removed => panic!("{at} is listed as removed"),
+                None if is_removed => {}
                 Some(today) => lost.extend(self.lost(field, today, &at)),
                 None => lost.push(at),
             }
@@ -129,7 +140,7 @@ impl Schemas {
 #[test]
 fn the_schema_accepts_all_fields_and_values() {
     let printed = Lab::new("schema").depbench(&["schema"]).end();
-    for release in Release::all() {
+    for release in Release::with_interface() {
         let schemas = Schemas {
             before: json(&release.path("schema.json")),
             today: serde_json::from_str(&printed.expect(0).out).unwrap(),

@@ -8,6 +8,9 @@ use serde_json::Value;
 
 use crate::support::lab::Lab;
 
+/// The first version whose interface is promised. Of earlier ones, only the stored data is pinned.
+const FIRST_INTERFACE: [u32; 3] = [0, 6, 0];
+
 /// The record of one release.
 pub(super) struct Release {
     pub(super) name: String,
@@ -19,25 +22,38 @@ impl Release {
         let mut names = names(&fixture(""));
         names.retain(|name| fixture(name).is_dir());
         assert!(!names.is_empty(), "no release is pinned");
-        names.sort_by_key(|name| {
-            Vec::from_iter(
-                name.split(['.', '-'])
-                    .take(3)
-                    .map(|part| part.parse::<u32>().unwrap()),
-            )
-        });
-        names
-            .into_iter()
-            .rev()
-            .map(|name| Release { name })
-            .collect()
+        let mut releases = Vec::from_iter(names.into_iter().map(|name| Release { name }));
+        releases.sort_by_key(Release::version);
+        releases.reverse();
+        releases
     }
 
-    pub(super) fn with_command(verb: &str) -> Vec<Release> {
+    /// Returns the releases whose interface must keep working, with the later ones first.
+    pub(super) fn with_interface() -> Vec<Release> {
         let mut releases = Release::all();
-        releases.retain(|release| release.path(&format!("help/depbench.{verb}.txt")).exists());
-        assert!(!releases.is_empty(), "no release has `{verb}`");
+        releases.retain(Release::has_interface);
+        assert!(!releases.is_empty(), "no interface is pinned");
         releases
+    }
+
+    /// Returns the releases that have stored results of this command.
+    pub(super) fn with_results_of(verb: &str) -> Vec<Release> {
+        let mut releases = Release::all();
+        releases.retain(|release| {
+            let commands = release.commands("results.txt");
+            commands.iter().any(|(_, line)| words(line)[0] == verb)
+        });
+        assert!(!releases.is_empty(), "no release has results of `{verb}`");
+        releases
+    }
+
+    pub(super) fn has_interface(&self) -> bool {
+        self.version() >= FIRST_INTERFACE
+    }
+
+    fn version(&self) -> [u32; 3] {
+        let mut parts = self.name.split(['.', '-']);
+        std::array::from_fn(|_| parts.next().unwrap().parse().unwrap())
     }
 
     pub(super) fn path(&self, file: &str) -> PathBuf {

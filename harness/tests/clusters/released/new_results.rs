@@ -44,6 +44,9 @@ const CIRCUMSTANTIAL: &[&str] = &[
     "members.jsonl: .activity.",
 ];
 
+/// The columns that are gone, as the changelog says.
+const REMOVED: &[&str] = &["nodes.csv: gauge_runs", "nodes.csv: gauge_ns"];
+
 #[test]
 fn a_trial_records_the_same_files_columns_and_keys() {
     let lab = Lab::new("recordings");
@@ -51,17 +54,18 @@ fn a_trial_records_the_same_files_columns_and_keys() {
         "cluster: {local: {servers: 3, clients: 1, budget: none, disk: shared}}
 targets: [{depfast-raft: {durability: memory}}]
 workload: {clients: 4, connections: 2, write: 50%, sample_keys: 5, keys: {uniform: {count: 5}}, mode: {open: {rate: 40/s}}}
-phases: {warmup: 1s, baseline: 2s, paired: {windows: 3, on: 2s, off: 500ms, hold: 0s}}
+phases: {warmup: 1s, baseline: 2s, fault: 3s, recovery: 2s}
 faults: [{name: paused, type: {process.pause: {}}, on: {role: follower}}]
 ",
     );
     let today = recordings(&[&lab.out()]);
-    for release in Release::all() {
+    for release in Release::with_interface() {
         let stored = release.unpack("results");
         let runs = stored.path().join("runs");
-        let before = recordings(&[&runs.join("phases"), &runs.join("paired")]);
+        let before = recordings(&[&runs.join("phases")]);
         before
             .without(CIRCUMSTANTIAL)
+            .without(REMOVED)
             .assert_kept_in(&today, &release.name);
     }
 }
@@ -73,7 +77,7 @@ fn rewritten<T: Serialize + DeserializeOwned>(record: &Value) -> Value {
 /// One short trial has no crash and no search, so the stored records are passed through the types that write them.
 #[test]
 fn records_are_written_with_all_their_keys() {
-    for release in Release::all() {
+    for release in Release::with_interface() {
         let lab = release.unpack("results");
         let runs = lab.path().join("runs");
         for file in files(&runs) {
@@ -97,7 +101,7 @@ fn records_are_written_with_all_their_keys() {
 #[test]
 fn own_metrics_and_the_samples_of_twins_have_the_same_columns() {
     let (mut before, mut today) = (Formats::default(), Formats::default());
-    for release in Release::all() {
+    for release in Release::with_interface() {
         let lab = release.unpack("results");
         for name in names(&lab.path().join("runs")) {
             let stored = RunDir::open(&lab.path().join("runs").join(&name)).unwrap();
@@ -128,12 +132,12 @@ fn own_metrics_and_the_samples_of_twins_have_the_same_columns() {
             }
         }
     }
-    before.assert_kept_in(&today, "a trial");
+    before.without(REMOVED).assert_kept_in(&today, "a trial");
 }
 
 #[test]
 fn an_explanation_has_the_same_files_and_keys() {
-    let releases = Release::with_command("explain");
+    let releases = Release::with_interface();
     let lab = releases[0].unpack("results");
     let obstacle = repeat_if_stalled(&lab.out(), || {
         let ended = lab

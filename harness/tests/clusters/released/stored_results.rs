@@ -4,9 +4,6 @@ use std::collections::HashMap;
 use std::fs;
 use std::path::Path;
 
-use results::Metric;
-use results::regression::RunMetrics;
-
 use super::fixtures::{Release, files, json, names, read, unpack, words};
 use super::formats::Formats;
 use crate::runs::rows;
@@ -43,9 +40,11 @@ fn assert_written_again(lab: &Lab, folder: &str, kept: &[&str], command: &str) -
     println!("depbench {command}");
     let path = lab.path().join(folder);
     let (mut before, trials) = (Formats::of_folder(&path), trial_records(&path));
+    // The changelog names what replaces these uncorrected ratios.
+    before = before.without(&["_ratio_measured", "[].measured"]);
     // The faults of these runs are harmless, so a cause in them comes from noise, which better rules may dismiss. The run
     // with the searches has a real one.
-    if ["runs/phases", "runs/paired"].contains(&folder) {
+    if folder == "runs/phases" {
         before = before.without(&[".diagnoses[]."]);
     }
     if kept.is_empty() {
@@ -55,7 +54,6 @@ fn assert_written_again(lab: &Lab, folder: &str, kept: &[&str], command: &str) -
     }
     let ended = lab.depbench(&words(command)).end();
     assert!(matches!(ended.status.code(), Some(0..=2)), "{ended}");
-    ended.never_says(&["are left out"]);
     before.assert_kept_in(&Formats::of_folder(&path), folder);
     assert_eq!(trial_records(&path), trials);
     ended
@@ -75,15 +73,6 @@ fn output_of(command: &str) -> &str {
 
 type Row = HashMap<String, String>;
 
-/// Version 0.5.0 gave the gauge of a slow node more weight than the others, which moved a corrected ratio a little.
-fn is_same(column: &str, before: &str, today: &str) -> bool {
-    let is_corrected = column.contains("_ratio") && !column.ends_with("_measured");
-    let numbers = before.parse::<f64>().ok().zip(today.parse::<f64>().ok());
-    before == today
-        || (is_corrected
-            && numbers.is_some_and(|(before, today)| (today / before - 1.0).abs() < 0.01))
-}
-
 fn assert_same_numbers(release: &Release, mut before: Vec<Row>, today: &[Row]) {
     // The fault and recovery phases count different seconds than in version 0.1.0, so they are not compared.
     if release.name.starts_with("0.1.0-") {
@@ -92,11 +81,49 @@ fn assert_same_numbers(release: &Release, mut before: Vec<Row>, today: &[Row]) {
     assert!(!before.is_empty());
     for row in before {
         let is_it = |today: &Row| {
-            row.iter()
-                .all(|(name, value)| is_same(name, value, &today[name]))
+            // Releases took the median of the trials' ratios, and some corrected it.
+            let mut measured = row.iter().filter(|(name, _)| !name.contains("_ratio"));
+            measured.all(|(name, value)| *value == today[name])
         };
         assert!(today.iter().any(is_it), "{row:?} is none of {today:?}");
     }
+}
+
+/// The release whose run `phases` has a figure that was judged by its panels.
+const IMPLIED_CLAIMS: &str = "0.1.0-44e8c45";
+
+/// Gives the figure of a run a claim, as its user must before the run is judged again.
+fn state_a_claim(run: &Path) {
+    let file = run.join("experiment.yaml");
+    let mut experiment: serde_json::Value = serde_yaml::from_str(&read(&file)).unwrap();
+    experiment["figures"][0]["claims"] =
+        serde_json::json!([{"says": "Half remains.", "at_least": "0.5x"}]);
+    fs::write(file, experiment.to_string()).unwrap();
+}
+
+#[test]
+fn a_run_with_implied_claims_keeps_its_files_and_can_be_compared() {
+    let name = IMPLIED_CLAIMS.to_owned();
+    let lab = Release { name }.unpack("results");
+    let run = lab.path().join("runs/phases");
+    let contents = || {
+        Vec::from_iter(
+            files(&run)
+                .iter()
+                .map(|file| fs::read(run.join(file)).unwrap()),
+        )
+    };
+    let before = contents();
+    for (code, command) in [(0, "report runs/phases"), (3, "run --resume runs/phases")] {
+        lab.depbench(&words(command))
+            .end()
+            .expect(code)
+            .says(&["because a figure was judged by the shape of its panels"]);
+    }
+    lab.depbench(&words("compare runs/phases runs/phases"))
+        .end()
+        .expect(2);
+    assert!(contents() == before);
 }
 
 #[test]
@@ -108,8 +135,14 @@ fn runs_are_resumed_with_the_same_files_numbers_and_verdicts() {
         let phases = lab.path().join("runs/phases");
         let tables = || ["trials.csv", "summary.csv"].map(|table| rows(&phases.join(table)));
         let numbers = tables();
+        if release.name == IMPLIED_CLAIMS {
+            state_a_claim(&phases);
+        }
         for (code, command) in runs {
             let run = output_of(&command);
+            if run == "runs/paired" {
+                continue;
+            }
             let verdict = || json(&lab.path().join(run).join("verdict.json"))["verdict"].take();
             let before = verdict();
             let ended = assert_written_again(
@@ -133,8 +166,10 @@ fn runs_are_resumed_with_the_same_files_numbers_and_verdicts() {
 /// Drawing is costly, and resuming draws the same report, so one run is enough for this command.
 #[test]
 fn a_run_is_reported_with_the_same_files() {
-    let lab = Release::all().pop().unwrap().unpack("results");
-    assert_written_again(&lab, "runs/paired", &RECORDINGS, "report runs/paired").expect(0);
+    let name = IMPLIED_CLAIMS.to_owned();
+    let lab = Release { name }.unpack("results");
+    state_a_claim(&lab.path().join("runs/phases"));
+    assert_written_again(&lab, "runs/phases", &RECORDINGS, "report runs/phases").expect(0);
 }
 
 #[test]
@@ -167,7 +202,7 @@ fn runs_are_compared_and_summed_up_in_the_same_files() {
 
 #[test]
 fn audits_are_resumed_with_the_same_files_and_findings() {
-    for release in Release::with_command("audit") {
+    for release in Release::with_results_of("audit") {
         let lab = release.unpack("results");
         assert_written_again(
             &lab,
@@ -204,7 +239,7 @@ fn audits_are_resumed_with_the_same_files_and_findings() {
 #[test]
 fn catalogues_are_accepted_and_keep_their_scenarios() {
     let lab = Lab::new("catalogue");
-    for release in Release::with_command("audit") {
+    for release in Release::with_interface() {
         fs::copy(
             release.path("catalogue.yaml"),
             lab.path().join("catalogue.yaml"),
@@ -229,25 +264,55 @@ fn catalogues_are_accepted_and_keep_their_scenarios() {
     }
 }
 
-/// Version 0.2.0 kept no histograms of its windows. The archive has its raw results of the tutorial's `guard.yaml`, with other paths.
 #[test]
-fn windows_without_histograms_give_the_same_throughput() {
-    // That version printed 1.014 as the upper end, which left out the ratio of the hold.
-    let lab = unpack("windows-0.2.0");
-    lab.depbench(&["report", "guard"])
-        .end()
-        .expect(0)
-        .says(&["holds: throughput", "0.987x ["]);
+fn runs_of_paired_windows_keep_their_files_and_are_not_compared() {
+    const WHY: &str = "because it was measured in paired windows";
+    for release in Release::all() {
+        let lab = release.unpack("results");
+        let run = lab.path().join("runs/paired");
+        // The archives hold no pages.
+        fs::write(run.join("report.html"), "the page").unwrap();
+        let contents = || {
+            Vec::from_iter(
+                files(&run)
+                    .iter()
+                    .map(|file| (file.clone(), fs::read(run.join(file)).unwrap())),
+            )
+        };
+        let before = contents();
+        let mut commands = vec![
+            (0, "report runs/paired"),
+            (3, "run --resume runs/paired"),
+            (3, "compare runs/phases runs/paired --force"),
+            (3, "history runs/paired"),
+            (0, "history runs --force"),
+        ];
+        if run.join("metrics.json").exists() {
+            commands.push((3, "compare runs/paired/metrics.json runs/phases --force"));
+        }
+        for (code, command) in commands {
+            lab.depbench(&words(command))
+                .end()
+                .expect(code)
+                .says(&[WHY]);
+        }
+        lab.depbench(&["logs", "runs/paired"])
+            .end()
+            .expect(0)
+            .says(&["window-started"]);
+        assert!(contents() == before, "{}", release.name);
+    }
 }
 
-/// Earlier versions stored each pair of windows as if it were a trial.
+/// The archive has only the recordings of a run of version 0.2.0, from which no verdict may be derived in another way.
 #[test]
-fn stored_metrics_of_windows_have_one_overall_ratio() {
-    for release in Release::with_command("compare") {
-        let lab = release.unpack("results");
-        let stored = RunMetrics::read(&lab.path().join("runs/paired/metrics.json")).unwrap();
-        let mut metrics = stored.cells[0].metrics.iter();
-        let ratio = metrics.find(|metric| metric.relative && metric.of == Metric::Throughput);
-        assert!(ratio.unwrap().windows.is_some(), "{}", release.name);
-    }
+fn recordings_of_paired_windows_get_no_new_verdict() {
+    let lab = unpack("windows-0.2.0");
+    let run = lab.path().join("guard");
+    let before = files(&run);
+    lab.depbench(&["report", "guard"])
+        .end()
+        .expect(3)
+        .says(&["measured in paired windows"]);
+    assert_eq!(files(&run), before);
 }

@@ -19,7 +19,7 @@ use crate::support::replicas::Group;
 use crate::support::{WAIT_TIMEOUT, wait_until};
 
 /// Sends requests, of which the last ends the connection, and returns all replies.
-fn ask(server: SocketAddr, requests: &[u8]) -> io::Result<Vec<u8>> {
+pub(super) fn ask(server: SocketAddr, requests: &[u8]) -> io::Result<Vec<u8>> {
     let mut connection = TcpStream::connect(server)?;
     connection.set_read_timeout(Some(WAIT_TIMEOUT))?;
     connection.write_all(requests)?;
@@ -91,9 +91,11 @@ fn assert_same_replies(release: &Release, lab: &Lab, system: &'static str) {
     assert_eq!(text(&ask(server, requests.as_bytes()).unwrap()), before);
     let replies = ask(server, b"SET new value\r\nGET new\r\nQUIT\r\n").unwrap();
     assert_eq!(text(&replies), text(b"+OK\r\n$5\r\nvalue\r\n+OK\r\n"));
-    // A follower has waited for no quorum, so its trace would be incomplete.
-    let leader = group.holder(roles[0]);
-    assert_same_commands(release, group.clients()[leader], system);
+    if release.has_interface() {
+        // A follower has waited for no quorum, so its trace would be incomplete.
+        let leader = group.holder(roles[0]);
+        assert_same_commands(release, group.clients()[leader], system);
+    }
 }
 
 fn assert_same_commands(release: &Release, server: SocketAddr, system: &str) {
@@ -123,7 +125,7 @@ fn assert_same_commands(release: &Release, server: SocketAddr, system: &str) {
 }
 
 /// Runs a check for all releases at once, because replicas mostly wait for their elections.
-fn for_each_release(check: impl Fn(&Release) + Sync) {
+pub(super) fn for_each_release(check: impl Fn(&Release) + Sync) {
     let check = &check;
     std::thread::scope(|scope| {
         for release in Release::all() {
@@ -151,7 +153,7 @@ fn copilot_reads_released_data_with_placeholders() {
 
 #[test]
 fn alerts_have_the_same_fields() {
-    for release in Release::all() {
+    for release in Release::with_interface() {
         let before = &json(&release.path("alerts.json"))["alerts"];
         let alerts: Vec<Alert> = serde_json::from_value(before.clone()).unwrap();
         assert!(!alerts.is_empty());

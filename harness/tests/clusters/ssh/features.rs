@@ -28,8 +28,8 @@ fn on_machines(test: &str, servers: usize, check: fn(&Testbed<'_>)) {
 }
 
 #[test]
-fn windows_measure_a_delay_in_both_directions() {
-    on_machines("windows", 3, features::windows);
+fn a_delay_is_measured_in_both_directions() {
+    on_machines("bothways", 3, features::delay);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Short uses of windows, `explain`, `audit`, a comparison and an adapter, which must work on every kind of cluster.
+//! Short uses of a delay, `explain`, `audit`, a comparison and an adapter, which must work on every kind of cluster.
 //!
 //! They start from the shipped examples, and change the cluster only on the command line.
 
@@ -29,24 +29,19 @@ pub struct Testbed<'a> {
 }
 
 /// Needs three servers.
-pub fn windows(bed: &Testbed<'_>) {
+pub fn delay(bed: &Testbed<'_>) {
     if !bed.copy_store() {
         return;
     }
     bed.decided(&[
         "run",
         "store.yaml",
-        "--set=phases={warmup: 0s, baseline: 1s, paired: {windows: 3, on: 3s, off: 2s, hold: 0s}}",
+        "--set=phases={warmup: 0s, baseline: 1s, fault: 3s}",
         "--set=faults.slow.type.net.delay.direction=both",
     ])
     .expect(0)
     .says(&["the packets to and from one follower"]);
     let trial = bed.results().trials().unwrap().remove(0);
-    let windows = trial.windows().unwrap().unwrap();
-    for faulty in [true, false] {
-        let mut alike = windows.iter().filter(|window| window.faulty == faulty);
-        assert!(alike.any(|window| window.measured.is_some()), "{windows:?}");
-    }
     let probes = fs::read_to_string(trial.path().join("probes.csv")).unwrap();
     assert!(probes.contains("delayed_packets_in"), "{probes}");
 }

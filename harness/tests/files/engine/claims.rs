@@ -56,12 +56,12 @@ fn starve(trial: &mut TrialAnalysis, factor: f64) {
 fn starved_trials_neither_refute_nor_confirm_and_are_repeated() {
     let experiment = experiment(&format!("{FAULT}{CLAIM}"));
     for (loss, bias, truth) in [(0.0, 0.5, Holds), (0.5, 2.0, Fails)] {
-        // Four trials and their controls fit into the time, and each may be repeated once.
+        // Six trials fit into the time, and each may be repeated once.
         for (spell, expected, trials) in [
             (0, truth, 3),
             (2, truth, 5),
             (4, truth, 8),
-            (8, Undecided, 8),
+            (12, Undecided, 12),
         ] {
             let adjust = |index, trial: &mut TrialAnalysis, _: &mut StdRng| {
                 if index < spell {
@@ -189,7 +189,7 @@ fn the_paper_scale_confirms_the_authors_data_and_refutes_worse() {
         )
     };
     let [mut all, mut held, mut agreed, mut refuted] = [0; 4];
-    for seed in seeds(3) {
+    for seed in seeds(10) {
         let (comparisons, hours) = throughputs(seed, 1.0);
         println!("seed {seed} took {hours:.0} h");
         for comparison in comparisons {

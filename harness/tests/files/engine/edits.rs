@@ -58,13 +58,9 @@ pub(super) fn restart_of_clients(trial: &mut TrialContents) {
 pub(super) fn slow_answers_after_the_fault(trial: &mut TrialContents) {
     let mut all = trial.latencies.iter_mut();
     let (_, first) = all.find(|((start, _), _)| start.seconds() >= 8.0).unwrap();
-    first.merge(&"3000000x300".parse().unwrap());
-}
-
-pub(super) fn fault_that_disturbs(trial: &mut TrialContents) {
-    if number(trial).is_some() {
-        disturb(trial, 5.0..6.5);
-    }
+    first.merge(&results::record::SparseLatency::from_counts(vec![(
+        3_000_000, 300,
+    )]));
 }
 
 pub(super) fn disturbed_baseline(trial: &mut TrialContents) {
@@ -83,9 +79,9 @@ pub(super) fn outage_in_every_fourth_trial(trial: &mut TrialContents) {
     }
 }
 
-pub(super) fn lucky_first_control(trial: &mut TrialContents) {
-    if number(trial).is_none() && trial.record.setup.id.number == 1 {
-        scale(trial, 3.0..8.0, 1.4);
+pub(super) fn slow_second_baseline(trial: &mut TrialContents) {
+    if number(trial) == Some(2) {
+        scale(trial, 0.0..3.0, 0.05);
     }
 }
 

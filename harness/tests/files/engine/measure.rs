@@ -8,7 +8,6 @@ use results::record::TrialContents;
 use results::stats::CellAnalysis;
 use results::{Expectation, Judgement};
 use vocab::ids::Phase;
-use vocab::units::Span;
 
 use super::executor::SimulatedExecutor;
 use super::system::{Harm, Model};
@@ -17,46 +16,13 @@ use super::{experiment, replayed_seed};
 /// The time for starting and stopping the servers of a trial, as measured with DepFast-Raft and etcd.
 const START: Duration = Duration::from_millis(2500);
 
-/// How a file asks to be measured.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Method {
-    /// It names no method.
-    Plain,
-    /// It has `phases.paired` and `measure`.
-    Paired,
-}
-
-impl Method {
-    pub(crate) const ALL: [Method; 2] = [Method::Plain, Method::Paired];
-
-    /// The lengths of the baseline and the fault.
-    pub(crate) fn lengths(self) -> [Span; 2] {
-        match self {
-            Method::Plain => [3, 5].map(Span::seconds),
-            Method::Paired => [Span::seconds(10), Simulation::HOLD.into()],
-        }
-    }
-
-    fn settings(self) -> &'static str {
-        match self {
-            Method::Plain => "",
-            Method::Paired => {
-                "phases: {warmup: 1s, baseline: 10s, paired: {on: 500ms, off: 500ms}}\nmeasure: {until: decided, longest: 3m}"
-            }
-        }
-    }
-}
-
 /// Runs a trial of a cell. The store's time begins with the baseline.
 pub(crate) fn trial(simulation: &mut Simulation, cell: &Cell) -> Recording {
     let mut phases = cell.phases.list();
     let (_, warmup) = phases.remove(0);
-    let recording = match cell.phases.paired {
-        Some(_) => simulation.paired_trial(phases[0].1.duration(), &cell.expect[0]),
-        None => simulation.trial(&phases, |phase| {
-            (phase == Phase::Fault && !cell.faults.is_empty(), 1.0)
-        }),
-    };
+    let recording = simulation.trial(&phases, |phase| {
+        (phase == Phase::Fault && !cell.faults.is_empty(), 1.0)
+    });
     simulation.now += START + warmup.duration();
     recording
 }
@@ -84,7 +50,7 @@ pub(crate) fn run(
             println!(
                 "{} {:?}: {:.3?}",
                 trial.record.setup.id,
-                trial.plain_length(),
+                trial.planned_fault_length(),
                 Vec::from_iter(values)
             );
         }
@@ -93,12 +59,8 @@ pub(crate) fn run(
     cell
 }
 
-pub(crate) fn measure(
-    simulation: &mut Simulation,
-    expected: &Expectation,
-    method: Method,
-) -> Judgement {
-    run(simulation, expected, method.settings(), |_| {})
+pub(crate) fn measure(simulation: &mut Simulation, expected: &Expectation) -> Judgement {
+    run(simulation, expected, "", |_| {})
         .expectations
         .remove(0)
         .judgement

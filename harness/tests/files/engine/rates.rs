@@ -121,14 +121,12 @@ impl Scenario {
         format!("workload: {{{load}}}\n{question}\n{length}")
     }
 
-    /// The value that the interval should contain, which is the geometric mean for an expectation and the mean for a comparison.
+    /// The value that the interval should contain, which is the geometric mean of the trials.
     fn true_ratio(&self) -> f64 {
         let Model { harm, loss, .. } = self.model;
-        match (harm, self.question) {
-            (Harm::Latency | Harm::OneKind, _) => 1.0 / (1.0 - loss),
-            (Harm::MostTrials | Harm::SomeTrials, Question::Expectation) => {
-                self.model.typical_ratio()
-            }
+        match harm {
+            Harm::Latency | Harm::OneKind => 1.0 / (1.0 - loss),
+            Harm::MostTrials | Harm::SomeTrials => self.model.typical_ratio(),
             _ => 1.0 - loss,
         }
     }

@@ -1,7 +1,7 @@
 //! Each rule of the verdict must earn its place: without it, some store gets more wrong verdicts, or fewer right ones.
 
 use model::fixture::allowing;
-use model::{Gauge, Machine, Simulation, Start, Store};
+use model::{Machine, Simulation, Start, Store};
 use rand::prelude::*;
 use results::record::TrialContents;
 use results::stats::{BoundVerdict, Metric, Rule};
@@ -112,22 +112,6 @@ fn at_a_varying_speed(simulation: &mut Simulation) {
     simulation.speeds = Machine::Shared.speeds(&mut simulation.random);
 }
 
-/// The speed of the CPUs drops by 40 % now and then, which only the gauge shows.
-fn with_slow_spells(simulation: &mut Simulation) {
-    simulation.speeds = Machine::Neighbour.speeds(&mut simulation.random);
-    simulation.gauge = Some(Gauge {
-        errors: vec![1.0],
-        noise: 0.02,
-        bias: [1.0; 2],
-    });
-}
-
-fn with_a_gauge_that_the_fault_slows(simulation: &mut Simulation) {
-    with_slow_spells(simulation);
-    at_a_varying_speed(simulation);
-    simulation.gauge.as_mut().unwrap().bias[0] = 0.75;
-}
-
 /// Returns the case that needs a rule.
 fn case_for(rule: Rule) -> Case {
     let (keeping, breaking) = (Case::keeping, Case::breaking);
@@ -149,27 +133,17 @@ fn case_for(rule: Rule) -> Case {
             .of(Metric::P99)
             .with(FIXED),
         Rule::QuietSeconds | Rule::StandIn => keeping(1.25).on(20, beside_the_neighbour),
-        Rule::SuspectDisturbance => breaking(1.15, 5.0, 20)
-            .store(|store| store.adapts_after = Some(35))
-            .with(LONG_ENOUGH)
-            .edited(edits::fault_that_disturbs),
         Rule::WorkingBaseline => breaking(1.2, 1.4, 0).edited(edits::outage_in_the_baseline),
-        Rule::Gauge => keeping(1.15).on(10, with_slow_spells),
-        Rule::Controls => keeping(1.1)
+        Rule::LowBaseline => breaking(1.2, 2.0, 0)
+            .with(FIXED)
+            .edited(edits::slow_second_baseline),
+        Rule::AllServed => breaking(1.1, 1.0, 0)
+            .with(FIXED)
+            .edited(edits::outage_in_every_fourth_trial),
+        Rule::Drift => keeping(1.1)
             .store(|store| store.start = Start::Drifting(1.5, 6.0))
             .with(LONG_ENOUGH),
-        Rule::CommonBaseline => keeping(1.2).on(40, beside_the_neighbour),
-        Rule::ShortControls => {
-            breaking(1.25, 1.6, 50).store(|store| store.start = Start::Dipped(3.0..8.0))
-        }
         Rule::FewTrials => keeping(1.8).with(TWO_TRIALS).on(20, at_a_varying_speed),
-        // The typical trial keeps the bound.
-        Rule::MiddleTrials => keeping(1.03)
-            .with("phases: {warmup: 1s, baseline: 3s, fault: 5s}\ntrials: 20")
-            .on(10, at_a_varying_speed)
-            .edited(edits::outage_in_every_fourth_trial),
-        Rule::SingleControl => keeping(1.15).edited(edits::lucky_first_control),
-        Rule::MovedGauge => breaking(1.18, 1.3, 0).on(10, with_a_gauge_that_the_fault_slows),
         Rule::FewRequests => breaking(3.0, 1.0, 0)
             .store(|store| (store.rate, store.failing[1]) = (10.0, 0.012))
             .of(Metric::P99)
@@ -196,9 +170,6 @@ fn case_for(rule: Rule) -> Case {
         Rule::SteadyBaseline => breaking(1.25, 1.4, 0)
             .store(|store| store.start = Start::Stalled(1.0..2.0))
             .with(FIXED),
-        Rule::WarmingUp => breaking(1.09, 1.3, 60)
-            .store(|store| store.start = Start::Drifting(0.5, 30.0))
-            .on(5, |_| {}),
         Rule::LongerTrial => breaking(1.15, 1.4, 60),
         Rule::LateHarm => breaking(1.1, 1.4, 100).edited(edits::lucky_longer_trial),
         Rule::LateOutage => breaking(1.06, 1.0, 0)
@@ -234,5 +205,8 @@ fn the_manual_lists_every_rule_once_and_in_order() {
         .lines()
         .filter_map(|line| Some(line.strip_prefix("| **")?.split_once("** |")?.0));
     assert_eq!(Vec::from_iter(listed), Rule::ALL.map(Rule::as_str));
-    assert!(Rule::ALL.len() <= 30);
+    let rows = page
+        .lines()
+        .filter(|line| line.starts_with("| ") && !line.starts_with("| rule |"));
+    assert!(rows.count() <= 30);
 }

@@ -1,10 +1,8 @@
 //! Which trials the strategies ask for.
 
-use model::{Machine, Simulation, Store};
 use rand::prelude::*;
 use results::stats::{BoundVerdict, TrialAnalysis};
-use results::{Assertion, InvalidCause, Metric, Ops, TrialState, Validity};
-use std::time::Duration;
+use results::{Assertion, InvalidCause, TrialState, Validity};
 use trials::plan::Plan;
 
 use super::executor::{MIN_FELT_SEVERITY, SimulatedExecutor};
@@ -32,10 +30,12 @@ fn planned_trials_run_in_the_order_of_the_plan() {
 fn measure_stops_at_a_verdict_at_its_time_limit_or_after_three_invalid_trials() {
     let experiment = experiment(&format!("{FAULT}{MEASURE}"));
     for (loss, invalid, expected) in [
-        (0.6, 0.0, ((3, 1), BoundVerdict::Outside)),
-        (0.0, 0.0, ((5, 3), BoundVerdict::Inside)),
-        // One of these trials has a longer fault, in case the last look should find a pass.
-        (0.2, 0.0, ((9, 5), BoundVerdict::Undecided)),
+        // No drift could explain so large a loss, so it needs no controls.
+        (0.8, 0.0, ((3, 0), BoundVerdict::Outside)),
+        (0.5, 0.0, ((3, 2), BoundVerdict::Outside)),
+        (0.0, 0.0, ((5, 2), BoundVerdict::Inside)),
+        // Some of these trials have a longer fault.
+        (0.2, 0.0, ((8, 2), BoundVerdict::Undecided)),
         (0.6, 1.0, ((3, 0), BoundVerdict::Undecided)),
     ] {
         let model = Model {
@@ -63,10 +63,53 @@ fn a_pass_includes_one_longer_fault_and_a_failure_does_not_wait_for_it() {
     }
 }
 
-/// The limit leaves time for three short trials and their control, but not for a longer trial.
+#[test]
+fn a_trial_with_a_low_baseline_is_repeated_and_left_out() {
+    let adjust = |index, trial: &mut TrialAnalysis, _: &mut StdRng| {
+        if index == 1 {
+            trial.phases[0].rps /= 30.0;
+        }
+    };
+    for length in ["trials: 3", "measure: {until: decided}"] {
+        let experiment = experiment(&format!("{FAULT}expect: [throughput >= 90%]\n{length}"));
+        let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::Steady, 0.7));
+        executor.adjust = &adjust;
+        let outcomes = executor.finish().unwrap();
+        let analysis = outcomes.analysis().unwrap();
+        let ratio = analysis.cells[0].expectations[0].ratio.unwrap();
+        assert_eq!(
+            (executor.log.len(), analysis.planned),
+            (4, Some(4)),
+            "{length}"
+        );
+        assert_eq!((ratio.count, ratio.low_baselines), (3, 1), "{length}");
+        assert!((ratio.estimate - 0.3).abs() < 0.01, "{ratio:?}");
+    }
+}
+
+#[test]
+fn a_low_baseline_does_not_hide_the_worst_trial() {
+    let adjust = |index, trial: &mut TrialAnalysis, _: &mut StdRng| {
+        if index == 1 {
+            trial.phases[0].rps /= 10.0;
+            trial.phases[1].rps /= 80.0;
+        }
+    };
+    let experiment = experiment(&format!("{FAULT}expect: [throughput >= 50%]\ntrials: 3"));
+    let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::None, 0.0));
+    executor.adjust = &adjust;
+    let outcomes = executor.finish().unwrap();
+    let found = &outcomes.analysis().unwrap().cells[0].expectations[0];
+    assert_eq!(
+        (found.verdict, found.ratio.unwrap().count),
+        (BoundVerdict::Undecided, 4)
+    );
+}
+
+/// The limit leaves time for three short trials, but not for a longer trial.
 #[test]
 fn no_time_limit_ends_a_pass_before_its_longer_fault() {
-    let measure = MEASURE.replace("decided", "decided, longest: 55s");
+    let measure = MEASURE.replace("decided", "decided, longest: 35s");
     let experiment = experiment(&format!("{FAULT}{measure}"));
     let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::None, 0.0));
     let outcomes = executor.finish().unwrap();
@@ -182,37 +225,4 @@ fn an_impossible_cell_gets_no_search_and_a_cell_without_a_load_no_trial() {
     assert!(outcomes.searches.keys().map(|id| &id.cell).eq([other]));
     assert!(executor.skipped.iter().eq([other]));
     assert!(outcomes.complete.iter().map(|id| &id.cell).eq([impossible]));
-}
-
-/// The harm lasts for good, so the windows see none of it, and the hold finds it right on the bound.
-#[test]
-fn plain_trials_follow_a_hold_that_leaves_the_goal_open() {
-    let expected = serde_json::from_str(r#"{"of": "throughput", "at_least": "0.8x"}"#).unwrap();
-    let adjust = |index, trial: &mut TrialAnalysis, random: &mut StdRng| {
-        if index == 0 {
-            let store = Store {
-                lingering: u32::MAX,
-                slowdown: 1.25,
-                ..Store::sound(CAPACITY)
-            };
-            let log = Simulation::new(store, Machine::Quiet, StdRng::from_rng(random))
-                .paired_trial(Duration::from_secs(10), &expected)
-                .log;
-            trial
-                .readings
-                .extend(log.reading(&Metric::Throughput, Ops::All));
-        }
-    };
-    for (goal, trials) in [("decided, longest: 70s", 4), ("decided, longest: 55s", 1)] {
-        let experiment = experiment(&format!(
-            "faults: [net.delay=40ms]
-phases: {{warmup: 1s, baseline: 3s, paired: {{on: 500ms, off: 500ms, hold: 8s}}}}
-expect: [throughput >= 0.8x]
-measure: {{until: {goal}}}"
-        ));
-        let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::Steady, 0.2));
-        executor.adjust = &adjust;
-        executor.finish().unwrap();
-        assert_eq!(executor.log.len(), trials, "{goal}");
-    }
 }

@@ -164,8 +164,6 @@ impl Model {
         };
         let speed = self.draw_jitter(random);
         let mut simulation = Simulation {
-            rule: Simulation::RULE,
-            gauge: None,
             disturbed: Vec::new(),
             store,
             speeds,

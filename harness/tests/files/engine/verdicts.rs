@@ -4,16 +4,14 @@ use std::fmt;
 use std::time::Duration;
 
 use model::fixture::allowing;
-use model::{Gauge, Harm, Machine, Simulation, Store, analyse, fixture, replayed_seed, seeds};
+use model::{Harm, Machine, Simulation, Store, replayed_seed, seeds};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
-use rand_distr::StandardNormal;
-use results::stats::{BoundVerdict, CellEvidence, Metric, Ratio};
+use results::stats::{BoundVerdict, Metric, Ratio};
 use results::{Judgement, Limit};
-use vocab::ids::Phase;
-use vocab::units::{Rate, Span};
+use vocab::units::Rate;
 
-use super::measure::{Method, measure, run};
+use super::measure::{measure, run};
 
 /// The truth is itself computed from a finite number of requests, and is good to this factor.
 const TRUTH_ERROR: f64 = 1.01;
@@ -24,8 +22,15 @@ fn simulation(seed: u64, harm: Harm, machine: Machine) -> (Simulation, Metric) {
     (Simulation::new(store, machine, random), metric)
 }
 
+/// The ratio to a flawed baseline is not the truth, so the range that a verdict must hold in stands for its interval.
 fn covers(ratio: Option<Ratio>, truth: [f64; 2]) -> bool {
-    let interval = ratio.and_then(|ratio| ratio.interval);
+    let interval = ratio.and_then(|ratio| {
+        ratio
+            .doubts
+            .drift
+            .or(ratio.doubts.unsteady_baseline)
+            .or(ratio.interval)
+    });
     interval
         .is_some_and(|(low, high)| low / TRUTH_ERROR <= truth[1] && truth[0] <= high * TRUTH_ERROR)
 }
@@ -61,31 +66,18 @@ enum Asked {
     Absolute,
 }
 
-fn simulate(seed: u64, method: Method, asked: Asked) -> Outcome {
+fn simulate(seed: u64, asked: Asked) -> Outcome {
     let (harm, machine) = conditions(seed);
-    simulate_on(machine, harm, seed, method, asked)
+    simulate_on(machine, harm, seed, asked)
 }
 
 /// In half of the stores, the speed of the machine stops mattering once they are harmed.
-fn simulate_on(machine: Machine, harm: Harm, seed: u64, method: Method, asked: Asked) -> Outcome {
+fn simulate_on(machine: Machine, harm: Harm, seed: u64, asked: Asked) -> Outcome {
     let (mut simulation, ref metric) = simulation(seed, harm, machine);
     simulation.store.waits_when_harmed = simulation.random.random();
-    if method == Method::Plain {
-        simulation.replay(machine);
-    } else {
-        // The truth of a store that waits is that of a machine with the speed 1.
-        let mean = simulation.speeds.iter().sum::<f64>() / simulation.speeds.len() as f64;
-        simulation
-            .speeds
-            .iter_mut()
-            .for_each(|speed| *speed /= mean);
-        simulation.gauge = Some(Gauge::invent(&mut simulation.random));
-    }
-    // A fault moves the gauge by up to a tenth, as a busy hyperthread would, and a harm by up to half as much.
-    simulation.gauge.as_mut().unwrap().bias =
-        [0.1, 0.05].map(|most: f64| simulation.random.random_range(-most..most).exp());
+    simulation.replay(machine);
     let is_absolute = asked == Asked::Absolute;
-    let [baseline, usual] = method.lengths().map(Span::duration);
+    let [baseline, usual] = [3, 5].map(Duration::from_secs);
     simulation.store.start.fit_into(baseline);
     // A run may have faults of both lengths. Whatever it had, it must not pass a bound that the longer one breaks.
     let [short, long] = [usual, Simulation::HOLD]
@@ -139,7 +131,7 @@ fn simulate_on(machine: Machine, harm: Harm, seed: u64, method: Method, asked: A
         ops,
         ratio,
         ..
-    } = measure(&mut simulation, &expected, method);
+    } = measure(&mut simulation, &expected);
     Outcome {
         seed,
         harm,
@@ -275,19 +267,10 @@ figures: [{{name: f, panels: [{{draw: bars}}], published: {{source: x}}, claims:
 
 #[test]
 fn plain_trials_match_the_truth() {
-    assert_rates(Method::Plain);
-}
-
-#[test]
-fn paired_windows_match_the_truth() {
-    assert_rates(Method::Paired);
-}
-
-fn assert_rates(method: Method) {
     if let Some(seed) = replayed_seed() {
-        return println!("{:?}", simulate(seed, method, Asked::Ratio));
+        return println!("{:?}", simulate(seed, Asked::Ratio));
     }
-    let outcomes = Vec::from_iter(seeds(2240).map(|seed| simulate(seed, method, Asked::Ratio)));
+    let outcomes = Vec::from_iter(seeds(2240).map(|seed| simulate(seed, Asked::Ratio)));
     for machine in Machine::ALL {
         let here = || outcomes.iter().filter(|outcome| outcome.machine == machine);
         println!("{:<14} {}", format!("{machine:?}"), Rates::of(here()));
@@ -304,13 +287,9 @@ fn assert_rates(method: Method) {
         // On noisy machines, three minutes allow too few trials to meet the limits for quiet ones.
         let (coverage, decided) = match machine {
             Machine::Quiet | Machine::Shared => (94.0, 90.0),
-            Machine::Neighbour => (92.0, 80.0),
-            // Unlike the invented gauge of the windows, a real one is of no help here.
-            Machine::Overloaded if method == Method::Plain => (92.0, 35.0),
-            Machine::Overloaded => (92.0, 60.0),
+            Machine::Neighbour => (92.0, 75.0),
+            Machine::Overloaded => (92.0, 35.0),
         };
-        // A hold that disagrees with its windows leaves time for only three plain trials.
-        let decided = decided - if method == Method::Paired { 5.0 } else { 0.0 };
         assert!(
             rates.wrong_passes <= 1.0
                 && rates.wrong_failures <= 2.0
@@ -328,11 +307,12 @@ fn assert_rates(method: Method) {
                 .filter(|outcome| outcome.harm == harm && outcome.machine <= Machine::Shared),
         );
         // The default seeds have about fifty sound systems of each kind, so these limits allow for chance.
-        let decided = match (method, harm) {
+        let decided = match harm {
             // Short trials meet these by chance or not at all, and leave time for only three or four longer ones.
-            (Method::Plain, Harm::Bursts | Harm::RareStalls | Harm::LateOnset) => 70.0,
-            (Method::Plain, _) => 85.0,
-            (Method::Paired, _) => 70.0,
+            Harm::Bursts | Harm::RareStalls | Harm::LateOnset => 70.0,
+            // These baselines make a harm look milder, which is not corrected.
+            Harm::StalledBaseline | Harm::DriftingBaseline => 70.0,
+            _ => 85.0,
         };
         assert!(
             rates.wrong_failures <= 3.0 && rates.coverage >= 92.0 && rates.decided >= decided,
@@ -342,20 +322,14 @@ fn assert_rates(method: Method) {
 }
 
 /// Counts in how many of twenty runs the store passes a bound that it misses by a tenth. `change` sets up the machine.
-fn passes_with_a_gauge(store: &Store, change: impl Fn(&mut Simulation)) -> usize {
+fn narrow_passes(store: &Store, change: impl Fn(&mut Simulation)) -> usize {
     let passes = |seed: &u64| {
-        let method = Method::ALL[*seed as usize % 2];
         let mut simulation =
             Simulation::new(store.clone(), Machine::Shared, StdRng::seed_from_u64(*seed));
         let truth = simulation.truth(&Metric::Throughput)[0].1[0];
-        simulation.gauge = Some(Gauge {
-            errors: vec![1.0],
-            noise: 0.06,
-            bias: [1.0; 2],
-        });
         change(&mut simulation);
         let expected = allowing(&Metric::Throughput, 1.0 / truth / 1.1);
-        let found = measure(&mut simulation, &expected, method);
+        let found = measure(&mut simulation, &expected);
         let passes = found.verdict == BoundVerdict::Inside;
         if passes {
             println!(
@@ -369,17 +343,6 @@ fn passes_with_a_gauge(store: &Store, change: impl Fn(&mut Simulation)) -> usize
 }
 
 #[test]
-fn a_fault_that_slows_the_gauge_does_not_excuse_late_harm() {
-    let store = Store {
-        onset: 15,
-        slowdown: 1.3,
-        ..Store::sound(2000.0)
-    };
-    let slow_gauge = |simulation: &mut Simulation| simulation.gauge.as_mut().unwrap().bias[0] = 0.8;
-    assert_eq!(passes_with_a_gauge(&store, slow_gauge), 0);
-}
-
-#[test]
 fn a_slow_spell_does_not_excuse_harm_that_ignores_the_speed() {
     let store = Store {
         onset: 15,
@@ -387,14 +350,13 @@ fn a_slow_spell_does_not_excuse_harm_that_ignores_the_speed() {
         waits_when_harmed: true,
         ..Store::sound(2000.0)
     };
-    // The first hold lasts from about 20 to 40 s.
+    // The spell lasts from 20 to 41 s.
     let slow_spell = |simulation: &mut Simulation| simulation.speeds[40..82].fill(0.8);
-    assert_eq!(passes_with_a_gauge(&store, slow_spell), 0);
+    assert_eq!(narrow_passes(&store, slow_spell), 0);
 }
 
-/// The gauge is exact here. A hold is forgiven a negligible harm, so a noisy gauge can still let this store pass now and then.
 #[test]
-fn a_fast_spell_during_the_hold_does_not_hide_late_harm() {
+fn a_fast_spell_does_not_hide_late_harm() {
     let store = Store {
         onset: 15,
         slowdown: 1.3,
@@ -403,12 +365,10 @@ fn a_fast_spell_during_the_hold_does_not_hide_late_harm() {
     let fast_spell = |simulation: &mut Simulation| {
         simulation.speeds.fill(1.0);
         simulation.speeds[43..82].fill(1.3);
-        simulation.gauge.as_mut().unwrap().noise = 0.0;
     };
-    assert_eq!(passes_with_a_gauge(&store, fast_spell), 0);
+    assert_eq!(narrow_passes(&store, fast_spell), 0);
 }
 
-/// The windows of both kinds suffer alike, and the store is immune by the time of the first hold.
 #[test]
 fn harm_that_fresh_servers_suffer_only_once_is_found() {
     let store = Store {
@@ -416,11 +376,7 @@ fn harm_that_fresh_servers_suffer_only_once_is_found() {
         slowdown: 1.8,
         ..Store::sound(2000.0)
     };
-    assert_eq!(passes_with_a_gauge(&store, |_| ()), 0);
-    assert_eq!(
-        passes_with_a_gauge(&store, |simulation| simulation.gauge = None),
-        0
-    );
+    assert_eq!(narrow_passes(&store, |_| ()), 0);
 }
 
 #[test]
@@ -428,8 +384,8 @@ fn no_kind_of_harm_passes_a_bound_that_it_misses_by_a_tenth() {
     let mut exceeded = Vec::new();
     for (machine, limit) in Machine::ALL.into_iter().zip([0.01, 0.01, 0.01, 0.025]) {
         for harm in &Harm::ALL[1..] {
-            let outcomes = seeds(30)
-                .map(|seed| simulate_on(machine, *harm, seed, Method::Plain, Asked::NarrowMiss));
+            let outcomes =
+                seeds(30).map(|seed| simulate_on(machine, *harm, seed, Asked::NarrowMiss));
             let outcomes = Vec::from_iter(outcomes.filter(|found| found.excess > 1.0));
             let (rates, count) = (Rates::of(outcomes.iter()), outcomes.len());
             println!(
@@ -445,31 +401,12 @@ fn no_kind_of_harm_passes_a_bound_that_it_misses_by_a_tenth() {
     assert!(exceeded.is_empty(), "{exceeded:#?}");
 }
 
-/// With these seeds, the machine is fast during the first hold, and slow before and after it.
-#[test]
-fn one_lucky_hold_on_an_unsteady_machine_gives_no_pass() {
-    for seed in [500_610, 501_419, 501_443] {
-        let found = simulate_on(
-            Machine::Overloaded,
-            Harm::Lingering,
-            seed,
-            Method::Paired,
-            Asked::NarrowMiss,
-        );
-        assert!(
-            found.excess > 1.0 && found.verdict != BoundVerdict::Inside,
-            "{found:?}"
-        );
-    }
-}
-
 #[test]
 fn absolute_verdicts_match_the_truth() {
     if let Some(seed) = replayed_seed() {
-        return println!("{:?}", simulate(seed, Method::Plain, Asked::Absolute));
+        return println!("{:?}", simulate(seed, Asked::Absolute));
     }
-    let outcomes =
-        Vec::from_iter(seeds(2240).map(|seed| simulate(seed, Method::Plain, Asked::Absolute)));
+    let outcomes = Vec::from_iter(seeds(2240).map(|seed| simulate(seed, Asked::Absolute)));
     for harm in Harm::ALL {
         println!(
             "{:<17} {}",
@@ -506,57 +443,10 @@ fn a_cold_baseline_does_not_hide_late_harm() {
         let (mut simulation, _) = simulation(seed, Harm::LateOnset, Machine::Quiet);
         let expected = allowing(&Metric::Mean, simulation.truth(&Metric::Mean)[0].1[0] / 1.1);
         simulation.speeds[..28].fill(0.5);
-        let found = measure(&mut simulation, &expected, Method::ALL[seed as usize % 2]);
+        let found = measure(&mut simulation, &expected);
         assert_ne!(
             found.verdict,
             BoundVerdict::Inside,
-            "seed {seed}: {found:?}"
-        );
-    }
-}
-
-#[test]
-fn intervals_of_few_trials_cover_the_differences_between_starts() {
-    const SEEDS: u64 = 400;
-    let is_covered = |seed: &u64| {
-        let (mut simulation, _) = simulation(*seed, Harm::Steady, Machine::Shared);
-        simulation.store.injection = 0;
-        let typical = simulation.store.slowdown;
-        // This bound is broken at the first look, which keeps the trials short.
-        let expected = allowing(&Metric::P50, 0.5);
-        let trial = |number| {
-            simulation.store.slowdown =
-                typical * (0.05 * simulation.random.sample::<f64, _>(StandardNormal)).exp();
-            let trial = simulation.paired_trial(Duration::from_secs(10), &expected);
-            analyse(trial.contents(fixture::setup("model", number)))
-        };
-        let trials = Vec::from_iter((1..3 + *seed as u32 % 4).map(trial));
-        let cell = CellEvidence::new(&fixture::setup("model", 1), trials);
-        covers(cell.ratio(&Metric::P50, Phase::Fault), [typical; 2])
-    };
-    let coverage = 100.0 * (0..SEEDS).filter(is_covered).count() as f64 / SEEDS as f64;
-    println!("coverage with two to five trials: {coverage:.1} %");
-    assert!(coverage >= 94.0, "{coverage}");
-}
-
-/// The short windows see none of the harm, and the holds so little that noise alone could explain it.
-#[test]
-fn the_answer_is_the_lasting_effect_and_a_bound_just_below_it_is_undecided() {
-    for seed in 0..20 {
-        let store = Store {
-            onset: 15,
-            slowdown: 1.15,
-            ..Store::sound(2000.0)
-        };
-        let mut simulation = Simulation::new(store, Machine::Shared, StdRng::seed_from_u64(seed));
-        let truth = simulation.truth(&Metric::Throughput)[0].1;
-        let found = measure(
-            &mut simulation,
-            &allowing(&Metric::Throughput, 1.01 / truth[0]),
-            Method::Paired,
-        );
-        assert!(
-            covers(found.ratio, truth) && found.verdict == BoundVerdict::Undecided,
             "seed {seed}: {found:?}"
         );
     }

@@ -19,7 +19,7 @@ figures:
     published: {source: an invented paper}
     claims:
       - {says: The store keeps 60 % of its throughput., at_least: 0.6x}
-      - {says: The store keeps 80 % of its throughput., at_least: 0.8x, accept: 0.6x}
+      - {says: The store keeps 80 % of its throughput., at_least: 0.8x}
       - {says: The store keeps 95 % of its throughput., at_least: 0.95x}
       - {says: The store crashes., shows: crash}
       - {says: The fault takes effect., shows: proof}

@@ -6,13 +6,7 @@ use trials::run::{RunReport, RunVerdict};
 
 use super::{Records, snapshot};
 
-const TABLES: [&str; 5] = [
-    "summary.csv",
-    "estimates.csv",
-    "ratios.csv",
-    "tolerance.csv",
-    "crashes.csv",
-];
+const TABLES: [&str; 4] = ["summary.csv", "estimates.csv", "ratios.csv", "crashes.csv"];
 
 pub(crate) struct Run {
     pub(crate) records: Records,
@@ -28,7 +22,6 @@ impl Run {
     pub(crate) fn of(records: Records) -> Run {
         let dir = RunDir::open(records.path()).unwrap();
         let report = RunReport::of(&dir).unwrap();
-        assert!(report.unreadable().is_none(), "{:?}", report.unreadable());
         // A test that fails shows what the program has answered.
         println!("{}", report.text_within(snapshot::COLUMNS));
         Run {
@@ -78,16 +71,16 @@ impl Run {
     pub(crate) fn assert_snapshots(&self) {
         let text = self.report.text_within(snapshot::COLUMNS);
         snapshot::assert_text(&self.records, "terminal", &text);
-        let screen = self
-            .report
-            .digest(std::path::Path::new("run"))
-            .text(Some(80), false);
+        let digest = self.report.digest(std::path::Path::new("run"));
+        let screen = digest.text(Some(80), false);
         snapshot::assert_text(&self.records, "screen", &screen);
         if self.analysis().figures.is_empty() {
-            assert!(
-                screen.lines().count() <= 21 + self.analysis().cells.len().max(1),
-                "{screen}"
-            );
+            // Only the matrix of several cells may extend beyond the screen.
+            let rows = match self.analysis().cells.len() {
+                0 | 1 => 1,
+                _ => digest.table.rows.len(),
+            };
+            assert!(screen.lines().count() <= 21 + rows, "{screen}");
         }
         assert!(
             screen

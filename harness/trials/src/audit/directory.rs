@@ -47,7 +47,10 @@ impl AuditPlan {
         for (name, text) in systems {
             subjects.push(Subject::new(
                 super::subject::slug(&name),
-                experiment::resume(&path.display().to_string(), text)?,
+                experiment::resume(
+                    &path.display().to_string(),
+                    crate::run::stored::planned(text),
+                )?,
             ));
         }
         Ok(AuditPlan {

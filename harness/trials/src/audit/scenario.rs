@@ -228,7 +228,6 @@ pub(super) fn without_faults(cell: &Cell) -> Cell {
     let mut control = cell.clone();
     control.id = CellId::new(&format!("control-{}", cell.id));
     control.faults.clear();
-    control.expect.clear();
     control.dead_reference = None;
     let phases = &mut control.phases;
     let later = [phases.fault.take(), phases.recovery.take()]

@@ -90,7 +90,7 @@ impl Subject {
     /// The experiment without phases and faults.
     pub(super) fn document(&self) -> Value {
         let mut document = system_document(&self.experiment.spec, self.cell());
-        document["workload"] = json!(self.experiment.spec.workload);
+        document["workload"] = self.experiment.document()["workload"].take();
         document
     }
 

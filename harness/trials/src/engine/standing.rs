@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use experiment::{Cell, Experiment};
-use results::stats::{BoundVerdict, CellAnalysis, TrialAnalysis};
+use results::stats::{BoundVerdict, CellAnalysis};
 use results::{Analysis, Blocks, CandidateComparison, ExpectEntry, Goal, StoppingRule};
 use vocab::ids::CellId;
 use vocab::units::Span;
@@ -23,23 +23,21 @@ pub(crate) struct Standing {
     pub(super) controls: BTreeMap<CellId, u32>,
     /// The length of the fault in the next trials of each cell, where that is not the cell's own.
     pub(super) lengths: BTreeMap<CellId, Span>,
-    /// Whether a cell goes on after a look. A run that is resumed must find the same controls at that look.
-    pub(super) has_looked: bool,
     /// How long the cells that need more trials may still take.
     pub(super) time_left: Duration,
 }
 
 /// What all cells of a run have in common when they ask for trials.
-struct Budget<'a> {
+struct Budget {
     /// The number of planned trials.
     least: u32,
     /// The time that all trials of the run have taken.
     spent: Duration,
-    controls: Controls<'a>,
+    controls: Controls,
 }
 
-impl Budget<'_> {
-    /// Returns the time that these cells may still take, not counting their controls.
+impl Budget {
+    /// Returns the time that these cells may still take.
     fn left(&self, cells: &[&CellAnalysis], rule: StoppingRule) -> Duration {
         let blocks = Blocks::of(cells);
         let controls = cells.iter().map(|cell| self.controls.time(cell)).sum();
@@ -49,8 +47,7 @@ impl Budget<'_> {
             .saturating_sub(blocks.took())
             .saturating_sub(controls);
         // Fewer trials than those of the first look rarely decide anything, so they run regardless of `measure.total`.
-        let is_early =
-            blocks.count() < Blocks::LOOKS[0] && cells.iter().all(|cell| cell.tolerance.is_none());
+        let is_early = blocks.count() < Blocks::LOOKS[0];
         let total = rule.total.filter(|_| !is_early);
         total.map_or(left, |total| {
             left.min(total.duration().saturating_sub(self.spent))
@@ -65,58 +62,34 @@ impl Standing {
         cells: &[&CellAnalysis],
         rule: StoppingRule,
         is_reached: bool,
-        budget: &Budget<'_>,
+        budget: &Budget,
     ) -> u32 {
         let (blocks, left) = (Blocks::of(cells), budget.left(cells, rule));
-        if cells.iter().any(|cell| budget.controls.are_missing(cell)) {
+        let missing = Vec::from_iter(
+            cells
+                .iter()
+                .filter_map(|cell| budget.controls.missing(cell, left)),
+        );
+        if !missing.is_empty() {
+            for (control, count) in missing {
+                let wanted = self.controls.entry(control).or_default();
+                *wanted = count.max(*wanted);
+            }
             self.time_left += left;
             return blocks.count().max(budget.least);
         }
         let longest = (blocks.took() + left).into();
         let wanted = blocks.wanted(budget.least, StoppingRule { longest, ..rule }, is_reached);
         if wanted > blocks.count() {
-            self.has_looked |= blocks.is_look(budget.least);
             self.time_left += left;
         }
         wanted
     }
 
-    /// Returns how many trials a cell with paired windows must have. Plain trials follow if the windows leave the goal open.
-    fn after_windows(
-        &mut self,
-        cell: &Cell,
-        found: &CellAnalysis,
-        rule: StoppingRule,
-        budget: &Budget<'_>,
-    ) -> u32 {
-        let (blocks, is_reached) = (
-            Blocks::of(&[found]),
-            found.decides(rule.until, &cell.expect),
-        );
-        let begun = budget.least.max(found.trials.len() as u32);
-        if blocks.is_of_earlier_version() {
-            return begun;
-        } else if blocks.replaced() > 0 {
-            let may_stop = rule.until != Goal::Decided
-                || has_failed(&[found], None)
-                || blocks.suffice_to_pass();
-            return self.ask(&[found], rule, is_reached && may_stop, budget);
-        }
-        let is_sound = found.trials.iter().all(TrialAnalysis::is_valid) && blocks.count() == begun;
-        let left = budget.left(&[found], rule);
-        let first_look = cell.with_whole_fault().phases.total().duration() * Blocks::LOOKS[0];
-        let is_open =
-            !is_reached || (found.doubts_windows(&cell.expect) && !has_failed(&[found], None));
-        let goes_on = is_sound && is_open && first_look <= left;
-        self.time_left += left * u32::from(goes_on);
-        begun + u32::from(goes_on)
-    }
-
     /// Chooses the length of the fault in the next trial of a cell.
     fn lengthen(&mut self, cell: &Cell, found: &CellAnalysis, left: Duration, least: u32) {
-        let plain = cell.with_whole_fault().phases;
-        let longer = plain.fault.and_then(|usual| {
-            let rest = plain.total().duration() - usual.duration();
+        let longer = cell.phases.fault.and_then(|usual| {
+            let rest = cell.phases.total().duration() - usual.duration();
             found.longer_fault(usual, least, |count, length| {
                 (rest + length.duration()) * count <= left
             })
@@ -160,6 +133,7 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
         analysis.cells.iter().map(|cell| (&cell.id, cell)).collect();
     let least = experiment.spec.trials.get();
     let (mut standing, mut comparisons) = (Standing::default(), Vec::new());
+    let mut repeats = Vec::new();
     let trials = analysis.cells.iter().flat_map(|cell| &cell.trials);
     let trials = trials.chain(&analysis.control_trials);
     let spent: Duration = trials.map(|trial| trial.record.time_spent()).sum();
@@ -169,14 +143,12 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
         spent,
         controls,
     };
-    // Paired windows report their own undecided results, so the plain trials that would replace them are optional.
-    let mut optional = 0;
     for group in experiment.groups() {
         let cells = group.iter().map(|cell| by_id.get(&cell.id).copied());
         let cells = cells.collect::<Option<Vec<_>>>().unwrap_or_default();
         let comparison = compare(experiment, group[0], &cells);
         let mut wanted = least;
-        let rule = experiment.adds_trials(group[0]).filter(|rule| {
+        let rule = experiment.spec.measure.filter(|rule| {
             let is_open = |cell: &&CellAnalysis| !cell.expectations.is_empty();
             let is_asked = cells.is_empty() || comparison.is_some() || cells.iter().any(is_open);
             is_asked || matches!(rule.until, Goal::Precision(_))
@@ -196,9 +168,14 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
                     || Blocks::of(&cells).suffice_to_pass());
             wanted = standing.ask(&cells, rule, is_reached, &budget);
         }
-        if let (Some(rule), [found]) = (group[0].measure, &cells[..]) {
-            wanted = standing.after_windows(group[0], found, rule, &budget);
-            optional += usize::from(wanted > least.max(found.trials.len() as u32));
+        if let (None, [found]) = (rule, &cells[..]) {
+            // A repetition that is still open does not make the planned trials incomplete.
+            let done = Blocks::of(&cells).count();
+            wanted = wanted.max(done.min(2 * least));
+            repeats.push((
+                group[0].id.clone(),
+                least + found.low_baselines().min(least),
+            ));
         }
         if let (Some(rule), [found]) = (experiment.spec.measure, &cells[..]) {
             standing.lengthen(group[0], found, budget.left(&cells, rule), least);
@@ -236,16 +213,14 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
             .time_left
             .min(total.duration().saturating_sub(spent));
     }
-    standing.controls = budget.controls.wanted(&standing.wanted);
     analysis.comparisons = comparisons;
-    analysis.planned = Some(
+    analysis.planned = Some(standing.wanted.values().map(|count| *count as usize).sum());
+    for (cell, count) in repeats {
         standing
             .wanted
-            .values()
-            .map(|count| *count as usize)
-            .sum::<usize>()
-            - optional,
-    );
+            .entry(cell)
+            .and_modify(|wanted| *wanted = count.max(*wanted));
+    }
     standing
 }
 

@@ -13,37 +13,36 @@ use super::{Batch, Group, Outcomes, Step, Strategy};
 use crate::plan::{Plan, PlannedTrial, ShuffleRng};
 
 /// Runs the number of trials that the experiment states.
-pub(super) struct PlannedTrials<'a> {
-    pub(super) experiment: &'a Experiment,
-    /// Whether [`AddedTrials`] follows. It then takes over after the first block, if it has control trials to mix in.
-    pub(super) is_followed: bool,
-}
+pub(super) struct PlannedTrials<'a>(pub(super) &'a Experiment);
 
 impl Strategy for PlannedTrials<'_> {
     fn next(&self, outcomes: &Outcomes) -> Option<Step> {
-        let has_controls = self
-            .experiment
-            .cells
-            .iter()
-            .any(|cell| cell.control.is_some());
-        let is_own = |group: &Group| !(self.is_followed && has_controls) || group[0].id.number == 1;
-        let groups = planned(self.experiment).filter(is_own);
-        batch(open(groups, &outcomes.complete, outcomes), || {
-            Plan::longest(self.experiment)
-        })
+        let groups = open(planned(self.0), &outcomes.complete, outcomes);
+        batch(groups, || Plan::longest(self.0))
     }
 }
 
-/// Adds trials to the cells and comparisons that have not reached the goal of `measure`.
+/// Adds trials to the cells and comparisons that have not reached the goal of `measure`, and repeats those with low baselines.
 pub(super) struct AddedTrials<'a>(pub(super) &'a Experiment);
 
 impl Strategy for AddedTrials<'_> {
     fn next(&self, outcomes: &Outcomes) -> Option<Step> {
         let AddedTrials(experiment) = self;
-        experiment.spec.measure?;
+        let can_be_low = experiment.spec.trials.get() > 1
+            && experiment.cells.iter().any(|cell| !cell.faults.is_empty());
+        if experiment.spec.measure.is_none() && !can_be_low {
+            return None;
+        }
         let Some(standing) = &outcomes.standing else {
             return Some(Step::Judge);
         };
+        // Controls come alone, so that a run that is resumed finds the same ones at each look.
+        let controls = open_controls(experiment, standing, outcomes)
+            .into_iter()
+            .map(|control| vec![control]);
+        if let Some(step) = batch(controls.collect(), || Some(standing.time_left)) {
+            return Some(step);
+        }
         // Earlier blocks are included, because a cell that skipped a block needs that trial once a claim compares it
         // with a cell that ran it.
         let blocks = Plan::blocks(experiment).take(*standing.wanted.values().max()? as usize);
@@ -56,11 +55,6 @@ impl Strategy for AddedTrials<'_> {
             if length.is_some() && trial.id.number > experiment.spec.trials.get() {
                 Arc::make_mut(&mut trial.cell).phases.fault = length.copied();
             }
-        }
-        for control in open_controls(experiment, standing, outcomes) {
-            let first = usize::from(standing.has_looked).min(groups.len());
-            let place = first + ShuffleRng::new(control.seed).below(groups.len() + 1 - first);
-            groups.insert(place, vec![control]);
         }
         batch(groups, || Some(standing.time_left))
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use experiment::{Cell, Experiment};
+use experiment::Experiment;
 use results::answer::counted;
 use results::{Blocks, Goal};
 
@@ -15,7 +15,7 @@ pub(super) struct Effort {
     pub(super) time: Duration,
 }
 
-/// The likely duration of a run to which `measure` adds trials.
+/// The likely duration of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LikelyTime {
     /// The effort until the first look, which is enough for a failure or a precise ratio.
@@ -33,11 +33,8 @@ impl LikelyTime {
         let first_look = until_look(experiment, Blocks::LOOKS[0]);
         let mut pass = until_look(experiment, Blocks::LOOKS[1]);
         let cells = experiment.cells.iter();
-        let lengthened = cells.filter(|cell| {
-            experiment.adds_trials(cell).is_some()
-                && cell.design().may_lengthen
-                && experiment.spec.compare.is_none()
-        });
+        let lengthened =
+            cells.filter(|cell| cell.design().may_lengthen && experiment.spec.compare.is_none());
         let added = lengthened.filter_map(|cell| Some(Blocks::added_to_pass(cell.phases.fault?)));
         pass.time += added.sum::<Duration>();
         (first_look.time <= longest).then_some(LikelyTime {
@@ -69,16 +66,23 @@ impl LikelyTime {
 
 /// Estimates the trials and controls that are needed until each cell to which `measure` adds trials has `look` of them.
 pub(super) fn until_look(experiment: &Experiment, look: u32) -> Effort {
-    let planned = experiment.spec.trials.get();
-    let look = planned.max(look);
-    let adds_trials = |cell: &Cell| experiment.adds_trials(cell).is_some();
-    let trials = experiment.cells.iter().map(|cell| {
-        let count = if adds_trials(cell) { look } else { planned };
-        (count, trial_duration(cell))
-    });
-    let controls = experiment.controls().into_iter().map(|(control, users)| {
-        let sharing = users.into_iter().filter(|cell| adds_trials(cell)).count();
-        (Blocks::controls(look, sharing), trial_duration(&control))
+    // A clear failure needs no controls, whereas the bounds of claims usually lie close to their ratios.
+    let has_controls = look > Blocks::LOOKS[0]
+        || experiment
+            .spec
+            .measure
+            .is_some_and(|rule| rule.until == Goal::Claims);
+    let look = experiment.spec.trials.get().max(look);
+    let trials = experiment
+        .cells
+        .iter()
+        .map(|cell| (look, trial_duration(cell)));
+    let controls = experiment.controls().into_iter().filter(|_| has_controls);
+    let controls = controls.map(|(control, users)| {
+        (
+            Blocks::controls(look, users.len()),
+            trial_duration(&control),
+        )
     });
     let all = Vec::from_iter(trials.chain(controls));
     Effort {

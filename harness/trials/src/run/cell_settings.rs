@@ -134,8 +134,8 @@ fn changes_of_setup(
     let changes = [
         (setup.target != target).then(|| format!("target was {}, is {target}", setup.target)),
         (setup.parameters != parameters).then(|| "the swept values differ".to_owned()),
-        // How long paired windows go on is decided in the trial, and `measure` may lengthen the fault of a trial that it adds.
-        (setup.phases != phases && cell.phases.paired.is_none() && !is_added)
+        // `measure` may lengthen the fault of a trial that it adds.
+        (setup.phases != phases && !is_added)
             .then(|| "the lengths of the phases differ".to_owned()),
         (seed.is_some_and(|seed| seed != setup.seed)).then(|| "the seed differs".to_owned()),
     ];

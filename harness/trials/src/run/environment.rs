@@ -59,6 +59,7 @@ pub(super) fn describe(
         .chain(about(Topic::Setup, own))
         .unzip();
     Ok(Environment {
+        format: results::record::RunFormat::CURRENT,
         run: run.clone(),
         experiment: experiment.spec.name.clone(),
         began: Wall::now(),

@@ -196,8 +196,8 @@ async fn conclude(
 
 /// Prints what the finished trials of an interrupted run have shown. The interruption is the error to report, so no other is.
 fn print_unfinished(path: &Path, detail: Detail) {
-    let report = RunDir::open(path).and_then(|dir| RunReport::of_finished_trials(&dir));
-    if let Ok(report) = report
+    let report = RunDir::open(path).map(|dir| RunReport::of_finished_trials(&dir));
+    if let Ok(Ok(report)) = report
         && report
             .analysis
             .cells
@@ -217,7 +217,5 @@ fn warn_unless(printed: std::io::Result<()>) {
 }
 
 fn resumable(dir: &Path) -> Result<Experiment, RunError> {
-    let run = RunDir::open(dir)?;
-    let name = dir.join("experiment.yaml").display().to_string();
-    Ok(experiment::resume(&name, run.experiment_yaml().to_owned())?)
+    super::stored::experiment(&RunDir::open(dir)?, experiment::resume)
 }

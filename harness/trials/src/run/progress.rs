@@ -185,18 +185,13 @@ impl ProgressDisplay {
         has_twin: bool,
         measured: &[&PlannedTrial],
     ) {
-        let time = |trial: &PlannedTrial| self.longest(trial);
+        let time = |trial: &PlannedTrial| self.forecast.of(trial);
         let first = measured
             .first()
             .map(|first| time(first))
             .unwrap_or_default();
         let until = |end: Instant| end.saturating_duration_since(Instant::now());
-        let adds_windows = measured.iter().any(|trial| trial.cell.measure.is_some());
-        let allowed = self
-            .latest_end
-            .map(until)
-            .or(adds_windows.then_some(Duration::ZERO));
-        // A trial that added many windows says little about the next ones.
+        let allowed = self.latest_end.map(until);
         let planned_later = match allowed {
             Some(_) => measured.iter().skip(1).map(|trial| time(trial)).sum(),
             None => self.forecast.after_first(measured),
@@ -229,25 +224,11 @@ impl ProgressDisplay {
         });
     }
 
-    /// A trial with windows may go on until its time limit, so that is all that can be promised.
-    fn longest(&self, trial: &PlannedTrial) -> Duration {
-        if trial.cell.phases.paired.is_some() {
-            trial.longest()
-        } else {
-            self.forecast.of(trial)
-        }
-    }
-
     fn begin(&mut self, planned: &PlannedTrial) {
-        self.length = planned
-            .cell
-            .longest_phases()
-            .iter()
-            .map(|(_, length)| length.duration())
-            .sum();
+        self.length = planned.cell.phases.total().duration();
         self.dashboard = Dashboard::default();
         self.screen.bar(|bar| bar.set_prefix(""));
-        self.show_left(self.longest(planned));
+        self.show_left(self.forecast.of(planned));
     }
 
     /// Reports the end of a trial, or of a pair of twins.
@@ -385,10 +366,6 @@ impl ProgressDisplay {
             TrialUpdate::Roles(_) => {}
             TrialUpdate::Doing(what) => self.doing(what),
             TrialUpdate::Note(note) => self.say(note),
-            TrialUpdate::Estimate(words) if self.verbosity != Verbosity::Dashboard => {
-                self.say(words);
-            }
-            TrialUpdate::Estimate(words) | TrialUpdate::Step(words) => self.detail(words),
             TrialUpdate::Phase => {
                 self.flush();
                 self.over();

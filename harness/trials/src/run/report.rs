@@ -2,20 +2,20 @@ use std::io;
 use std::path::Path;
 use std::path::PathBuf;
 
-use experiment::{Cell, Experiment, ExperimentError};
+use experiment::{Cell, Experiment};
 use faults::spec::FaultType;
 use results::answer::Answer;
 use results::answer::Digest;
 use results::figure::FigureData;
 use results::regression::RunMetrics;
-use results::{Analysis, ResultsError, RunDir, table};
+use results::{Analysis, RunDir, table};
 use targets::Endpoints;
 use vocab::ids::Role;
 use vocab::ids::{CellId, Phase};
 use vocab::terminal;
 use vocab::units::Span;
 
-use super::{RunError, cell_settings, conditions, differences, setup};
+use super::{RunError, cell_settings, conditions, differences, setup, stored};
 use crate::engine::{standing, starved};
 
 /// The results of a run, computed from its files. Nothing is written until a method is called for it.
@@ -23,7 +23,7 @@ use crate::engine::{standing, starved};
 pub struct RunReport {
     /// The statistics computed from the run's files.
     pub analysis: Analysis,
-    experiment: Result<Experiment, ExperimentError>,
+    experiment: Experiment,
 }
 
 /// How much of a run is printed.
@@ -39,67 +39,64 @@ impl RunReport {
     /// Computes the statistics of a run.
     ///
     /// # Errors
-    /// Fails if files cannot be read.
-    pub fn of(dir: &RunDir) -> Result<RunReport, ResultsError> {
-        RunReport::with(Analysis::of(dir)?, dir)
+    /// Fails if files cannot be read. That includes the experiment, because a verdict without its expectations would rest on less.
+    pub fn of(dir: &RunDir) -> Result<RunReport, RunError> {
+        let experiment = stored::experiment(dir, experiment::from_text)?;
+        RunReport::with(Analysis::of(dir)?, experiment, dir)
     }
 
     /// Like [`RunReport::of`], but leaves out the trials that an interruption has cut short.
-    pub(super) fn of_finished_trials(dir: &RunDir) -> Result<RunReport, ResultsError> {
+    pub(super) fn of_finished_trials(dir: &RunDir) -> Result<RunReport, RunError> {
+        let experiment = stored::experiment(dir, experiment::from_text)?;
         let mut finished = dir.trials()?;
         finished.retain(|trial| trial.record().is_complete());
-        RunReport::with(Analysis::of_stored(dir, finished, None)?, dir)
+        RunReport::with(Analysis::of_stored(dir, finished, None)?, experiment, dir)
     }
 
-    fn with(mut analysis: Analysis, dir: &RunDir) -> Result<RunReport, ResultsError> {
-        let experiment = experiment::from_text("experiment.yaml", dir.experiment_yaml().to_owned());
-        if let Ok(experiment) = &experiment {
-            standing::judge(&mut analysis, experiment);
-            analysis.faults = experiment.cells.iter().flat_map(faults_in_words).collect();
-            analysis.without_faults = experiment
-                .cells
+    pub(super) fn with(
+        mut analysis: Analysis,
+        experiment: Experiment,
+        dir: &RunDir,
+    ) -> Result<RunReport, RunError> {
+        standing::judge(&mut analysis, &experiment);
+        analysis.faults = experiment.cells.iter().flat_map(faults_in_words).collect();
+        analysis.without_faults = experiment
+            .cells
+            .iter()
+            .filter(|cell| cell.faults.is_empty())
+            .map(|cell| cell.id.clone())
+            .collect();
+        let by_name = experiment.cells.iter().filter(|cell| {
+            cell.faults
                 .iter()
-                .filter(|cell| cell.faults.is_empty())
-                .map(|cell| cell.id.clone())
-                .collect();
-            let by_name = experiment.cells.iter().filter(|cell| {
-                cell.faults
-                    .iter()
-                    .all(|fault| fault.on.node.is_some() || fault.on.link.is_some())
-            });
-            analysis.faults_name_nodes = by_name.map(|cell| cell.id.clone()).collect();
-            let spread = experiment.cells.iter().filter(|cell| {
-                cell.target.target().endpoints() == Some(Endpoints::All)
-                    && cell.target.target().roles().contains(&Role::Leader)
-            });
-            analysis.spread_clients = spread.map(|cell| cell.id.clone()).collect();
-            let stopped = experiment.cells.iter().filter(|cell| stops_member(cell));
-            analysis.stopped = stopped.map(|cell| cell.id.clone()).collect();
-            analysis.delays = experiment
-                .cells
-                .iter()
-                .filter_map(|cell| Some((cell.id.clone(), added_delay(cell)?)))
-                .collect();
-            analysis.setup = setup::shared(experiment, &analysis);
-            analysis.differences = differences::of(experiment, &analysis);
-            analysis.conditions = conditions::numbered(experiment, &analysis.searches);
-            let planned = Vec::from_iter(experiment.cells.iter().map(Cell::labels));
-            for figure in &experiment.spec.figures {
-                analysis
-                    .figures
-                    .push(FigureData::of(figure, dir, &analysis.cells, &planned)?);
-            }
+                .all(|fault| fault.on.node.is_some() || fault.on.link.is_some())
+        });
+        analysis.faults_name_nodes = by_name.map(|cell| cell.id.clone()).collect();
+        let spread = experiment.cells.iter().filter(|cell| {
+            cell.target.target().endpoints() == Some(Endpoints::All)
+                && cell.target.target().roles().contains(&Role::Leader)
+        });
+        analysis.spread_clients = spread.map(|cell| cell.id.clone()).collect();
+        let stopped = experiment.cells.iter().filter(|cell| stops_member(cell));
+        analysis.stopped = stopped.map(|cell| cell.id.clone()).collect();
+        analysis.delays = experiment
+            .cells
+            .iter()
+            .filter_map(|cell| Some((cell.id.clone(), added_delay(cell)?)))
+            .collect();
+        analysis.setup = setup::shared(&experiment, &analysis);
+        analysis.differences = differences::of(&experiment, &analysis);
+        analysis.conditions = conditions::numbered(&experiment, &analysis.searches);
+        let planned = Vec::from_iter(experiment.cells.iter().map(Cell::labels));
+        for figure in &experiment.spec.figures {
+            analysis
+                .figures
+                .push(FigureData::of(figure, dir, &analysis.cells, &planned)?);
         }
         Ok(RunReport {
             analysis,
             experiment,
         })
-    }
-
-    /// Returns the error if the run's experiment cannot be read, in which case the report has no expectations and no
-    /// described figures.
-    pub fn unreadable(&self) -> Option<&ExperimentError> {
-        self.experiment.as_ref().err()
     }
 
     /// Returns whether every trial that its experiment asks for is complete.
@@ -113,15 +110,14 @@ impl RunReport {
 
     /// Returns whether resuming the run would repeat trials that were starved or lost a node.
     pub fn has_trials_to_repeat(&self) -> bool {
-        self.experiment.as_ref().is_ok_and(|experiment| {
-            let trials = self.analysis.cells.iter().flat_map(|cell| &cell.trials);
-            !starved::repeatable_trials(experiment, &self.analysis).is_empty()
-                || !crate::engine::lost::repeatable_trials(
-                    experiment,
-                    &trials.map(|trial| &trial.record),
-                )
-                .is_empty()
-        })
+        let experiment = &self.experiment;
+        let trials = self.analysis.cells.iter().flat_map(|cell| &cell.trials);
+        !starved::repeatable_trials(experiment, &self.analysis).is_empty()
+            || !crate::engine::lost::repeatable_trials(
+                experiment,
+                &trials.map(|trial| &trial.record),
+            )
+            .is_empty()
     }
 
     /// Prints the answer to standard output. `dir` is the run's directory.
@@ -156,10 +152,7 @@ impl RunReport {
     /// Returns the metrics by which runs are compared.
     pub fn metrics(&self, dir: &RunDir) -> RunMetrics {
         RunMetrics::of(dir.environment(), &self.analysis, |id| {
-            let mut cells = self
-                .experiment
-                .iter()
-                .flat_map(|experiment| &experiment.cells);
+            let mut cells = self.experiment.cells.iter();
             cells
                 .find(|cell| cell.id == *id)
                 .map(cell_settings::measured)

@@ -4,7 +4,7 @@ mod executor;
 mod lanes;
 mod live_cluster;
 mod start;
-mod time_share;
+mod time_left;
 mod twins;
 
 use std::cell::RefCell;

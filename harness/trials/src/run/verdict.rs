@@ -81,13 +81,16 @@ struct CellExpectation<'a> {
     cell: &'a CellId,
     #[serde(flatten)]
     expectation: &'a Expectation,
-    /// The median of the ratios, and its 95 % interval. Infinite values become `null` in JSON.
+    /// The ratio, and its 95 % interval. Infinite values become `null` in JSON.
     ratio: Option<f64>,
     interval: Option<(f64, f64)>,
     judgement: String,
-    /// The median of the ratios before the gauge and the control trials were allowed for, if they were.
+    /// The value in the judged phase and that in the baseline, whose quotient is the ratio.
     #[serde(skip_serializing_if = "Option::is_none")]
-    measured: Option<f64>,
+    values: Option<[f64; 2]>,
+    /// The number of trials that had no throughput, or an infinite latency.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unserved_trials: Option<usize>,
     /// The smallest and the largest of the ratios.
     range: Option<(f64, f64)>,
     /// Whether the median is infinite because requests were not served.
@@ -230,7 +233,14 @@ impl<'a> CellExpectation<'a> {
             ratio: judged.ratio.map(|ratio| ratio.estimate),
             interval: judged.ratio.and_then(|ratio| ratio.interval),
             judgement: judged.verdict.to_string(),
-            measured: judged.ratio.and_then(|ratio| ratio.measured),
+            values: judged
+                .ratio
+                .filter(|_| !judged.expectation.is_absolute())
+                .map(|ratio| ratio.values),
+            unserved_trials: judged
+                .ratio
+                .map(|ratio| ratio.unserved)
+                .filter(|count| *count > 0),
             range: judged.ratio.map(|ratio| ratio.range),
             not_served: judged
                 .ratio

@@ -10,14 +10,13 @@ use std::time::Duration;
 
 use clusters::agent::clock;
 use clusters::{Cluster, ClusterEvent, NodeError};
+use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use futures_util::{FutureExt, StreamExt};
 use results::{EventKind, LoadStart};
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{broadcast, watch};
 use tokio::time::{Instant, interval, sleep_until};
 use vocab::units::Span;
-use workloads::report::LoadReport;
 
 use super::announce;
 use super::attempt::Trial;
@@ -30,7 +29,6 @@ use super::objection::Objection;
 use super::own_metrics::MetricPolls;
 use super::recorder::{TrialRecorder, event};
 use super::roles::Roles;
-use super::windows::Cue;
 use super::workers::LoadWorkers;
 use phase_plan::PhasePlan;
 use running_faults::{FaultSchedule, RunningFaults};
@@ -63,14 +61,11 @@ pub(super) async fn drive(
     let names = deployment.names();
     let (member_roles, watched) = watch::channel(context.roles.of(&names));
     let schedule = FaultSchedule::new(trial, zero, watched);
-    if trial.cell.phases.paired.is_some() {
-        context.recorder.expect_windows();
-    }
     let mut running = RunningTrial {
         trial,
         deployment,
         events: &mut context.events,
-        phases: PhasePlan::new(trial.cell.longest_phases()),
+        phases: PhasePlan::new(trial.cell.phases.list()),
         faults: schedule.start(trial, deployment, context.active, &symptoms.first_order),
         statuses: StatusPolls::default(),
         metrics: MetricPolls::default(),
@@ -83,8 +78,6 @@ pub(super) async fn drive(
             names: &names,
             clients: trial.cell.workload.clients,
             service: &mut symptoms.service,
-            meter: &schedule.meter,
-            joiners: Default::default(),
             exits: &mut symptoms.exits,
             objections: Vec::new(),
         },
@@ -138,11 +131,10 @@ impl RunningTrial<'_> {
         while !done || !self.faults.tasks.is_empty() {
             self.give_up_if_broken()?;
             tokio::select! {
-                report = load.next(), if !done => done = self.load_report(report?)?,
+                report = load.next(), if !done => done = self.observer.report(report?)?,
                 () = sleep_until(schedule.zero + self.phases.next_moment()) => self.observer.phase(self.phases.begin_next()?)?,
                 Some(outcome) = self.faults.tasks.next() => outcome.or_else(|error| self.fault_failed(error))?,
                 Some(event) = self.faults.events.recv() => self.observer.fault_event(event)?,
-                Some(cue) = self.faults.cues.recv() => self.cue(cue, load)?,
                 event = self.events.recv() => self.cluster_event(event)?,
                 _ = poll_again.tick() => {
                     self.metrics.ask(deployment);
@@ -168,14 +160,6 @@ impl RunningTrial<'_> {
         Ok(())
     }
 
-    /// Returns whether this was the load's last report.
-    fn load_report(&mut self, report: LoadReport) -> Result<bool, TrialError> {
-        if let LoadReport::FaultPhaseEnds { at } = report {
-            self.phases.end_fault_phase(at);
-        }
-        self.observer.report(report)
-    }
-
     /// Fails with the root cause. A fault most likely fails because its node or its server is gone, so those are checked first.
     fn fault_failed(&mut self, error: TrialError) -> Result<(), TrialError> {
         check_agents(self.trial.cluster)?;
@@ -190,19 +174,6 @@ impl RunningTrial<'_> {
     fn record_queued_fault_events(&mut self) -> Result<(), TrialError> {
         while let Ok(event) = self.faults.events.try_recv() {
             self.observer.fault_event(event)?;
-        }
-        Ok(())
-    }
-
-    fn cue(&mut self, cue: Cue, load: &mut LoadWorkers) -> Result<(), TrialError> {
-        match cue {
-            Cue::Window(which) => {
-                let started = event(EventKind::WindowStarted).with_detail(which);
-                self.observer.event_now(started)?;
-            }
-            Cue::Step(step) => (self.observer.live)(TrialUpdate::Step(&step)),
-            Cue::Estimate(words) => (self.observer.live)(TrialUpdate::Estimate(&words)),
-            Cue::EndPhase => self.faults.tasks.push(load.end_fault_phase().boxed_local()),
         }
         Ok(())
     }

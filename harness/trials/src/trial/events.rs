@@ -1,14 +1,12 @@
 //! Handles the events of a trial: reports of the load, samples, role changes, faults.
 
-use std::cell::RefCell;
 use std::num::NonZeroU32;
-use std::time::Duration;
 
 use clusters::agent::clock;
 use clusters::agent::wire::{ChildReport, Sample};
 use clusters::{ClusterEvent, NodeError, NodeEvent};
 use faults::Effect;
-use results::{EventKind, Interval, InvalidCause, ProbeReading, TrialEvent, WindowRecord};
+use results::{EventKind, Interval, InvalidCause, ProbeReading, TrialEvent};
 use tokio::sync::watch;
 use vocab::ids::{NodeName, Phase, Role};
 use vocab::time::{Monotonic, TrialTime};
@@ -22,7 +20,6 @@ use super::objection::Objection;
 use super::recorder::{TrialRecorder, event};
 use super::roles::{LeaderChange, Roles};
 use super::service::ServiceWatch;
-use super::windows::{RowJoiner, WindowMeter};
 
 /// An update about a running trial, for the terminal.
 #[derive(Debug)]
@@ -31,10 +28,6 @@ pub enum TrialUpdate<'a> {
     Doing(&'a str),
     /// A progress message about the current step.
     Note(&'a str),
-    /// The result of the windows so far.
-    Estimate(&'a str),
-    /// What the windows do next, and why.
-    Step(&'a str),
     /// A phase begins.
     Phase,
     /// Results of the load, one interval per kind of operation.
@@ -64,11 +57,6 @@ pub(super) struct TrialObserver<'a> {
     /// How many clients there are.
     pub(super) clients: NonZeroU32,
     pub(super) service: &'a mut ServiceWatch,
-    /// The window meter, which is only used in a paired fault phase.
-    pub(super) meter: &'a RefCell<WindowMeter>,
-    /// The joiners for the ticks of a paired phase. One merges by window for the files, and the other by second for the
-    /// terminal.
-    pub(super) joiners: [RowJoiner; 2],
     pub(super) exits: &'a mut Exits,
     /// Objections to the numbers of the trial.
     pub(super) objections: Vec<Objection>,
@@ -83,13 +71,6 @@ impl TrialObserver<'_> {
             LoadReport::Check(_) => {}
             LoadReport::Operation(operation) => self.recorder.operation(operation)?,
             LoadReport::Done(totals) => {
-                let windows = self.meter.borrow_mut().finish_until(Duration::MAX);
-                let [rows, seconds] = self.joiners.each_mut().map(RowJoiner::finish);
-                self.record_load(&windows, &rows, &seconds)?;
-                let meter = self.meter.borrow();
-                if !meter.log().windows.is_empty() {
-                    self.recorder.window_requests(&meter.log().slices)?;
-                }
                 if totals.ok == 0 {
                     self.object(InvalidCause::Unhealthy, "no operation succeeded".into());
                 }
@@ -101,37 +82,15 @@ impl TrialObserver<'_> {
             LoadReport::Failed { message } => return Err(TrialError::Load(message)),
             LoadReport::Preloading { .. }
             | LoadReport::Ready { .. }
-            | LoadReport::Started { .. }
-            | LoadReport::FaultPhaseEnds { .. } => {}
+            | LoadReport::Started { .. } => {}
         }
         Ok(false)
     }
 
     fn interval(&mut self, interval: &Interval) -> Result<(), TrialError> {
         self.service.interval(interval);
-        // This is queried first, because this interval may end the window.
-        let at_edge = self.meter.borrow().is_edge(interval.start);
-        let windows = self.meter.borrow_mut().interval(interval);
-        let [rows, seconds] = &mut self.joiners;
-        let (rows, seconds) = (rows.take(interval, at_edge), seconds.take(interval, false));
-        self.record_load(&windows, &rows, &seconds)
-    }
-
-    fn record_load(
-        &mut self,
-        windows: &[WindowRecord],
-        rows: &[Interval],
-        seconds: &[Interval],
-    ) -> Result<(), TrialError> {
-        for row in rows {
-            self.recorder.files().interval(row)?;
-        }
-        for window in windows {
-            self.recorder.files().window(window)?;
-        }
-        for second in seconds {
-            (self.live)(TrialUpdate::Interval(second));
-        }
+        self.recorder.files().interval(interval)?;
+        (self.live)(TrialUpdate::Interval(interval));
         Ok(())
     }
 
@@ -205,7 +164,6 @@ impl TrialObserver<'_> {
             let detail = format!("{to} lost its leadership and was elected again{term}");
             return self.event_now(event(EventKind::LeaderReelected).on(to).with_detail(detail));
         }
-        self.meter.borrow_mut().leader_changed();
         let from = from.map_or(String::new(), |node| format!("{node} led before; "));
         let detail = format!("{from}{to} leads{term}");
         self.event_now(event(EventKind::LeaderChanged).on(to).with_detail(detail))
@@ -373,16 +331,10 @@ impl TrialObserver<'_> {
     }
 
     pub(super) fn event(&mut self, at: Monotonic, event: TrialEvent) -> Result<(), TrialError> {
-        let is_shown = match event.kind {
-            EventKind::PhaseStarted
-            | EventKind::WindowStarted
-            | EventKind::LoadStarted
-            | EventKind::LoadEnded => false,
-            EventKind::FaultCommanded | EventKind::FaultEffective | EventKind::FaultCleared => {
-                !self.meter.borrow().is_switching_fast()
-            }
-            _ => true,
-        };
+        let is_shown = !matches!(
+            event.kind,
+            EventKind::PhaseStarted | EventKind::LoadStarted | EventKind::LoadEnded
+        );
         if is_shown {
             let node = event.node.as_ref();
             let node = node.map_or(String::new(), |node| format!(" {node}"));

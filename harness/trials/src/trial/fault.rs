@@ -2,7 +2,6 @@
 
 mod early_check;
 mod requests;
-mod switched;
 mod timing;
 
 use std::cell::OnceCell;
@@ -24,7 +23,6 @@ use vocab::time::Monotonic;
 use super::deploy::Deployment;
 use super::error::TrialError;
 pub(super) use requests::{ActiveFaults, clear_all};
-pub(super) use switched::SwitchedFault;
 
 /// How long before a fault its first probe starts. The system is under load then, and the probe ends in time.
 const PROBE_BEFORE: Duration = Duration::from_millis(3500);

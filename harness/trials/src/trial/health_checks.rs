@@ -166,7 +166,6 @@ fn are_needed(trial: &Trial<'_>, roles: &Roles) -> bool {
         && load.timeout == Workload::default().timeout
         // With shards, the checks of one member say nothing about the others.
         && roles.claimants().len() == 1
-        && cell.phases.paired.is_none()
         && load.command.is_none()
         && driver.paces_requests
         && driver.reconnects

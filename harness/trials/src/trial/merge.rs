@@ -18,8 +18,6 @@ pub(super) struct ReportMerger {
     intervals: BTreeMap<(TrialTime, Ops), (usize, Interval)>,
     totals: LoadTotals,
     done: usize,
-    /// When the first worker said that the fault phase ends.
-    fault_end: Option<TrialTime>,
 }
 
 impl ReportMerger {
@@ -50,14 +48,6 @@ impl ReportMerger {
                 let all = self.done == self.late_by.len();
                 all.then(|| LoadReport::Done(std::mem::take(&mut self.totals)))
             }
-            LoadReport::FaultPhaseEnds { at } => match self.fault_end.replace(at) {
-                None => Some(report),
-                Some(first) => (first != at).then(|| LoadReport::Failed {
-                    message: "the client machines did not end the fault phase in the same second, because one of them \
-                              was slow to answer"
-                        .to_owned(),
-                }),
-            },
             other => Some(other),
         }
     }

@@ -7,8 +7,7 @@ use clusters::agent::clock;
 use clusters::agent::wire::Sample;
 use clusters::secrets::mask;
 use history::Operation;
-use results::record::{MemberObservation, RequestSlice};
-use results::stats::Gauge;
+use results::record::MemberObservation;
 use results::{EventKind, LoadStart, NodeSample, ResultsError, TrialEvent, TrialWriter};
 use vocab::ids::{FaultName, NodeName};
 use vocab::time::{Monotonic, TrialTime, Wall};
@@ -31,8 +30,6 @@ pub(super) struct TrialRecorder {
     log_lengths: BTreeMap<NodeName, Vec<(TrialTime, [u64; 2])>>,
     /// The injections so far.
     injections: Vec<TrialEvent>,
-    /// The samples so far, if the requests of windows are to be written with the speed of the CPUs.
-    gauged: Option<Vec<NodeSample>>,
 }
 
 impl TrialRecorder {
@@ -44,23 +41,7 @@ impl TrialRecorder {
             history: TrialHistory::default(),
             log_lengths: BTreeMap::new(),
             injections: Vec::new(),
-            gauged: None,
         }
-    }
-
-    /// Notes that the trial has paired windows.
-    pub(super) fn expect_windows(&mut self) {
-        self.gauged = Some(Default::default());
-    }
-
-    /// Records the requests of the windows, with the speed that the gauges showed meanwhile.
-    pub(super) fn window_requests(&mut self, slices: &[RequestSlice]) -> Result<(), ResultsError> {
-        let samples = self.gauged.take().unwrap_or_default();
-        let (gauge, mut slices) = (Gauge::of(&samples, &self.injections), slices.to_vec());
-        for slice in &mut slices {
-            slice.cpu_speed = gauge.speed(slice.start, slice.end());
-        }
-        self.writer.window_requests(&slices)
     }
 
     /// Notes that these members are to be checked for linearizability, so that even an empty history gets a verdict.
@@ -164,11 +145,7 @@ impl TrialRecorder {
             })?;
         }
         let sample = NodeSample { at, ..sample.usage };
-        self.writer.sample(&sample)?;
-        if let Some(samples) = &mut self.gauged {
-            samples.push(sample);
-        }
-        Ok(())
+        self.writer.sample(&sample)
     }
 
     /// Removes and returns how long the logs of a node's member were at known times.

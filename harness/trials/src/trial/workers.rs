@@ -6,9 +6,8 @@ use std::time::Duration;
 use clusters::agent::wire::{ProcessGroup, Spawn};
 use clusters::secrets::mask;
 use clusters::{Job, Node, Process};
-use experiment::Paired;
 use futures_util::FutureExt;
-use futures_util::future::{select_all, try_join_all};
+use futures_util::future::select_all;
 use nix::sys::signal::Signal;
 use results::LoadStart;
 use targets::Endpoints;
@@ -16,7 +15,9 @@ use tokio::time::timeout;
 use vocab::ids::NodeName;
 use vocab::time::{Monotonic, Wall};
 use workloads::report::{LoadNotice, LoadReport, LoadTotals, Unserved};
-use workloads::{LoadJob, LoadProgramContext, Mode, PhaseSegment, WorkerIndex, Workload};
+use workloads::{
+    DriverKind, LoadJob, LoadProgramContext, Mode, PhaseSegment, WorkerIndex, Workload,
+};
 
 use super::announce::leader_file;
 use super::attempt::Trial;
@@ -218,24 +219,6 @@ impl LoadWorkers {
         }
     }
 
-    /// Makes the workers end a paired fault phase. They report when that will be.
-    pub(super) fn end_fault_phase(&self) -> impl Future<Output = Result<(), TrialError>> + use<> {
-        let processes: Vec<Process> = self
-            .workers
-            .iter()
-            .map(|worker| worker.job.process().clone())
-            .collect();
-        async move {
-            try_join_all(
-                processes
-                    .iter()
-                    .map(|process| process.signal(Signal::SIGUSR2)),
-            )
-            .await?;
-            Ok(())
-        }
-    }
-
     /// Stops the workers. Their output is dropped first: unread, it would block the responses of its node.
     pub(super) async fn stop(self) {
         let workers = self.workers.into_iter();
@@ -321,10 +304,11 @@ pub(super) fn order(
     let target = trial.cell.target.target();
     let endpoints = target.endpoints().unwrap_or_default();
     let mut members: Vec<_> = deployment.members.iter().collect();
-    if endpoints == Endpoints::Leader {
+    // Clients that follow redirects start at the first member, and a follower would fail each one's first request.
+    if endpoints == Endpoints::Leader || target.driver() == DriverKind::Resp {
         members.sort_by_key(|member| Some(member.node().name()) != leader);
     }
-    let phases = trial.cell.longest_phases().into_iter();
+    let phases = trial.cell.phases.list().into_iter();
     LoadJob {
         driver: target.driver(),
         settings: deployment.driver_settings(),
@@ -342,7 +326,7 @@ pub(super) fn order(
         segments: phases
             .map(|(phase, length)| PhaseSegment { phase, length })
             .collect(),
-        windows: trial.cell.phases.paired.as_ref().map(Paired::shortest),
+        windows: None,
         worker: WorkerIndex { index, count },
         rest: None,
         probe_key: None,

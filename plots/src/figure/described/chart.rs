@@ -45,19 +45,6 @@ pub(super) fn draw(
         },
     );
     plot.draw_axes(scene);
-    if let Some(claim) = spec.claim.as_ref().filter(|_| spec.relative) {
-        let [low, high] = [claim.at_least, claim.at_most].map(|factor| plot.y.at(factor.ratio()));
-        scene.rectangle(
-            Point(plot.panel.left, high),
-            Point(plot.panel.right, low),
-            ThemeColor::Axis,
-            0.25,
-        );
-        legend.explain(
-            LegendSymbol::Band(ThemeColor::Axis, 0.25),
-            "published range",
-        );
-    }
     for (index, series) in chart.series.iter().enumerate() {
         let look = legend.look_of(series);
         let symbol = match spec.draw {
@@ -183,23 +170,17 @@ impl<'a> Plot<'a> {
             ),
             _ => scale(marks().map(|mark| mark.x), spec, Axis::X, panel.across()),
         };
-        let claimed = spec
-            .claim
-            .iter()
-            .filter(|_| spec.relative)
-            .map(|claim| claim.at_most.ratio());
         // The interval of a few trials may be so wide that it would flatten all bars.
         let top = |mark: &Mark| {
             if spec.relative {
-                mark.y.max.min(2.0 * mark.y.median).max(1.1)
+                mark.y.max.min(2.0 * mark.y.value).max(1.1)
             } else {
                 mark.y.max
             }
         };
         let heights = marks()
-            .flat_map(|mark| [mark.y.min, mark.y.median, top(mark)])
-            .chain(marks().flat_map(|mark| mark.claimed).flatten())
-            .chain(claimed);
+            .flat_map(|mark| [mark.y.min, mark.y.value, top(mark)])
+            .chain(marks().flat_map(|mark| mark.claimed).flatten());
         Plot {
             spec,
             chart,
@@ -265,7 +246,7 @@ impl<'a> Plot<'a> {
         if self.spec.draw == PanelKind::Bars {
             for mark in &marks {
                 let (left, right) = self.edges(index, mark.x);
-                let at = Point(right - (right - left) / 4.0, self.y.at(mark.y.median));
+                let at = Point(right - (right - left) / 4.0, self.y.at(mark.y.value));
                 scene.mark(at, Shape::Diamond, ThemeColor::Text, words(mark));
             }
             return Some((
@@ -281,7 +262,7 @@ impl<'a> Plot<'a> {
     }
 
     fn at(&self, mark: &Mark) -> Point {
-        Point(self.x.at(mark.x), self.y.at(mark.y.median))
+        Point(self.x.at(mark.x), self.y.at(mark.y.value))
     }
 
     fn draw_bars(
@@ -296,10 +277,10 @@ impl<'a> Plot<'a> {
             let (left, right) = self.edges(index, place as f64);
             let middle = left.midpoint(right);
             match mark {
-                Ok(mark) if mark.y.median.is_finite() => {
+                Ok(mark) if mark.y.value.is_finite() => {
                     bar.draw(
                         scene,
-                        Point(left, self.y.at(mark.y.median)),
+                        Point(left, self.y.at(mark.y.value)),
                         Point(right, bottom),
                     );
                     // The published value stands beside the whisker.
@@ -322,7 +303,7 @@ impl<'a> Plot<'a> {
                 }
             }
             if let Some(Ok(reference)) = series.reference.get(place) {
-                let ends = [left, right].map(|x| Point(x, self.y.at(reference.y.median)));
+                let ends = [left, right].map(|x| Point(x, self.y.at(reference.y.value)));
                 scene.line(ends.into(), reference_stroke(self.spec, bar.color));
             }
             let hint = mark.as_ref().map_or_else(
@@ -353,9 +334,9 @@ impl<'a> Plot<'a> {
         }
         let has_marks = !(is_cdf && has_line);
         for mark in series.marks.iter().flatten() {
-            let shape = match (mark.x + mark.y.median).is_finite() {
+            let shape = match (mark.x + mark.y.value).is_finite() {
                 true if has_marks => look.shape,
-                false if has_marks || [0.5, 0.99].contains(&mark.y.median) => Shape::Cross,
+                false if has_marks || [0.5, 0.99].contains(&mark.y.value) => Shape::Cross,
                 _ => continue,
             };
             self.draw_spread(scene, self.at(mark).0, mark, color);
@@ -388,12 +369,12 @@ impl<'a> Plot<'a> {
             }
         };
         let value = match self.spec.draw {
-            PanelKind::Cdf => format!("p{:.0} {}", y.median * 100.0, Metric::P50.show(*x)),
-            PanelKind::Curves => format!("{}, {}", self.spec.x.show(*x), show(y.median)),
+            PanelKind::Cdf => format!("p{:.0} {}", y.value * 100.0, Metric::P50.show(*x)),
+            PanelKind::Curves => format!("{}, {}", self.spec.x.show(*x), show(y.value)),
             _ if y.min < y.max => {
-                format!("{} ({} to {})", show(y.median), show(y.min), show(y.max))
+                format!("{} ({} to {})", show(y.value), show(y.min), show(y.max))
             }
-            _ => show(y.median),
+            _ => show(y.value),
         };
         format!("{}: {value}", series.name)
     }

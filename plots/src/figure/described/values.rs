@@ -43,7 +43,7 @@ pub(super) fn sheet(figure: &FigureData) -> Sheet {
                                 Ok(mark) => push(&[
                                     &name,
                                     &x,
-                                    &field(mark.y.median),
+                                    &field(mark.y.value),
                                     &field(mark.y.min),
                                     &field(mark.y.max),
                                 ]),

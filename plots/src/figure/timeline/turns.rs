@@ -1,4 +1,4 @@
-//! Faults that come and go many times, as in paired windows. One line through such a time would be a zigzag and its bands would
+//! Faults that come and go many times, as a `schedule` may ask. One line through such a time would be a zigzag and its bands would
 //! be stripes, so the intervals with the faults get lines of their own.
 
 use results::stats::{MedianRange, TimeSlot};
@@ -12,14 +12,14 @@ const SHORT_STRETCHES_PER_TRIAL: f64 = 25.0;
 /// Fewer short stretches than this can be drawn as separate bands.
 const MIN_SHORT_STRETCHES: usize = 10;
 
-/// Two windows in a row make a stretch of twice the usual length. One of more than this many times that length is a hold.
+/// A stretch of more than this many times the usual length stays a band.
 const MAX_RELATIVE_LENGTH: f64 = 3.0;
 
 /// The stretches with faults, in order.
 pub(super) struct Turns(Vec<(f64, f64)>);
 
 impl Turns {
-    /// If many `stretches` are short, removes and returns all from the first short one to the last, except for holds.
+    /// If many `stretches` are short, removes and returns all from the first short one to the last, except for long ones.
     pub(super) fn take(
         stretches: &mut Vec<(TrialTime, TrialTime)>,
         end: TrialTime,
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hold_between_windows_stays_a_band() {
+    fn a_long_stretch_between_short_ones_stays_a_band() {
         let windows =
             |from: i64| (0..10).map(move |turn| (at(from + 2 * turn), at(from + 2 * turn + 1)));
         let hold = (at(20), at(28));

@@ -81,6 +81,7 @@ pub(crate) fn environment(name: &str, limitations: &[&str]) -> Written<Environme
         })
     };
     Ok(Environment {
+        format: results::record::RunFormat::CURRENT,
         run: "slow-follower-20261120T101502Z".parse()?,
         experiment: name.parse()?,
         began: Wall::from_unix_nanos(BEGAN),

@@ -5,7 +5,7 @@ use vocab::ids::Phase;
 
 use super::{Comparison, Contrast};
 use crate::metric::Metric;
-use crate::ratio::Ratio;
+use crate::ratio::{Doubts, Ratio, TrialPair};
 use crate::timeline::Recovery;
 
 impl Comparison<'_> {
@@ -20,9 +20,12 @@ impl Comparison<'_> {
             .into_values()
             .zip(cell.valid_trials());
         let values = trials.map(|(own, trial)| {
-            own.map(|(value, noise)| (value, [noise, trial.interference.noise(Phase::Baseline)]))
+            own.map(|(value, noise)| TrialPair {
+                values: [value, 1.0],
+                noise: [noise, trial.interference.noise(Phase::Baseline)],
+            })
         });
-        let of_trials = Ratio::of_absolute_trials(&Vec::from_iter(values), metric, self.looks())
+        let of_trials = Ratio::of_trials(&Vec::from_iter(values), metric, self.looks())
             .map(|found| found.based_on([self.subject.requests(metric, ops), u64::MAX], metric));
         if *metric == Metric::Recovery {
             let slow_for = cell
@@ -38,27 +41,10 @@ impl Comparison<'_> {
             }
             return Some(found);
         }
-        if cell.tolerance.is_none() || phase > Phase::Fault {
-            let mut found = of_trials?;
-            found.doubts.growing_harm = Contrast::of(cell, phase, metric, ops)
-                .if_fault_lasts(&found, |trial| super::value(trial, phase, metric, ops));
-            return Some(found);
-        }
-        let each = cell.valid_trials().map(|trial| match phase {
-            Phase::Fault => trial.log.absolute_reading(metric, ops)?.ratio,
-            _ => trial.log.fault_free_level(metric, ops),
-        });
-        match each.collect::<Option<Vec<_>>>()?[..] {
-            [only] => Some(only),
-            ref several => {
-                let mut all = of_trials?;
-                all.doubts.disturbed = None;
-                for trial in several {
-                    all.include(trial.worse_end(metric)?);
-                }
-                Some(all)
-            }
-        }
+        let mut found = of_trials?;
+        found.doubts.growing_harm = Contrast::of(cell, phase, metric, ops)
+            .if_fault_lasts(&found, |trial| super::value(trial, phase, metric, ops));
+        Some(found)
     }
 
     /// An outage or a slow request that was seen in any trial is certain. The upper end allows for how much the trials differ.
@@ -77,10 +63,13 @@ impl Comparison<'_> {
             .flatten()
             .map(|(seen, _)| *seen)
             .reduce(f64::max)?;
-        let possible = each
-            .iter()
-            .map(|trial| trial.map(|(_, possible)| (possible, [0.0; 2])));
-        let possible = Ratio::of_absolute_trials(&Vec::from_iter(possible), metric, self.looks())?;
+        let possible = each.iter().map(|trial| {
+            trial.map(|(_, possible)| TrialPair {
+                values: [possible, 1.0],
+                noise: [0.0; 2],
+            })
+        });
+        let possible = Ratio::of_trials(&Vec::from_iter(possible), metric, self.looks())?;
         let range = (
             seen,
             possible
@@ -89,6 +78,12 @@ impl Comparison<'_> {
         );
         Some(Ratio {
             estimate: seen,
+            values: [seen, 1.0],
+            unserved: 0,
+            doubts: Doubts {
+                unserved: None,
+                ..possible.doubts
+            },
             interval: Some(range),
             range,
             ..possible

@@ -1,5 +1,4 @@
-//! Estimates how much baselines that dipped or were still rising may flatter a system. Control trials measure that instead, so
-//! this is only for runs that have none: those with a fixed number of trials, and those of earlier versions.
+//! Estimates how much baselines that dipped or were still rising may flatter a system.
 
 use records::Ops;
 use vocab::ids::Phase;
@@ -12,12 +11,19 @@ use crate::scale::NEGLIGIBLE_FACTOR;
 use crate::timeline::typical;
 use crate::trial::TrialAnalysis;
 
+/// A baseline that flatters the system may hide more than a few short trials show, so what it gains counts with this power.
+pub(super) const POWER_OF_GAIN: f64 = 1.5;
+
 /// Returns the factor by which a `ratio` of the cell may be too good.
 pub(super) fn of(cell: &CellEvidence, phase: Phase, metric: &Metric, ratio: f64) -> Option<f64> {
-    let dips = cell
-        .valid_trials()
-        .filter_map(|trial| dip(trial, phase, metric));
-    let rises = Vec::from_iter(cell.valid_trials().filter_map(|trial| rise(trial, metric)));
+    // Other work makes a baseline dip too, which has its own check.
+    let is_quiet = |trial: &&TrialAnalysis| {
+        let baseline = trial.timeline.total.during(Phase::Baseline);
+        baseline.iter().all(|slot| slot.left_out.is_none())
+    };
+    let trials = || cell.valid_trials().filter(is_quiet);
+    let dips = trials().filter_map(|trial| dip(trial, phase, metric));
+    let rises = Vec::from_iter(trials().filter_map(|trial| rise(trial, metric)));
     // Noise can hide a rise, so a gain under the fault is put down to one, as far as the baselines cannot rule that out.
     let logs = Vec::from_iter(rises.iter().map(|rise| rise.ln()));
     let hidden = moments(&logs)
@@ -27,7 +33,9 @@ pub(super) fn of(cell: &CellEvidence, phase: Phase, metric: &Metric, ratio: f64)
     // A system that was still getting faster may gain as much again.
     let rises = systematic(rises.into_iter()).into_iter().chain(hidden);
     let further = rises.map(|rise| rise.powi(2));
-    further.chain(systematic(dips)).reduce(f64::max)
+    further
+        .chain(systematic(dips).map(|dip| dip.powf(POWER_OF_GAIN)))
+        .reduce(f64::max)
 }
 
 /// The factor by which the whole baseline was worse than its median second. A latency normally is, so that counts only as far as

@@ -32,7 +32,7 @@ pub enum Selection<'a> {
     },
 }
 
-/// Returns the value of a metric in a trial. That of a paired fault phase comes from the windows that were judged.
+/// Returns the value of a metric in a trial.
 pub(crate) fn value(trial: &TrialAnalysis, phase: Phase, metric: &Metric, ops: Ops) -> Option<f64> {
     match metric {
         Metric::Trace(label) => trial.traced_ms.get(label).copied(),

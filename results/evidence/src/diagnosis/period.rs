@@ -165,8 +165,7 @@ impl<'a> Period<'a> {
             matches!(row.op, Ops::Only(OpKind::Write | OpKind::Modify))
                 && self.includes(row.start, row.length)
         });
-        MedianRange::of(writes.filter_map(|row| self.trial.fastest_ms(row)))
-            .map_or(f64::NAN, |all| all.median)
+        MedianRange::of(writes.filter_map(|row| row.fastest_ms)).map_or(f64::NAN, |all| all.median)
     }
 
     pub(super) fn member(&self, node: &NodeName) -> MemberPeriod<'_> {

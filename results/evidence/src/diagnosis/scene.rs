@@ -87,7 +87,7 @@ const MIN_DELAY_MS: f64 = 1.0;
 /// faults.
 const MIN_OBSERVATIONS: usize = 2;
 
-/// A span of the faults is compared only if it has this share of the episode's length. Short windows end before queues have
+/// A span of the faults is compared only if it has this share of the episode's length. Short spans end before queues have
 /// filled.
 const MIN_COMPARED_SPAN_SHARE: f64 = 0.5;
 
@@ -107,7 +107,7 @@ pub(super) struct Scene<'a> {
     pub(super) baseline: Stretch,
     /// The time from the start of the first fault in the fault phase to the end of the last.
     pub(super) faults: Stretch,
-    /// The longest times for which the faults were active without a break, such as the hold of paired windows.
+    /// The longest times for which the faults were active without a break.
     pub(super) episodes: Vec<Stretch>,
     /// The first of the episodes. It shows memory and queues best, because later ones reuse the memory that it has freed.
     pub(super) episode: Stretch,

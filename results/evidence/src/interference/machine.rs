@@ -49,7 +49,6 @@ pub(super) fn disturbances(
     nodes: &[SampledNode<'_>],
     cpus: f64,
 ) -> Vec<(InterferenceSource, TimeRange)> {
-    // In earlier versions the hub was not sampled.
     let nodes = Vec::from_iter(nodes.iter().filter(|(_, samples)| !samples.0.is_empty()));
     let sets = BTreeSet::from_iter(nodes.iter().map(|(pinned, _)| *pinned));
     let mut found = Vec::from_iter(sets.iter().flat_map(|set| on_cpus(set, &nodes, cpus)));

@@ -18,7 +18,7 @@ impl Ratio {
             self.count.saturating_sub(1).max(MIN_FREEDOM) as f64,
         );
         let factor = critical_value(error / count as f64, freedom) / critical_value(error, freedom);
-        // A median can lie at one end of its interval, so the interval grows from its own middle.
+        // An estimate can lie at one end of its interval, so the interval grows from its own middle.
         let middle = Some((low * high).sqrt())
             .filter(|middle| middle.is_normal())
             .unwrap_or(self.estimate);

@@ -14,18 +14,32 @@ impl Ratio {
         (!estimate.is_nan()).then(|| Ratio {
             interval: interval.filter(|(low, high)| low <= high),
             range: (self.range.0 / other.range.1, self.range.1 / other.range.0),
+            values: [self.estimate, other.estimate],
             count: self.count.min(other.count),
             not_compared: self.not_compared + other.not_compared,
             ..Ratio::single(estimate)
         })
     }
 
+    /// Whether the intervals of two ratios have no value in common, even if every doubt about them is justified.
+    pub fn is_apart_from(self, other: Ratio) -> bool {
+        let both = self.widest().zip(other.widest());
+        both.is_some_and(|(own, theirs)| own.1 < theirs.0 || theirs.1 < own.0)
+    }
+
     /// The logarithms of the factors by which the truth may lie below and above the estimate.
     fn reach(self) -> Option<(f64, f64)> {
+        let (low, high) = self.widest()?;
+        Some(((self.estimate / low).ln(), (high / self.estimate).ln()))
+    }
+
+    /// The interval, widened by all doubts.
+    pub fn widest(self) -> Option<(f64, f64)> {
         let Doubts {
             disturbed,
             unsteady_baseline,
-            short_controls,
+            drift,
+            unserved,
             growing_harm,
             few_clients,
             mild_fault,
@@ -33,14 +47,14 @@ impl Ratio {
         let doubts = [
             disturbed,
             unsteady_baseline,
-            short_controls,
+            drift,
+            unserved,
             growing_harm,
             few_clients,
             mild_fault,
         ];
         let widest = |all: (f64, f64), one: (f64, f64)| (all.0.min(one.0), all.1.max(one.1));
-        let (low, high) = doubts.into_iter().flatten().fold(self.interval?, widest);
-        Some(((self.estimate / low).ln(), (high / self.estimate).ln()))
+        Some(doubts.into_iter().flatten().fold(self.interval?, widest))
     }
 }
 

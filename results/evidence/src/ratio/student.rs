@@ -29,6 +29,12 @@ pub fn moments(values: &[f64]) -> Option<(f64, f64)> {
     (values.len() > 1).then(|| (mean, squares / (count - 1.0)))
 }
 
+/// Half the width of the interval of the mean of independent values.
+pub(crate) fn half_width(values: &[f64], error: f64) -> Option<f64> {
+    let (count, (_, variance)) = (values.len() as f64, moments(values)?);
+    Some(critical_value(error, count - 1.0) * (variance / count).sqrt())
+}
+
 /// The degrees of freedom of a sum of variances, each with its own, by Satterthwaite's approximation.
 pub(crate) fn satterthwaite_freedom(parts: [(f64, f64); 2]) -> f64 {
     let [(variance_a, freedom_a), (variance_b, freedom_b)] = parts;

@@ -1,4 +1,4 @@
-//! The rule that a few requests cannot put an upper bound on a high percentile, however well the trials or windows agree.
+//! The rule that a few requests cannot put an upper bound on a high percentile, however well the trials agree.
 
 use super::{Looks, Ratio};
 use crate::metric::Metric;

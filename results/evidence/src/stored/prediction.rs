@@ -4,7 +4,7 @@
 
 use super::samples::MetricSamples;
 use crate::metric::Metric;
-use crate::ratio::student::{critical_value, moments, satterthwaite_freedom};
+use crate::ratio::student::{critical_value, moments};
 use crate::ratio::{Looks, reach};
 
 /// With fewer values, the standard deviation is too uncertain for a useful bound.
@@ -13,22 +13,16 @@ const MIN_VALUES: usize = 5;
 /// The minimum factor between a bound and the predicted value, which matters if the values hardly vary.
 const MIN_MARGIN: f64 = 1.02;
 
-/// Returns the harm that a later run exceeds only with probability `error`, if it has as many trials or windows as the
+/// Returns the harm that a later run exceeds only with probability `error`, if it has as many trials as the
 /// last of `runs`.
 ///
 /// # Errors
 /// Fails with the reason if the runs allow no prediction.
 pub fn tolerated_harm(metric: &Metric, runs: &[&MetricSamples], error: f64) -> Result<f64, String> {
     let count: usize = runs.iter().map(|run| run.count()).sum();
-    let is_paired = runs.iter().all(|run| run.windows.is_some());
     if count < MIN_VALUES {
-        let what = if is_paired {
-            "pairs of windows"
-        } else {
-            "trials"
-        };
         return Err(format!(
-            "has {count} of the {MIN_VALUES} {what} that are needed"
+            "has {count} of the {MIN_VALUES} trials that are needed"
         ));
     }
     // The limits are those of a factor in the experiment file.
@@ -37,11 +31,7 @@ pub fn tolerated_harm(metric: &Metric, runs: &[&MetricSamples], error: f64) -> R
     } else {
         (1.0, 1000.0)
     };
-    let log = if is_paired {
-        of_windows(runs, sign, error)
-    } else {
-        of_trials(runs, sign, error)
-    };
+    let log = of_trials(runs, sign, error);
     let reservation = runs
         .iter()
         .filter_map(|run| run.reservation)
@@ -71,41 +61,14 @@ fn of_trials(runs: &[&MetricSamples], sign: f64, error: f64) -> Option<f64> {
     let later = runs.last()?.count().max(2);
     let (past, freedom) = (logs.len() as f64, logs.len() as f64 - 1.0);
     let (count, deviation) = (later as f64, runs.last()?.widening() * variance.sqrt());
-    // The end of Student's interval moves with the later run's standard deviation, and at most as much as its median.
+    // The end of Student's interval moves with the later run's standard deviation, and with its mean.
     let half = critical_value(Looks::Once.error(), count - 1.0) / count.sqrt();
-    let spread =
-        (std::f64::consts::FRAC_PI_2 / count + 1.0 / past + half * half / (2.0 * (count - 1.0)))
-            .sqrt();
+    let spread = (1.0 / count + 1.0 / past + half * half / (2.0 * (count - 1.0))).sqrt();
     let students =
         (half * inflation(error, freedom) + one_sided(error, freedom) * spread) * deviation;
     // No interval extends further than its reach beyond the worst trial, and each trial gets its part of the error.
     let worst = one_sided(error / count, freedom) * (1.0 + 1.0 / past).sqrt() * deviation;
     Some(mean + students.min(worst + reach(later).ln()).max(MIN_MARGIN.ln()))
-}
-
-fn of_windows(runs: &[&MetricSamples], sign: f64, error: f64) -> Option<f64> {
-    let count = runs.len() as f64;
-    let (mut logs, mut reach, mut within, mut freedom) = (Vec::new(), 0.0, 0.0, 0.0);
-    for windows in runs.iter().filter_map(|run| run.windows) {
-        let [low, ratio, high] = windows.numbers().map(f64::ln);
-        let (half, own) = ((high - low) / 2.0, windows.pairs as f64 - 1.0);
-        logs.push(sign * ratio);
-        reach += half / count;
-        within += (half / critical_value(Looks::Once.error(), own)).powi(2) / count;
-        freedom += own;
-    }
-    let mean = logs.iter().sum::<f64>() / count;
-    // The variance between runs that their own sampling errors do not explain.
-    let between = moments(&logs).map_or(0.0, |(_, variance)| (variance - within).max(0.0));
-    let of_reach = reach * reach / (2.0 * freedom / count);
-    let parts = [
-        (between, (count - 1.0).max(1.0)),
-        (within + of_reach, freedom),
-    ];
-    let deviation = ((between + within + of_reach) * (1.0 + 1.0 / count)).sqrt();
-    let beyond = one_sided(error, satterthwaite_freedom(parts)) * deviation;
-    let reach = reach * inflation(error, freedom);
-    Some(mean + (reach + beyond).max(MIN_MARGIN.ln())).filter(|_| (mean + reach).is_finite())
 }
 
 #[cfg(test)]
@@ -116,41 +79,22 @@ mod tests {
 
     use super::*;
     use crate::bound::{Bound, BoundVerdict};
-    use crate::ratio::{Average, Pair, Ratio, TrialPair};
+    use crate::ratio::Ratio;
 
     /// Simulates a run of one cell with six independent ratios, and returns its metrics and the ratios to judge.
-    fn run(
-        random: &mut StdRng,
-        count: usize,
-        paired: bool,
-    ) -> (Vec<MetricSamples>, Vec<Option<Ratio>>) {
+    fn run(random: &mut StdRng, count: usize) -> (Vec<MetricSamples>, Vec<Option<Ratio>>) {
         let (mut metrics, mut ratios) = (Vec::new(), Vec::new());
         for phase in [Phase::Fault, Phase::Recovery] {
             for of in Metric::COMPARED {
                 let value = |_| (0.125 * random.sample::<f64, _>(StandardNormal)).exp();
                 let values: Vec<f64> = (0..count).map(value).collect();
-                let mut samples = MetricSamples {
+                let samples = MetricSamples {
                     phase,
                     of,
                     ..MetricSamples::example(&values, &[])
                 };
-                let values = values.into_iter();
-                ratios.push(if paired {
-                    samples.join_windows(1);
-                    let pair = |value| Pair {
-                        value,
-                        reference: 1.0,
-                        group: 1,
-                    };
-                    let pairs = Vec::from_iter(values.map(pair));
-                    Ratio::of_pairs(&pairs, Average::Geometric, Looks::Once)
-                } else {
-                    let pair = |value| TrialPair {
-                        values: [value, 1.0],
-                        noise: [0.0; 2],
-                    };
-                    Ratio::of_trials(values.map(pair).map(Some), &[], &samples.of, Looks::Once)
-                });
+                let pairs = Vec::from_iter(values.iter().map(|value| [*value, 1.0]));
+                ratios.push(Ratio::of_pairs(&pairs, &samples.of, Looks::Once));
                 metrics.push(samples);
             }
         }
@@ -161,21 +105,18 @@ mod tests {
     fn a_later_run_keeps_all_bounds_together_about_95_times_in_100() {
         let mut random = StdRng::seed_from_u64(3);
         let mut found = Vec::new();
-        for (count, runs, paired) in [
-            (2, 3, false),
-            (3, 2, false),
-            (4, 5, false),
-            (5, 1, false),
-            (5, 4, false),
-            (7, 3, false),
-            (12, 1, false),
-            (20, 2, false),
-            (6, 1, true),
-            (20, 1, true),
-            (20, 4, true),
+        for (count, runs) in [
+            (2, 3),
+            (3, 2),
+            (4, 5),
+            (5, 1),
+            (5, 4),
+            (7, 3),
+            (12, 1),
+            (20, 2),
         ] {
             let passes = |_: &u32| {
-                let past = Vec::from_iter((0..runs).map(|_| run(&mut random, count, paired).0));
+                let past = Vec::from_iter((0..runs).map(|_| run(&mut random, count).0));
                 let bounds = (0..6).map(|index| {
                     let runs = Vec::from_iter(past.iter().map(|run| &run[index]));
                     let metric = &runs[0].of;
@@ -186,14 +127,14 @@ mod tests {
                         Bound::AtMost((100.0 * limit).ceil() / 100.0)
                     }
                 });
-                let mut judged = bounds.zip(run(&mut random, count, paired).1);
+                let mut judged = bounds.zip(run(&mut random, count).1);
                 judged.all(|(bound, ratio)| bound.judge(ratio) == BoundVerdict::Inside)
             };
-            found.push((count, runs, paired, (0..500).filter(passes).count() / 5));
+            found.push((count, runs, (0..500).filter(passes).count() / 5));
         }
-        println!("values a run, past runs, windows, passes in 100: {found:?}");
+        println!("values a run, past runs, passes in 100: {found:?}");
         assert!(
-            found.iter().all(|row| (93..=99).contains(&row.3)),
+            found.iter().all(|row| (93..=99).contains(&row.2)),
             "{found:?}"
         );
     }

@@ -7,10 +7,9 @@ use vocab::numbers::MedianRange;
 
 use super::qualified_name;
 use crate::metric::Metric;
-use crate::ratio::student::moments;
-use crate::ratio::{Average, Looks, Pair, Ratio};
+use crate::ratio::typical_value;
 
-/// A metric in each valid trial, or pair of windows. `None` is the latency of requests that were not served.
+/// A metric in each valid trial. `None` is the latency of requests that were not served.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct MetricSamples {
     /// The phase in which the metric is measured.
@@ -31,46 +30,12 @@ pub struct MetricSamples {
     /// subtracted. Earlier versions did not store it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub noise: Vec<f64>,
-    /// The overall ratio of paired windows. The pairs of one trial share their servers, so they must not be treated as
-    /// independent trials.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub windows: Option<WindowsRatio>,
     /// The factor by which the ratio may be worse than its interval allows, if the samples may have flattered the system.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reservation: Option<f64>,
-    /// The number of control trials by which all values were divided.
+    /// The number of control trials by which all values were divided. Only the recovery of a converted file has any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub controls: Option<usize>,
-}
-
-/// The overall ratio of all pairs of windows in a cell. `None` stands for infinity.
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
-pub struct WindowsRatio {
-    /// The ratio of the value with the fault to the value without it.
-    pub ratio: Option<f64>,
-    /// The lower end of its 95 % interval; 0 if there is none.
-    pub low: Option<f64>,
-    /// The upper end; infinite if there is none.
-    pub high: Option<f64>,
-    /// How many pairs there are.
-    pub pairs: usize,
-}
-
-impl WindowsRatio {
-    pub(crate) fn of(ratio: Ratio) -> WindowsRatio {
-        let (low, high) = ratio.interval.unwrap_or((0.0, f64::INFINITY));
-        WindowsRatio {
-            ratio: stored(ratio.estimate),
-            low: stored(low),
-            high: stored(high),
-            pairs: ratio.count,
-        }
-    }
-
-    /// The lower end, the ratio, and the upper end.
-    pub(super) fn numbers(self) -> [f64; 3] {
-        [self.low, self.ratio, self.high].map(restored)
-    }
 }
 
 /// Maps non-finite values to `None`, because JSON cannot represent them.
@@ -83,25 +48,6 @@ fn restored(value: Option<f64>) -> f64 {
 }
 
 impl MetricSamples {
-    /// Computes the overall ratio from the ratios of single pairs, unless it is already set. This assumes that the
-    /// pairs of each of the `trials` are consecutive, and that all trials have about the same number of pairs.
-    pub(super) fn join_windows(&mut self, trials: usize) {
-        let values = self.values();
-        let pair = |(index, value): (usize, &f64)| Pair {
-            value: *value,
-            reference: 1.0,
-            group: (index * trials / values.len()) as u32,
-        };
-        let pairs: Vec<Pair> = values.iter().enumerate().map(pair).collect();
-        let average = if self.of.more_is_better() {
-            Average::OfTotals
-        } else {
-            Average::Geometric
-        };
-        let joined = Ratio::of_pairs(&pairs, average, Looks::Once);
-        self.windows = self.windows.or(joined.map(WindowsRatio::of));
-    }
-
     /// The name of the metric, such as `fault.p99` or `fault.throughput_ratio`.
     pub fn name(&self) -> String {
         self.name_for(self.ops())
@@ -118,10 +64,9 @@ impl MetricSamples {
         qualified_name(self.phase, ops, format_args!("{}{suffix}", self.of))
     }
 
-    /// The number of trials or pairs of windows.
+    /// The number of trials.
     pub fn count(&self) -> usize {
-        let trials = self.quiet.len() + self.disturbed.len();
-        self.windows.map_or(trials, |windows| windows.pairs)
+        self.quiet.len() + self.disturbed.len()
     }
 
     /// The factor by which the mean is less certain than the values show, because they all share the error of their controls.
@@ -136,25 +81,23 @@ impl MetricSamples {
         all.copied().map(restored).collect()
     }
 
-    /// The median of the individual values, or the overall ratio for windows that have none.
+    /// Counts the trials that had no throughput, or an infinite latency.
+    pub fn unserved(&self) -> usize {
+        self.values()
+            .iter()
+            .filter(|value| !value.is_normal())
+            .count()
+    }
+
+    /// The median of the values.
     pub fn median(&self) -> Option<f64> {
-        let median = MedianRange::of(self.values()).map(|range| range.median);
-        median.or(self.windows.map(|windows| restored(windows.ratio)))
+        MedianRange::of(self.values()).map(|range| range.median)
     }
 
-    /// Returns the value to compare: the overall ratio for windows, and the geometric mean for trials, or their median
-    /// if that is undefined.
+    /// Returns the value to compare, which is the geometric mean of the trials that were served.
     pub fn centre(&self) -> Option<f64> {
-        let of_windows = self.windows.map(|windows| restored(windows.ratio));
-        let geometric = log_moments(&self.values()).map(|(mean, _)| mean.exp());
-        of_windows.or(geometric).or_else(|| self.median())
+        typical_value(&self.of, self.values())
     }
-}
-
-/// The mean and the variance of the logarithms; `None` unless there are two values or more, all positive and finite.
-pub(super) fn log_moments(values: &[f64]) -> Option<(f64, f64)> {
-    let logs: Vec<f64> = values.iter().map(|value| value.ln()).collect();
-    moments(&logs).filter(|(mean, _)| mean.is_finite())
 }
 
 #[cfg(test)]
@@ -169,7 +112,6 @@ impl MetricSamples {
             quiet: quiet.iter().copied().map(stored).collect(),
             disturbed: disturbed.iter().map(|(value, _)| stored(*value)).collect(),
             noise: disturbed.iter().map(|(_, noise)| *noise).collect(),
-            windows: None,
             reservation: None,
             controls: None,
         }

@@ -2,16 +2,13 @@
 
 use vocab::numbers::MedianRange;
 
-use super::samples::{MetricSamples, WindowsRatio};
+use super::samples::MetricSamples;
 use crate::ratio::student::{critical_value, difference};
 use crate::ratio::{Looks, Ratio, heavier_by, limited, max_noise_harm};
 
 /// Returns the ratio of `after` to `before`, or `None` if either has fewer than two values.
 pub(crate) fn ratio(before: &MetricSamples, after: &MetricSamples, looks: Looks) -> Option<Ratio> {
     let estimate = quotient(after.centre()?, before.centre()?);
-    if let Some((before, after)) = before.windows.zip(after.windows) {
-        return of_windows(before, after, estimate);
-    }
     let values = [before.values(), after.values()];
     let count = Some(values[0].len().min(values[1].len())).filter(|count| *count > 1)?;
     let [old, new] = values.clone().map(MedianRange::of);
@@ -30,6 +27,7 @@ pub(crate) fn ratio(before: &MetricSamples, after: &MetricSamples, looks: Looks)
     };
     let mut ratio = Ratio {
         interval: Some((widened(low), widened(high))),
+        values: [after.centre()?, before.centre()?],
         range,
         count,
         ..Ratio::single(estimate)
@@ -48,28 +46,6 @@ fn interval(before: &[f64], after: &[f64], error: f64) -> Option<(f64, f64)> {
         [before, after].map(|values| Vec::from_iter(values.iter().map(|value| value.ln())));
     let (low, high) = difference(&after, &before, error)?;
     low.is_finite().then(|| (low.exp(), high.exp()))
-}
-
-/// The errors of both runs are independent, so their intervals add as squares. That errs on the wide side (Banerjee's method).
-fn of_windows(before: WindowsRatio, after: WindowsRatio, estimate: f64) -> Option<Ratio> {
-    let count = Some(before.pairs.min(after.pairs)).filter(|count| *count > 1)?;
-    let ([old_low, old, old_high], [new_low, new, new_high]) = (before.numbers(), after.numbers());
-    let range = (quotient(new_low, old_high), quotient(new_high, old_low));
-    let joined = |a: f64, b: f64| a.ln().hypot(b.ln()).exp();
-    let interval = match old.is_normal() && new.is_normal() {
-        true => (
-            estimate / joined(new / new_low, old_high / old),
-            estimate * joined(new_high / new, old / old_low),
-        ),
-        false if old == new => (1.0, 1.0),
-        false => range,
-    };
-    Some(Ratio {
-        interval: Some(interval),
-        range,
-        count,
-        ..Ratio::single(estimate)
-    })
 }
 
 /// Returns the range in which the ratio might lie if other work had disturbed both runs equally.
@@ -241,24 +217,5 @@ mod tests {
             let covered = (0..2000).filter(covers).count();
             assert!(covered >= 1870, "{count} trials: {covered} of 2000");
         }
-    }
-
-    #[test]
-    fn windows_of_an_earlier_version_do_not_count_as_trials() {
-        // Two trials of twenty pairs each, which agree within a trial and not between them.
-        let run = |levels: [f64; 2]| {
-            let pair = |index: usize| levels[index / 20] + 0.01 * (index % 3) as f64;
-            quiet(&Vec::from_iter((0..40).map(pair)))
-        };
-        let (mut before, mut after) = (run([0.9, 1.1]), run([0.7, 0.9]));
-        assert_eq!(verdict(&before, &after), Outside);
-        before.join_windows(2);
-        after.join_windows(2);
-        assert_eq!(verdict(&before, &after), Undecided);
-        let (mut before, mut after) = (run([1.0; 2]), run([0.8; 2]));
-        before.join_windows(2);
-        after.join_windows(2);
-        assert_eq!(verdict(&before, &after), Outside);
-        assert_eq!(verdict(&before, &before), Inside);
     }
 }

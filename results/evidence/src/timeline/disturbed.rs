@@ -1,7 +1,7 @@
 //! Marks the seconds in which other work disturbed the machines.
 //!
 //! A program that floods the disk can take three quarters of a store's throughput for a few seconds, which no number of trials
-//! averages out in minutes. The machine's counters show such seconds, so ratios can leave them out.
+//! averages out in minutes. The machine's counters show such seconds, so the interval of a ratio can leave them out.
 
 use std::collections::BTreeSet;
 

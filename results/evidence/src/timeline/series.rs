@@ -42,7 +42,7 @@ impl Series {
             let place = total.slots.partition_point(|all| all.start < slot.start);
             if let Some(all) = total.slots.get(place) {
                 slot.others = all.ok.saturating_sub(slot.ok);
-                (slot.speed, slot.left_out) = (all.speed, all.left_out);
+                slot.left_out = all.left_out;
             }
         }
         Series::new(ops, slots, Some(total))

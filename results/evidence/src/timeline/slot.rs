@@ -30,8 +30,6 @@ pub struct TimeSlot {
     pub p99_ms: Option<f64>,
     /// The mean latency in milliseconds, if a load program reported it.
     pub mean_ms: Option<f64>,
-    /// The speed of the CPUs according to the gauge, if it ran.
-    pub speed: Option<f64>,
     /// Whether the slot belongs to an outage.
     pub is_down: bool,
     /// The rule by which the slot does not count for its phase, if there is one.
@@ -63,7 +61,6 @@ impl TimeSlot {
             p50_ms: interval.figures.p50,
             p99_ms: interval.figures.p99,
             mean_ms: interval.figures.mean,
-            speed: None,
             is_down: false,
             left_out: None,
             unserved: unserved.map(|(_, count)| count).sum(),

@@ -51,9 +51,6 @@ impl PhaseLatencies {
                 own.add_to(by_kind.entry((row.phase, row.op)).or_default());
             }
         }
-        if trial.has_window_requests {
-            by_kind.extend(trial.log.fault_latencies());
-        }
         PhaseLatencies { by_kind, tails }
     }
 

@@ -6,7 +6,6 @@ use records::{EventKind, Ops, SparseLatency, TrialContents};
 use vocab::time::TrialTime;
 
 use crate::fault_activity::CountedIntervals;
-use crate::gauge::Gauge;
 use crate::lost_time::LostTime;
 use crate::timeline::{TimeSlot, Timeline};
 
@@ -39,16 +38,14 @@ impl Seconds {
         Seconds { total, kinds }
     }
 
-    /// Gives each slot the speed of the CPUs, and the rule that leaves it out, if any does.
+    /// Gives each slot the rule that leaves it out, if any does.
     pub(super) fn into_timeline(
         mut self,
         trial: &TrialContents,
         counted: &CountedIntervals,
         lost: LostTime,
     ) -> Timeline {
-        let gauge = Gauge::of(&trial.samples, &trial.events);
         for slot in &mut self.total {
-            slot.speed = gauge.speed(slot.start, slot.end());
             slot.left_out = counted.left_out.get(&slot.start).copied();
         }
         let events = trial.events.iter();

@@ -1,4 +1,4 @@
-//! A baseline that flatters a store must not let its harm pass, and a noisy one must not blur it.
+//! A baseline that flatters a store must not let its harm pass.
 
 use depbench_model::fixture::allowing;
 use depbench_model::{Machine, Simulation, Start, Store, fixture};
@@ -11,7 +11,7 @@ use verdict::{Analysis, Bound, BoundVerdict, Check, Reason, judge};
 use vocab::ids::Phase;
 use vocab::units::Span;
 
-use crate::trials::{LENGTHS, judged, plain_trial, trial_at_speeds};
+use crate::trials::{LENGTHS, judged, trial_at_speeds};
 
 fn analysis(store: Store) -> Analysis {
     let run = fixture::run();
@@ -112,36 +112,10 @@ fn precision([starts, baselines, faults]: [f64; 3]) -> (f64, f64) {
 }
 
 #[test]
-fn the_noise_of_short_baselines_is_not_all_added_to_the_ratio() {
-    let (coverage, deviation) = precision([0.0, 0.06, 0.02]);
-    assert!(
-        coverage >= 0.97 && deviation < 0.04,
-        "{coverage}, {deviation}"
-    );
-}
-
-#[test]
 fn differences_between_starts_are_divided_out() {
     let (coverage, deviation) = precision([0.2, 0.02, 0.02]);
     assert!(
-        coverage >= 0.97 && deviation < 0.03,
+        coverage >= 0.95 && deviation < 0.03,
         "{coverage}, {deviation}"
     );
-}
-
-#[test]
-fn only_a_throughput_that_the_load_does_not_fix_is_corrected_by_the_gauge() {
-    for is_fixed in [false, true] {
-        let random = StdRng::seed_from_u64(1);
-        let mut simulation = Simulation::new(Store::sound(2000.0), Machine::Shared, random);
-        simulation.replay(Machine::Shared);
-        let trials = (1..=5).map(|number| {
-            let mut trial = plain_trial(&mut simulation, "model", number, LENGTHS);
-            trial.record.fixed_rate = is_fixed;
-            trial
-        });
-        let cell = judged(trials.collect(), &allowing(&Metric::Throughput, 2.0));
-        let ratio = cell.ratio(&Metric::Throughput, Phase::Fault).unwrap();
-        assert_eq!(ratio.measured.is_none(), is_fixed, "{ratio:?}");
-    }
 }

@@ -5,7 +5,6 @@ use depbench_model::{Machine, Simulation, Store};
 use evidence::Metric;
 use rand::prelude::*;
 use verdict::BoundVerdict;
-use vocab::ids::Phase;
 use vocab::units::Span;
 
 use crate::trials::{LENGTHS, START, judged, plain_trial};
@@ -24,7 +23,6 @@ fn verdict_beside_other_work(store: Store) -> BoundVerdict {
     trials.push(trial("model", 5, Span::seconds(20), 8..11));
     trials.extend((1..=3).map(|number| trial("control", number, usual, 4..5)));
     let cell = judged(trials, &allowing(&Metric::Throughput, 1.08));
-    assert!(cell.leaves_out_disturbances(Phase::Fault));
     cell.expectations[0].judgement.verdict
 }
 

@@ -1,7 +1,5 @@
 //! Converts records to and from CSV rows. Times are in seconds since the load started, and latencies are in milliseconds.
 
-mod windows;
-
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
@@ -9,8 +7,6 @@ use std::time::Duration;
 use sheet::{Columns, milliseconds, number, or_empty};
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
-
-pub(super) use windows::{read_slice, read_window, slice_columns, window_columns};
 
 use super::row_file::{RowFields, number_hint};
 use crate::{

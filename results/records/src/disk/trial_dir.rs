@@ -8,11 +8,11 @@ use super::atomic_file::{read_json, write_atomically};
 use super::row_file::read_rows;
 use super::text_file::{Ending, read_lines};
 use super::{latency_log, rows};
+use crate::convert;
 use crate::error::ResultsError;
 use crate::{
     CanaryReading, IntervalRow, Latency, MemberObservation, NodeSample, OpKind, Ops, OwnMetric,
-    ProbeReading, RequestSlice, SparseLatency, TrialContents, TrialEvent, TrialRecord, Validity,
-    WaitGraph, WindowRecord,
+    ProbeReading, SparseLatency, TrialContents, TrialEvent, TrialRecord, Validity, WaitGraph,
 };
 
 const TWIN_SAMPLES: &str = "twin-nodes.csv";
@@ -51,7 +51,7 @@ impl TrialDir {
                 own.merge(&SparseLatency::exact(&latency));
             }
         })?;
-        Ok(TrialContents {
+        Ok(convert::complete(TrialContents {
             record: self.record.clone(),
             intervals,
             latencies,
@@ -63,10 +63,8 @@ impl TrialDir {
             observations: self.observations()?,
             own_metrics: self.own_metrics()?,
             health_checks: self.health_checks()?,
-            windows: self.windows()?,
-            window_requests: self.window_requests()?,
             waits: self.waits()?,
-        })
+        }))
     }
 
     /// Reads the intervals of the load from `intervals.csv`, in chronological order.
@@ -160,20 +158,6 @@ impl TrialDir {
     pub fn health_checks(&self) -> Result<Vec<(TrialTime, OpKind)>, ResultsError> {
         let path = self.path.join("health-checks.csv");
         read_rows(&path, self.ending(), rows::read_health_check)
-    }
-
-    /// The windows of a paired fault phase in the order of time, if the trial has a `windows.csv`.
-    pub fn windows(&self) -> Result<Option<Vec<WindowRecord>>, ResultsError> {
-        let path = self.path.join("windows.csv");
-        path.exists()
-            .then(|| read_rows(&path, self.ending(), rows::read_window))
-            .transpose()
-    }
-
-    /// Reads the requests of the windows and the baseline. The result is empty if the trial has no `window-requests.csv`.
-    pub fn window_requests(&self) -> Result<Vec<RequestSlice>, ResultsError> {
-        let path = self.path.join("window-requests.csv");
-        read_rows(&path, self.ending(), rows::read_slice)
     }
 
     /// Reads the slowness propagation graph from `waits.json`, if the target reports what its members wait for.

@@ -13,8 +13,8 @@ use super::write_queue::WriteQueue;
 use crate::error::ResultsError;
 use crate::{
     AllowedExit, CanaryReading, Crash, HistoryVerdict, Interval, LoadStart, MemberObservation,
-    NodeSample, OpKind, OwnMetric, PhaseSpan, ProbeReading, RequestSlice, ServerCpus, TrialEvent,
-    TrialRecord, TrialSetup, TrialState, Validity, WindowRecord,
+    NodeSample, OpKind, OwnMetric, ProbeReading, ServerCpus, TrialEvent, TrialRecord, TrialSetup,
+    TrialState, Validity,
 };
 
 /// Writes a trial's files while the trial runs.
@@ -26,8 +26,6 @@ pub struct TrialWriter {
     dir: PathBuf,
     queue: WriteQueue,
     record: TrialRecord,
-    /// The phases as planned. A retry starts from these, even if this attempt has changed its phases.
-    planned_phases: Vec<PhaseSpan>,
     intervals: RowFile<Interval>,
     latencies: LatencyLog,
     events: RowFile<TrialEvent>,
@@ -40,8 +38,6 @@ pub struct TrialWriter {
     /// Created when the first entry is written.
     own_metrics: Option<RowFile<OwnMetric>>,
     history: LineFile,
-    /// Created when the first window is written.
-    windows: Option<RowFile<WindowRecord>>,
 }
 
 impl TrialWriter {
@@ -82,7 +78,6 @@ impl TrialWriter {
         });
         moved.map_err(ResultsError::write(&kept))?;
         record.earlier_attempts.push(reason);
-        record.setup.phases = self.planned_phases;
         TrialWriter::open(&dir, record.setup, record.began, record.earlier_attempts)
     }
 
@@ -101,7 +96,6 @@ impl TrialWriter {
         write_json(&dir.join("trial.json"), &record)?;
         let queue = WriteQueue::start().map_err(ResultsError::write(dir))?;
         let mut writer = TrialWriter {
-            planned_phases: record.setup.phases.clone(),
             record,
             intervals: RowFile::create(
                 &dir.join("intervals.csv"),
@@ -116,7 +110,6 @@ impl TrialWriter {
             own_metrics: None,
             observations: None,
             history: LineFile::create(&dir.join("history.jsonl"), &queue),
-            windows: None,
             dir: dir.to_owned(),
             queue,
         };
@@ -232,39 +225,6 @@ impl TrialWriter {
         self.flush()
     }
 
-    /// Records the actual lengths of phases that were not known in advance.
-    pub fn phases(&mut self, phases: Vec<PhaseSpan>) -> Result<(), ResultsError> {
-        self.record.setup.phases = phases;
-        self.write_record()
-    }
-
-    /// Adds a finished window to `windows.csv`.
-    pub fn window(&mut self, window: &WindowRecord) -> Result<(), ResultsError> {
-        let file = match &mut self.windows {
-            Some(file) => file,
-            none => none.insert(RowFile::create(
-                &self.dir.join("windows.csv"),
-                rows::window_columns(),
-                &self.queue,
-            )?),
-        };
-        file.push(window)?;
-        self.flush()
-    }
-
-    /// Writes `window-requests.csv`. Call this after the load has ended, because a slow request is added to the slice
-    /// in which it began.
-    pub fn window_requests(&mut self, slices: &[RequestSlice]) -> Result<(), ResultsError> {
-        let mut file = RowFile::create(
-            &self.dir.join("window-requests.csv"),
-            rows::slice_columns(),
-            &self.queue,
-        )?;
-        slices.iter().try_for_each(|slice| file.push(slice))?;
-        file.sync();
-        self.queue.check()
-    }
-
     /// Writes the times at which health checks succeeded to `health-checks.csv`.
     pub fn health_checks(&mut self, served: &[(TrialTime, OpKind)]) -> Result<(), ResultsError> {
         let path = self.dir.join("health-checks.csv");
@@ -378,7 +338,6 @@ impl TrialWriter {
         self.observations.iter_mut().for_each(LineFile::sync);
         self.own_metrics.iter_mut().for_each(RowFile::sync);
         self.history.sync();
-        self.windows.iter_mut().for_each(RowFile::sync);
         self.wait()
     }
 
@@ -392,7 +351,6 @@ impl TrialWriter {
         self.observations.iter_mut().for_each(LineFile::flush);
         self.own_metrics.iter_mut().for_each(RowFile::flush);
         self.history.flush();
-        self.windows.iter_mut().for_each(RowFile::flush);
         self.queue.check()
     }
 

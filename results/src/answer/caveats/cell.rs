@@ -116,8 +116,8 @@ pub fn caveats(cell: &CellEvidence) -> Vec<(Topic, String)> {
     });
     let partly = remarks(cell, |phase, trials| {
         let takes_turns = cell.valid_trials().any(|trial| trial.record.takes_turns);
-        if phase == Phase::Fault && (cell.tolerance.is_some() || takes_turns) {
-            // Windows and turns have their own line.
+        if phase == Phase::Fault && takes_turns {
+            // Turns have their own line.
             return None;
         }
         let whole =

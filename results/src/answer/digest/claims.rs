@@ -25,7 +25,7 @@ pub(super) fn table(analysis: &Analysis) -> Option<Sheet> {
             result.claim.published(),
             result.measured(),
             result.cpu(),
-            result.verdict_in_words(),
+            result.verdict().to_string(),
         ]);
     }
     (!sheet.rows.is_empty()).then_some(sheet)

@@ -1,78 +1,97 @@
-//! The sentence that answers the question: it names the fault, the system and one finding.
+//! The sentences that answer the question: they name the fault, one or two cells, and one finding about them.
 
 use verdict::{Analysis, CellAnalysis};
 use vocab::numbers::MedianRange;
 use vocab::units::Span;
 
+use super::clause::{Clause, Place};
+use super::contrast::Contrast;
 use super::harm::may_suffer_from_placement;
-use super::subject::{Detail, Subject};
+use super::measure::Measure;
+use super::subject::Subject;
 use crate::answer::finding::Finding;
 use crate::answer::sentence;
 
-/// The worst cell chooses the subject, and the cells beside it are described by the same one.
-pub(super) fn of(analysis: &Analysis, findings: &[Finding]) -> String {
-    if let Some(worst) = analysis
-        .comparisons
-        .iter()
-        .max_by_key(|comparison| comparison.outcome())
-    {
-        return worst.sentence();
-    }
-    if let Some(words) = super::claims::verdicts(analysis).next() {
-        return format!("Figure {words}.");
-    }
-    let cell = |finding: &Finding| &analysis.cells[finding.cell];
-    let Some(first) = findings.first() else {
-        return "No trial was started.".to_owned();
-    };
-    let Some(worst) = super::contrast::of(analysis, findings)
-        .first()
-        .map(|worst| cell(worst))
-    else {
-        return format!(
-            "{}, {} could not be measured.",
-            first.condition,
-            cell(first).target
-        );
-    };
-    let subject = Subject::of(worst, analysis.stopped.contains(&worst.id));
-    let mut ranked = findings.to_vec();
-    ranked.sort_by_key(|finding| subject.rank(cell(finding)));
-    let shown = super::contrast::of(analysis, &ranked);
-    let mut text = String::new();
-    for (place, finding) in shown.iter().enumerate() {
-        let detail = match (place, shown.len()) {
-            (_, 1) => Detail::Only,
-            (0, _) => Detail::First,
-            _ => Detail::Later,
+#[derive(Default)]
+pub(super) struct Headline {
+    pub(super) text: String,
+    /// The measures that it quotes, which the table must show.
+    pub(super) quoted: Vec<Measure>,
+    /// The index of the cell that it names first.
+    pub(super) cell: Option<usize>,
+}
+
+impl Headline {
+    pub(super) fn of(analysis: &Analysis, findings: &[Finding]) -> Headline {
+        let comparisons = analysis.comparisons.iter();
+        let text = if let Some(worst) = comparisons.max_by_key(|comparison| comparison.outcome()) {
+            worst.sentence()
+        } else if let Some(words) = super::claims::verdicts(analysis).next() {
+            format!("Figure {words}.")
+        } else if let Some(contrast) = Contrast::of(analysis, findings) {
+            return Headline::of_cells(analysis, &contrast);
+        } else if let Some(first) = findings.first() {
+            let target = &analysis.cells[first.cell].target;
+            format!("{}, {target} could not be measured.", first.condition)
+        } else {
+            "No trial was started.".to_owned()
         };
-        let system = system(analysis, finding, findings.len() == 1);
-        let words = subject.describe(cell(finding), &system, detail);
-        let opening = match place {
-            0 => format!("{}, ", finding.condition),
-            _ if finding.condition != shown[0].condition => format!(". {}, ", finding.condition),
-            1 if !subject.agree([cell(shown[0]), cell(finding)]) => ", while ".to_owned(),
-            _ => ", and ".to_owned(),
-        };
-        text.extend([opening, words]);
+        Headline {
+            text,
+            ..Headline::default()
+        }
     }
-    let objective = subject
-        .objective()
-        .map(|words| format!(". The objective is {words}"));
-    let others = subject
-        .others(&analysis.cells)
-        .map(|words| format!(". {words}"));
-    text.extend(objective.into_iter().chain(others));
-    sentence(&text)
+
+    fn of_cells(analysis: &Analysis, contrast: &Contrast<'_>) -> Headline {
+        let Contrast { subject, worst, .. } = contrast;
+        let describe = |finding: &Finding, place| {
+            let system = system(analysis, finding);
+            let cell = (&analysis.cells[finding.cell], system.as_str());
+            Clause::of(subject, contrast.measure.as_ref(), cell, place)
+        };
+        let first = describe(worst, contrast.other.map_or(Place::Only, |_| Place::Beside));
+        let mut text = format!("{}, {}", worst.condition, first.words);
+        let mut quoted = first.quoted;
+        if let Some((other, differs)) = contrast.other {
+            let opening = if other.condition != worst.condition {
+                format!(". {}, ", other.condition)
+            } else if differs {
+                ", while ".to_owned()
+            } else {
+                ", and ".to_owned()
+            };
+            let place = if first.names_subject {
+                Place::Following
+            } else {
+                Place::Beside
+            };
+            let second = describe(other, place);
+            text.extend([opening, second.words]);
+            quoted.extend(second.quoted);
+        }
+        let further = [
+            contrast.denial(analysis),
+            subject.objective(),
+            subject.others(&analysis.cells).map(str::to_owned),
+        ];
+        text.extend(further.iter().flatten().flat_map(|words| [". ", words]));
+        Headline {
+            text: sentence(&text),
+            quoted,
+            cell: Some(worst.cell),
+        }
+    }
 }
 
 /// Says what the trials of a cell have shown so far. It `is_stopped` if a fault stops one of its members.
 pub fn estimate_so_far(cell: &CellAnalysis, is_stopped: bool) -> String {
-    Subject::of(cell, is_stopped).describe(cell, cell.id.as_str(), Detail::Only)
+    let subject = Subject::of(cell, is_stopped);
+    let (measure, named) = (subject.measure(cell), (cell, cell.id.as_str()));
+    Clause::of(&subject, measure.as_ref(), named, Place::Only).words
 }
 
 /// Names the target of a cell with the settings that set it apart.
-fn system(analysis: &Analysis, finding: &Finding, is_alone: bool) -> String {
+fn system(analysis: &Analysis, finding: &Finding) -> String {
     let cell = &analysis.cells[finding.cell];
     let settings = finding
         .name
@@ -80,7 +99,7 @@ fn system(analysis: &Analysis, finding: &Finding, is_alone: bool) -> String {
         .filter(|part| !part.is_empty() && *part != cell.target);
     let differences = analysis.differences.get(&cell.id);
     let settings = settings.chain(differences.into_iter().flatten().map(String::as_str));
-    let is_spread = is_alone && may_suffer_from_placement(analysis, cell);
+    let is_spread = analysis.cells.len() == 1 && may_suffer_from_placement(analysis, cell);
     let settings = settings.chain(is_spread.then_some("clients at all members"));
     match Vec::from_iter(settings).join(", ").as_str() {
         "" => cell.target.clone(),
@@ -95,11 +114,8 @@ pub(super) fn setup(analysis: &Analysis) -> Option<String> {
         .iter()
         .filter(|cell| !analysis.without_faults.contains(&cell.id))
         .flat_map(|cell| cell.valid_trials());
-    let lengths = trials.filter_map(|trial| {
-        trial
-            .longest_window
-            .or(trial.fault_length.filter(|length| *length > Span::ZERO))
-    });
+    let lengths =
+        trials.filter_map(|trial| trial.fault_length.filter(|length| *length > Span::ZERO));
     let lasted = MedianRange::of(lengths.map(|length| length.as_secs_f64().round())).map(|all| {
         if all.min < all.max {
             format!("The faults lasted {} to {} s.", all.min, all.max)

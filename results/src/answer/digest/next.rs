@@ -162,10 +162,7 @@ fn to_decide(cell: &CellAnalysis) -> String {
     }
     let length = open.find_map(|result| match result.reason {
         Some(Reason::Check(Check::SettledHarm)) => Some(longer(Phase::Fault)),
-        Some(Reason::Check(Check::ShortControls)) => Some(format!(
-            "--for {}",
-            cell.valid_trials().next()?.plain_length()?
-        )),
+        Some(Reason::Check(Check::Drift | Check::SteadyBaseline)) => Some(longer(Phase::Warmup)),
         Some(Reason::UnendedOutage) => Some(longer(result.expectation.during)),
         _ => None,
     });
@@ -190,11 +187,7 @@ fn longer(cell: &CellAnalysis, phase: Phase) -> String {
         .iter()
         .find(|span| span.phase == phase)
         .map(|span| span.length);
-    let length = first
-        .longest_window
-        .filter(|_| phase == Phase::Fault)
-        .or(planned);
-    let seconds = length
+    let seconds = planned
         .map_or(0, |length| length.duration().as_secs())
         .max(5)
         * u64::from(LONGER);

@@ -5,8 +5,10 @@ use records::{Ops, Topic};
 use verdict::{Analysis, BoundVerdict, CellAnalysis, ExpectationResult};
 use vocab::ids::Phase;
 
-use super::harm::{client_shortage, is_harmed, may_suffer_from_placement, outage_afterwards};
-use super::subject::shortage;
+use super::harm::{
+    client_shortage, is_harmed, may_suffer_from_placement, outage_afterwards, too_few_clients,
+};
+use super::measure::Measure;
 use super::{Note, NoteKind};
 use crate::answer::finding::{self, Finding};
 use crate::answer::{
@@ -20,6 +22,7 @@ pub(super) fn of(
     answer: &Answer,
     findings: &[Finding],
     names: &[String],
+    quoted: &[Measure],
 ) -> Vec<Note> {
     let mut notes = Vec::new();
     let mut add = |kind, name: &str, texts: Vec<String>| {
@@ -68,13 +71,22 @@ pub(super) fn of(
         Vec::from_iter(CellAnalysis::starvation(&analysis.cells)),
     );
     let mut shown = Metric::COMPARED.to_vec();
-    let columns = super::entries::columns(analysis);
-    shown.retain(|metric| findings.len() == 1 || columns.contains(&(metric, Phase::Fault)));
-    for (place, found) in findings.iter().enumerate().take(overview::MAX_ROWS) {
+    let measures = super::matrix::measures(analysis, quoted);
+    let has_block = |metric: &Metric| {
+        let mut all = measures.iter();
+        all.any(|measure| measure.metric == *metric && measure.phase == Phase::Fault)
+    };
+    shown.retain(|metric| findings.len() == 1 || has_block(metric));
+    let names_cause = findings
+        .first()
+        .is_some_and(|worst| losses::trial_of_causes(&analysis.cells[worst.cell]).is_some());
+    for (place, found) in findings.iter().enumerate() {
         let (cell, name) = (&analysis.cells[found.cell], &names[found.cell]);
         let too_little = losses::warning(cell);
         for warning in remarks::warnings(cell, &shown) {
-            let is_first_loss = place == 0 && Some(&warning) == too_little.as_ref();
+            let is_first_loss = place == 0
+                && Some(&warning) == too_little.as_ref()
+                && !losses::warns_of_other_member(cell);
             add(
                 if is_first_loss {
                     NoteKind::Fault
@@ -90,7 +102,7 @@ pub(super) fn of(
             name,
             hidden_delay(analysis, cell)
                 .into_iter()
-                .chain(shortage(cell, &cell.target).filter(|_| fails_a_bound(cell)))
+                .chain(shortage(cell))
                 .chain(outage_of_clients(cell))
                 .chain(uncovered_outage(cell))
                 .collect(),
@@ -137,14 +149,18 @@ pub(super) fn of(
         }
         // A loss that is too small has its own warning.
         if too_little.is_none() {
-            add(NoteKind::Fault, name, losses::sentences(cell));
+            // Beside a cause, the line about the fault is kept for the same cell.
+            let kind = if place > 0 && names_cause {
+                NoteKind::Also
+            } else {
+                NoteKind::Fault
+            };
+            add(kind, name, losses::sentences(cell));
         }
         let events = [
             Vec::from_iter(
                 notable_outage(cell)
-                    .filter(|_| {
-                        findings.len() > 1 && !columns.contains(&(&Metric::Outage, Phase::Fault))
-                    })
+                    .filter(|_| findings.len() > 1 && !has_block(&Metric::Outage))
                     .map(|ms| format!("the longest outage was {}", Metric::Outage.show(ms))),
             ),
             remarks::events(cell),
@@ -314,9 +330,21 @@ pub(super) fn notable_outage(cell: &CellAnalysis) -> Option<f64> {
         .filter(|ms| *ms >= NOTABLE_OUTAGE_MS)
 }
 
-fn fails_a_bound(cell: &CellAnalysis) -> bool {
+/// Says how far the clients fell short. Without such numbers, it is needed only beside a broken bound, whose headline omits it.
+fn shortage(cell: &CellAnalysis) -> Option<String> {
+    let shortage = client_shortage(cell)?;
+    if shortage.is_total {
+        return Some(format!(
+            "the {} could send {} only {} requests a second, because each took about {}",
+            counted(shortage.clients as usize, "client"),
+            cell.target,
+            sheet::thousands(shortage.rps),
+            Metric::Mean.show(shortage.response_ms())
+        ));
+    }
     let mut results = cell.expectations.iter();
-    results.any(|result| result.verdict == BoundVerdict::Outside)
+    let fails_a_bound = results.any(|result| result.verdict == BoundVerdict::Outside);
+    fails_a_bound.then(|| too_few_clients(shortage, &cell.target))
 }
 
 fn uncovered_outage(cell: &CellAnalysis) -> Option<String> {

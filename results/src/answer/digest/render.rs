@@ -1,13 +1,12 @@
 //! Renders a digest for terminals and as Markdown.
 
-use std::fmt::Write;
-
 use sheet::{Sheet, aligned, markdown_text};
 use verdict::BoundVerdict;
 use vocab::terminal::{Color, escape_control};
 
 use super::{Digest, Note, NoteKind, Tone};
 use crate::answer::counted;
+use crate::answer::markdown::limited;
 use crate::answer::terminal::hanging;
 
 /// The columns and rows that a small terminal has above the line that names the report and the prompt.
@@ -40,7 +39,8 @@ impl Digest {
             )
         });
         let least = (results.unwrap_or(0) + 1).min(self.notes.len());
-        let count = (least..=self.notes.len()).rev().find(fits).unwrap_or(least);
+        let most = self.notes.len().min(SCREEN.1);
+        let count = (least..=most).rev().find(fits).unwrap_or(least);
         let explains = |note: &Note| {
             matches!(
                 note.kind,
@@ -48,12 +48,11 @@ impl Digest {
             )
         };
         // Numbers without their explanation mislead, so the rows for single kinds of operation give way to it.
-        if self.table.rows.len() > self.narrow_table.sheet.rows.len()
+        if self.table.rows.len() > self.short_table.rows.len()
             && self.notes[count..].iter().any(explains)
         {
             return Digest {
-                table: self.narrow_table.sheet.clone(),
-                footnote: self.narrow_table.footnote.clone(),
+                table: self.short_table.clone(),
                 ..self.clone()
             }
             .text(columns, has_color);
@@ -80,10 +79,7 @@ impl Digest {
         }
         text.extend(self.setup.iter().map(|setup| wrap("", setup)));
         if !self.table.rows.is_empty() {
-            text = text
-                + "\n"
-                + &escape_control(&fitted(&self.table, &self.narrow_table.sheet, columns));
-            text.extend(self.footnote.iter().map(|words| wrap("", words)));
+            text = text + "\n" + &escape_control(&fitted(&self.table, &self.short_table, columns));
         }
         text.push('\n');
         let label = |word: &str| format!("{:LABEL$}", format!("{word}: "));
@@ -123,22 +119,19 @@ impl Digest {
         );
         if !self.table.rows.is_empty() {
             text = text + &self.table.markdown() + "\n";
-            text.extend(self.footnote.iter().map(|words| format!("{words}\n\n")));
         }
-        for note in &self.notes {
-            writeln!(
-                text,
-                "- **{}:** {}",
+        let notes = self.notes.iter().map(|note| {
+            format!(
+                "- **{}:** {}\n",
                 note.kind.label(),
                 markdown_text(&note.text)
             )
-            .expect("memory takes text");
-        }
-        text
+        });
+        text + &limited(notes)
     }
 }
 
-/// Lays a table out so that no number is broken. If even the narrow one is too wide, the name of each row gets a line of its own.
+/// Lays a table out so that no number is broken. If even the short one is too wide, the name of each row gets a line of its own.
 fn fitted(wide: &Sheet, table: &Sheet, columns: usize) -> String {
     let fits = |text: &String| text.lines().all(|line| line.chars().count() <= columns);
     if let Some(text) = [wide.text(), table.text()].into_iter().find(fits) {

@@ -96,12 +96,12 @@ impl CandidateComparison {
         let ratio = "candidate / reference [95 % interval]";
         let mut sheet = Sheet::new(["phase", "metric", "reference", "candidate", ratio, "result"]);
         for metric in &self.metrics {
-            let show = |median: Option<f64>| {
-                median.map_or("-".to_owned(), |value| metric.metric.show(value))
+            let show = |value: Option<f64>| {
+                value.map_or("-".to_owned(), |value| metric.metric.show(value))
             };
             let [reference, candidate] = [0, 1].map(|side| match &self.crashes[side] {
                 Some(crashes) if metric.phase > Phase::Baseline => crashes.to_string(),
-                _ => show(metric.medians[side]),
+                _ => show(metric.values[side]),
             });
             let ratio = metric.ratio.filter(|_| self.crashed_in(metric).is_none());
             let result = match metric.outcome {
@@ -113,7 +113,9 @@ impl CandidateComparison {
                 format!("{}{}", metric.metric, for_kind(metric.ops)),
                 reference,
                 candidate,
-                ratio.map_or("-".to_owned(), |ratio| ratio.show(2)),
+                ratio.map_or("-".to_owned(), |ratio| {
+                    ratio.show(2) + &ratio.left_out_suffix()
+                }),
                 if metric.is_judged {
                     result
                 } else {

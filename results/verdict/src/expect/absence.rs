@@ -44,7 +44,6 @@ impl Absence {
             return None;
         }
         let all = Vec::from_iter(
-            // The symptoms of a trial with windows count even if whole trials replace its numbers.
             cell.trials
                 .iter()
                 .filter(|trial| trial.is_valid())

@@ -16,8 +16,7 @@ use super::{Absence, Expectation, Limit};
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "Expectation")]
 pub struct ExpectEntry {
-    /// The metric that is judged. `errors`, `max`, `outage` and `recovery` take only `at_most`. Paired windows cannot measure `max`,
-    /// `outage`, `p99-median`, `p99-p95` or `p99-time-weighted`.
+    /// The metric that is judged. `errors`, `max`, `outage` and `recovery` take only `at_most`.
     pub of: Option<Metric>,
     /// The lower limit: a ratio to the baseline such as `0.9x` or `90%`, or a value such as `150/s`.
     pub at_least: Option<Limit>,

@@ -1,11 +1,8 @@
 //! The points of bars, curves, lines and distributions.
 
-use std::collections::BTreeMap;
-
 use evidence::{Crashes, Metric, Quantiles, TrialData};
 use records::{Latency, Ops, ResultsError};
 use vocab::ids::Phase;
-use vocab::numbers::MedianRange;
 
 use super::subject::{Categories, Grid, StoredTrial, Subject};
 use super::{ClaimSpec, PanelKind, PanelSpec};
@@ -69,13 +66,26 @@ impl Gap {
     }
 }
 
+/// A value, and the ends of its whisker.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Height {
+    /// The geometric mean of the trials, or a ratio of two such means.
+    pub value: f64,
+    /// The lower end of the whisker.
+    pub min: f64,
+    /// The upper end of the whisker.
+    pub max: f64,
+    /// The number of trials.
+    pub count: usize,
+}
+
 /// A bar or a point.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Mark {
     /// The index of the mark's place, or its value on a numeric axis.
     pub x: f64,
     /// The value and its spread. For a ratio, the spread is the 95 % interval.
-    pub y: MedianRange,
+    pub y: Height,
     /// The published bounds, if it is a ratio that a claim is about.
     pub claimed: [Option<f64>; 2],
 }
@@ -200,17 +210,16 @@ fn distribution_without_faults(
     let subjects = Vec::from_iter(subjects.filter(|subject| {
         subject.phase() == Phase::Fault && subject.value_in(&Metric::P50, Phase::Baseline).is_some()
     }));
-    // Cells share their controls, each of which counts once.
-    let mut trials = BTreeMap::new();
-    for (own, phase) in subjects.iter().map(|subject| subject.without_faults()) {
-        trials.extend(
-            own.iter()
-                .map(|trial| (&trial.0.record.setup.id, (*trial, phase))),
-        );
-    }
+    let trials = subjects.iter().flat_map(|subject| subject.trials());
     let first = subjects.first().filter(|_| differs_only_in_faults(panel));
     first
-        .map(|first| distribution(trials.into_values(), first, Phase::Baseline))
+        .map(|first| {
+            distribution(
+                trials.map(|trial| (*trial, Phase::Baseline)),
+                first,
+                Phase::Baseline,
+            )
+        })
         .transpose()
 }
 
@@ -222,14 +231,14 @@ fn claimed(panel: &PanelSpec, claims: &[ClaimSpec], subject: &Subject<'_>) -> [O
     bounds.map(|bound| Some(bound?.ratio()))
 }
 
-fn height(panel: &PanelSpec, subject: &Subject<'_>) -> Option<MedianRange> {
+fn height(panel: &PanelSpec, subject: &Subject<'_>) -> Option<Height> {
     if !panel.relative {
         return subject.value(&panel.y);
     }
     let ratio = subject.to_baseline(&panel.y)?;
     let (min, max) = ratio.interval.unwrap_or(ratio.range);
-    Some(MedianRange {
-        median: ratio.estimate,
+    Some(Height {
+        value: ratio.estimate,
         min,
         max,
         count: ratio.count,
@@ -238,7 +247,7 @@ fn height(panel: &PanelSpec, subject: &Subject<'_>) -> Option<MedianRange> {
 
 fn point(panel: &PanelSpec, subject: &Subject<'_>) -> Option<Mark> {
     Some(Mark {
-        x: subject.value(&panel.x)?.median,
+        x: subject.value(&panel.x)?.value,
         y: subject.value(&panel.y)?,
         claimed: [None; 2],
     })
@@ -264,14 +273,19 @@ fn distribution<'a>(
     let mark = |x, share| {
         Some(Ok(Mark {
             x,
-            y: MedianRange::of([share])?,
+            y: Height {
+                value: share,
+                min: share,
+                max: share,
+                count: 1,
+            },
             claimed: [None; 2],
         }))
     };
     let marks: Vec<_> = if served.is_empty() {
         let known = [(Metric::P50, 0.5), (Metric::P99, 0.99)].into_iter();
         known
-            .filter_map(|(metric, share)| mark(subject.value_in(&metric, phase)?.median, share))
+            .filter_map(|(metric, share)| mark(subject.value_in(&metric, phase)?.value, share))
             .collect()
     } else {
         let shares = (1..100).map(|percent| f64::from(percent) / 100.0);

@@ -2,12 +2,9 @@
 //!
 //! A claim selects cells by their labels and bounds a ratio in each of them. A claim with two bounds is a band,
 //! which a gain can miss as well as a loss. `judge` makes the comparisons, `bounded` decides them, and `verdict` holds their results.
-//! `implied` derives claims from the panels of a figure that states none.
 
 mod bounded;
 mod caveat;
-mod grade;
-mod implied;
 mod judge;
 mod tally;
 mod verdict;
@@ -23,7 +20,6 @@ use vocab::units::{Factor, Span};
 use crate::bound::Bound;
 use crate::expect::Limit;
 
-pub(super) use self::implied::ImpliedClaim;
 pub(super) use self::judge::ClaimJudge;
 pub use self::tally::ClaimTally;
 pub use self::verdict::{ClaimComparison, ClaimResult, ClaimVerdict};
@@ -53,9 +49,6 @@ pub struct ClaimSpec {
     /// The highest ratio that the publication allows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_most: Option<Factor>,
-    /// A more lenient bound that short runs can decide. A claim that meets only this one "holds within the wider margin".
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub accept: Option<Factor>,
     /// Divides each cell's value by that of the cell which has these labels and is otherwise the same. This requires two trials.
     #[serde(default, skip_serializing_if = "Parameters::is_empty")]
     pub against: Parameters,
@@ -113,20 +106,11 @@ impl ClaimSpec {
         self.judged().bounds().collect()
     }
 
-    /// The ratios that the publication allows.
-    fn published_range(&self) -> (f64, f64) {
-        (
-            self.at_least.map_or(0.0, Factor::ratio),
-            self.at_most.map_or(f64::INFINITY, Factor::ratio),
-        )
-    }
-
     fn judged(&self) -> Expectation {
-        let lenient = |bound: Option<Factor>| bound.map(|bound| self.accept.unwrap_or(bound));
         Expectation {
             of: self.of.clone(),
-            at_least: lenient(self.at_least).map(Limit::Ratio),
-            at_most: lenient(self.at_most).map(Limit::Ratio),
+            at_least: self.at_least.map(Limit::Ratio),
+            at_most: self.at_most.map(Limit::Ratio),
             op: Some(Ops::All),
             during: Phase::Fault,
             target: None,
@@ -165,22 +149,19 @@ impl ClaimSpec {
             (Some(Observation::Crash), ..) => "a crash".to_owned(),
             (Some(Observation::Quorums), ..) => "the published quorums".to_owned(),
             (Some(Observation::Proof), ..) => "proof by the probes".to_owned(),
-            (Some(Observation::Ratio), ..) => "no bound".to_owned(),
+            (Some(Observation::Ratio), ..) | (None, None, None) => "no bound".to_owned(),
             (None, Some(least), Some(most)) => format!("from {least} to {most}"),
             (None, Some(least), None) => format!("at least {least}"),
             (None, None, Some(most)) => format!("at most {most}"),
-            (None, None, None) => "the published shape".to_owned(),
         }
     }
 
-    /// Describes the required result, such as `throughput at least 0.94x (wider margin: 0.85x)`.
+    /// Describes the required result, such as `throughput at least 0.94x`.
     pub fn condition(&self) -> String {
         if self.at_least.or(self.at_most).is_none() {
             return self.published();
         }
-        let accepted = self.accept.map(|bound| format!(" (wider margin: {bound})"));
-        let (bound, accepted) = (self.published(), accepted.unwrap_or_default());
-        format!("{} {bound}{accepted}", self.of)
+        format!("{} {}", self.of, self.published())
     }
 
     /// Checks that every label named in the claim exists in some cell.
@@ -236,15 +217,6 @@ impl Validate for ClaimSpec {
             least.zip(most).is_some_and(|(least, most)| least > most),
             "at_most",
             "`at_most` is less than `at_least`",
-        );
-        refuse(
-            self.accept.is_some_and(|accept| match (least, most) {
-                (Some(least), None) => accept > least,
-                (None, Some(most)) => accept < most,
-                _ => true,
-            }),
-            "accept",
-            "`accept` needs either `at_least` or `at_most`, and must be more lenient than that bound",
         );
         refuse(
             has_other && self.linear_in.is_some(),

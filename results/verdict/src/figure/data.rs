@@ -6,7 +6,7 @@ use records::{Environment, Parameters, ResultsError, RunDir, Topic, WaitGraph};
 use sheet::Sheet;
 use vocab::numbers::significant;
 
-use super::claim::{ClaimJudge, ImpliedClaim, Observation};
+use super::claim::{ClaimJudge, Observation};
 use super::subject::{
     Categories, Grid, MAX_PLACES, MAX_SERIES, Origin, Subject, without_starved_trials,
 };
@@ -25,7 +25,7 @@ pub struct FigureData {
     pub spec: FigureSpec,
     /// The data of each panel.
     pub panels: Vec<PanelData>,
-    /// The result of each claim, whether it is stated or implied by a panel.
+    /// The result of each claim.
     pub claims: Vec<ClaimResult>,
     /// The machines and the programs of the run, in words.
     pub setup: String,
@@ -55,7 +55,7 @@ pub enum PanelContent {
     Table(Sheet),
     /// A graph of which members wait for which.
     Waits(WaitGraph),
-    /// A claim, or why there is nothing to draw.
+    /// Why there is nothing to draw.
     Words(String),
 }
 
@@ -92,7 +92,7 @@ impl FigureData {
         });
         let both: [Vec<_>; 2] = [ours, theirs.collect()];
         let (mut panels, mut claims) = (Vec::new(), Vec::new());
-        for (letter, panel) in ('a'..).zip(&spec.panels) {
+        for panel in &spec.panels {
             let [ours, theirs] = &both;
             let ours = Vec::from_iter(ours.iter().filter(|cell| panel.selects(&cell.labels)));
             // Published data needs no column for a label that is the same in all its rows, such as the target.
@@ -101,9 +101,6 @@ impl FigureData {
             let theirs = theirs.iter();
             let theirs = Vec::from_iter(theirs.filter(|row| labels::select(&wanted, &row.labels)));
             panels.push(PanelData::of(panel, &spec.claims, &ours, &theirs)?);
-            if spec.claims.is_empty() && spec.published.is_some() {
-                claims.extend(ImpliedClaim::result(letter, panel, &ours, &theirs)?);
-            }
         }
         let [ours, published] = &both;
         for claim in &spec.claims {
@@ -305,17 +302,13 @@ impl PanelData {
             ]
             .map(PanelContent::Chart),
         };
-        let claim = panel
-            .claim
-            .as_ref()
-            .map(|claim| PanelContent::Words(claim.says.clone()));
         Ok(PanelData {
             ours: if ours.is_empty() {
                 PanelContent::Words("Not measured: no cell has the labels of `where`.".to_owned())
             } else {
                 measured
             },
-            published: (!theirs.is_empty()).then_some(published).or(claim),
+            published: (!theirs.is_empty()).then_some(published),
         })
     }
 }
@@ -338,7 +331,7 @@ fn table(panel: &PanelSpec, subjects: &[&Subject<'_>]) -> Sheet {
         let values: Vec<_> = panel
             .columns
             .iter()
-            .map(|metric| Some(number(metric, subject.value(metric)?.median)))
+            .map(|metric| Some(number(metric, subject.value(metric)?.value)))
             .collect();
         if values.iter().all(Option::is_none) {
             name = format!("{name}: {}", subject.gap());

@@ -6,7 +6,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::ids::ExperimentName;
 use vocab::problem::{FieldPath, Problems, Validate};
-use vocab::units::Factor;
 
 use super::labels::{self, label_text};
 use super::{ClaimSpec, published};
@@ -28,7 +27,7 @@ pub struct FigureSpec {
     /// The published measurement that the figure is compared with.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub published: Option<PublishedSpec>,
-    /// Up to 100 claims of the publication. Without any, each panel claims to have the shape of the published one.
+    /// Up to 100 claims of the publication. A figure with `published` needs at least one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub claims: Vec<ClaimSpec>,
 }
@@ -84,13 +83,6 @@ pub struct PanelSpec {
     /// In `waits`, adds the clients, which wait for the leader once a request.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub clients_at_leader: bool,
-    /// The range that a publication states, if it gives no data. It is judged only if the figure has no `claims`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub claim: Option<Claim>,
-    /// The factor by which a ratio may differ from the published one and still count as the same shape. The default is 1.25 for
-    /// throughput, 1.5 for the mean and the median, and 2 for the p99.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub within: Option<Factor>,
 }
 
 string_enum! {
@@ -123,31 +115,6 @@ string_enum! {
     }
 }
 
-/// A published range of ratios: of `bars` to their baseline, or of the end of `lines` to their start.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Claim {
-    /// The statement, which stands below the panel.
-    pub says: String,
-    /// The bars that the claim applies to. The default is every bar.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub of: Option<ClaimScope>,
-    /// The lowest ratio that the publication allows.
-    pub at_least: Factor,
-    /// The highest ratio that the publication allows.
-    pub at_most: Factor,
-}
-
-string_enum! {
-    /// Which bars of a group a claim is about.
-    pub enum ClaimScope {
-        /// Every bar.
-        Each = "each",
-        /// The bar with the lowest throughput or the highest latency.
-        Worst = "worst",
-    }
-}
-
 impl Validate for FigureSpec {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         if !(1..=MAX_PANELS).contains(&self.panels.len()) {
@@ -170,20 +137,19 @@ impl Validate for FigureSpec {
                 "claims need a source",
                 "add `published: {source: …}` to the figure",
             );
+        } else if self.claims.is_empty() && self.published.is_some() {
+            problems.add_with_help(
+                at.key("published").key("source"),
+                "this figure names a publication, but none of its claims",
+                "add `claims: [{says: …, of: throughput, at_least: 0.8x}]` to the figure, or `claims: [{says: …, shows: ratio}]` to \
+                 judge nothing",
+            );
         }
         for (index, claim) in self.claims.iter().enumerate() {
             claim.validate(&at.key("claims").index(index), problems);
         }
         for (index, panel) in self.panels.iter().enumerate() {
-            let at = at.key("panels").index(index);
-            panel.validate(&at, problems);
-            if panel.claim.is_some() && self.published.is_none() {
-                problems.add_with_help(
-                    at.key("claim"),
-                    "a claim needs a source",
-                    "add `published: {source: …}` to the figure",
-                );
-            }
+            panel.validate(&at.key("panels").index(index), problems);
         }
     }
 }
@@ -207,7 +173,7 @@ impl Validate for PanelSpec {
                 "`errors` can be bounded in `expect`, but not drawn",
             );
         }
-        let fields: [(&str, bool, &[PanelKind]); 9] = [
+        let fields: [(&str, bool, &[PanelKind]); 8] = [
             (
                 "series",
                 !self.series.is_empty(),
@@ -220,7 +186,6 @@ impl Validate for PanelSpec {
             ("relative", self.relative, &[Bars]),
             ("log", !self.log.is_empty(), &[Bars, Curves, Lines, Cdf]),
             ("clients_at_leader", self.clients_at_leader, &[Waits]),
-            ("claim", self.claim.is_some(), &[Bars, Lines]),
         ];
         for (field, is_set, kinds) in fields {
             if is_set && !kinds.contains(&self.draw) {
@@ -240,16 +205,6 @@ impl Validate for PanelSpec {
                 "add `columns: [throughput, p99]`",
             ),
             _ => {}
-        }
-        if self.within.is_some_and(|within| within.ratio() < 1.0) {
-            problems.add(at.key("within"), "expected at least 1x");
-        }
-        if self
-            .claim
-            .as_ref()
-            .is_some_and(|claim| claim.at_least > claim.at_most)
-        {
-            problems.add(at.key("claim"), "`at_most` is less than `at_least`");
         }
     }
 }

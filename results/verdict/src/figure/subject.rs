@@ -3,12 +3,15 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use evidence::{Comparison, Crashes, Metric, Ratio, Selection, Starvation, TrialAnalysis};
+use evidence::{
+    Comparison, Crashes, Metric, Ratio, Selection, Starvation, TrialAnalysis, typical_value,
+};
 use records::{InvalidCause, Ops, Parameters, TrialDir};
 use vocab::ids::{Phase, TrialId};
 use vocab::numbers::MedianRange;
 use vocab::units::Span;
 
+use super::chart::Height;
 use super::labels::label_text;
 use super::published::PublishedRow;
 use crate::cell::CellAnalysis;
@@ -26,8 +29,8 @@ pub(super) struct Subject<'a> {
 }
 
 pub(super) enum Origin<'a> {
-    /// A cell of the run, with its valid trials and its controls.
-    Cell(&'a CellAnalysis, [Vec<StoredTrial<'a>>; 2]),
+    /// A cell of the run, with its valid trials.
+    Cell(&'a CellAnalysis, Vec<StoredTrial<'a>>),
     /// A cell in which no trial was started.
     Planned,
     Published(&'a PublishedRow),
@@ -43,10 +46,9 @@ impl<'a> Subject<'a> {
         labels.insert("target".to_owned(), cell.target.clone().into());
         let stored = |trial: &'a TrialAnalysis| Some((trial, *dirs.get(&trial.record.setup.id)?));
         let trials = cell.representative_trials().filter_map(stored).collect();
-        let controls = cell.controls.iter().filter_map(stored).collect();
         Subject {
             labels,
-            origin: Origin::Cell(cell, [trials, controls]),
+            origin: Origin::Cell(cell, trials),
         }
     }
 
@@ -75,13 +77,9 @@ impl<'a> Subject<'a> {
 
     /// Returns the shortest time for which any valid trial held the faults.
     pub(super) fn fault_length(&self) -> Span {
-        let lengths = self.valid_trials().map(|trial| {
-            if trial.has_windows() {
-                trial.longest_window
-            } else {
-                Some(trial.phase(Phase::Fault, Ops::All)?.covered)
-            }
-        });
+        let lengths = self
+            .valid_trials()
+            .map(|trial| Some(trial.phase(Phase::Fault, Ops::All)?.covered));
         lengths.min().flatten().unwrap_or(Span::ZERO)
     }
 
@@ -131,17 +129,8 @@ impl<'a> Subject<'a> {
 
     pub(super) fn trials(&self) -> &[StoredTrial<'a>] {
         match &self.origin {
-            Origin::Cell(_, [trials, _]) => trials,
+            Origin::Cell(_, trials) => trials,
             Origin::Planned | Origin::Published(_) => &[],
-        }
-    }
-
-    /// Returns the trials that show the system without its faults, and the phase in which they do. Controls are preferred to
-    /// baselines, because their servers are as warm as those under the faults.
-    pub(super) fn without_faults(&self) -> (&[StoredTrial<'a>], Phase) {
-        match &self.origin {
-            Origin::Cell(_, [_, controls]) if !controls.is_empty() => (controls, Phase::Fault),
-            _ => (self.trials(), Phase::Baseline),
         }
     }
 
@@ -169,17 +158,30 @@ impl<'a> Subject<'a> {
     }
 
     /// The value of a metric in the phase that is drawn.
-    pub(super) fn value(&self, metric: &Metric) -> Option<MedianRange> {
+    pub(super) fn value(&self, metric: &Metric) -> Option<Height> {
         self.value_in(metric, self.phase())
     }
 
     /// The value of a metric in a phase. The range of a published value is one standard deviation to either side.
-    pub(super) fn value_in(&self, metric: &Metric, phase: Phase) -> Option<MedianRange> {
-        let mut range = MedianRange::of(self.values(metric, phase))?;
-        if let Some(deviation) = self.published(metric, phase, "_sd") {
-            (range.min, range.max) = (range.median - deviation, range.median + deviation);
-        }
-        Some(range)
+    pub(super) fn value_in(&self, metric: &Metric, phase: Phase) -> Option<Height> {
+        let range = MedianRange::of(self.values(metric, phase))?;
+        let own = match metric {
+            Metric::Trace(_) => None,
+            _ => self
+                .cell()
+                .and_then(|cell| cell.compared_value(metric, Ops::All, phase)),
+        };
+        let value = own.or_else(|| typical_value(metric, self.values(metric, phase)))?;
+        let (min, max) = match self.published(metric, phase, "_sd") {
+            Some(deviation) => (value - deviation, value + deviation),
+            None => (range.min, range.max),
+        };
+        Some(Height {
+            value,
+            min,
+            max,
+            count: range.count,
+        })
     }
 
     /// The ratio of the value with the fault to the value without it.

@@ -168,11 +168,8 @@ impl RunComparison {
                     .iter()
                     .copied()
                     .find(|after| after.name() == before.name());
-                // Earlier versions stored fewer metrics of windows, and none by kind of operation.
-                let has_windows = later.iter().any(|samples| samples.windows.is_some());
-                let may_be_missing = before.op.is_some()
-                    || (before.windows.is_some() && before.of == Metric::P50 && has_windows);
-                if after.is_none() && may_be_missing && !names.contains(&before.name()) {
+                // Earlier versions stored no metrics by kind of operation.
+                if after.is_none() && before.op.is_some() && !names.contains(&before.name()) {
                     notes.push(format!(
                         "{} of {} is left out: B does not have it",
                         before.name(),
@@ -286,6 +283,14 @@ impl RunComparison {
     }
 }
 
+/// Counts the trials that were not served in a suffix, unless the value says so itself.
+fn unserved(samples: &MetricSamples) -> String {
+    match (samples.unserved(), samples.count()) {
+        (count, all) if count == 0 || count == all => String::new(),
+        (count, all) => format!(" ({count} of {all} trials not served)"),
+    }
+}
+
 impl MetricChange {
     fn of(
         cell: &CellMetrics,
@@ -316,14 +321,19 @@ impl MetricChange {
             Some(value) => before.of.show(value),
             None => "no valid trial".to_owned(),
         };
+        let mut stored = later
+            .into_iter()
+            .flat_map(|later| later.metrics.iter().chain(&later.by_kind));
+        let after = stored.find(|after| after.name() == before.name());
         MetricChange {
             cell: cell.id.clone(),
             name: before.name(),
             values: [
-                show(centres[0]),
-                crashes
-                    .as_ref()
-                    .map_or(show(centres[1]), Crashes::to_string),
+                show(centres[0]) + &unserved(before),
+                crashes.as_ref().map_or(
+                    show(centres[1]) + &after.map(unserved).unwrap_or_default(),
+                    Crashes::to_string,
+                ),
             ],
             ratio: centres[0]
                 .zip(centres[1])

@@ -42,9 +42,7 @@ impl RunMetrics {
     /// # Errors
     /// Fails if the file cannot be read or parsed.
     pub fn read(path: &Path) -> Result<RunMetrics, ResultsError> {
-        let mut run: RunMetrics = read_json(path)?;
-        run.cells.iter_mut().for_each(CellMetrics::join_windows);
-        Ok(run)
+        read_json(path)
     }
 
     /// Writes `metrics.json` into the run directory `dir`.

@@ -11,8 +11,11 @@ use crate::cell::CellAnalysis;
 /// After this many consecutive blocks with an invalid trial, more blocks are unlikely to help.
 const MAX_CONSECUTIVE_INVALID: usize = 3;
 
-/// The control trials for each trial of a single cell.
-const CONTROLS_PER_TRIAL: f64 = 0.6;
+/// The control trials of a single cell at its first look.
+const FIRST_CONTROLS: u32 = 2;
+
+/// In a long measurement, a single cell has this many trials for each control.
+const TRIALS_PER_CONTROL: u32 = 4;
 
 /// The trials of cells that are measured together, grouped by trial number. The cells are either a single cell, or a
 /// reference and its candidate.
@@ -23,6 +26,8 @@ pub struct Blocks<'a> {
     highest: u32,
     /// Whether a pass still needs its trial with a longer fault.
     owes_longer_fault: bool,
+    /// The valid trials that give no ratio, because their baselines were low.
+    low_baselines: u32,
 }
 
 impl<'a> Blocks<'a> {
@@ -47,6 +52,11 @@ impl<'a> Blocks<'a> {
             complete: blocks.collect(),
             highest: all.map(number).max().unwrap_or(0),
             owes_longer_fault: matches!(cells, [cell] if cell.owes_longer_fault()),
+            low_baselines: if let [cell] = cells {
+                cell.low_baselines()
+            } else {
+                0
+            },
         }
     }
 
@@ -58,11 +68,13 @@ impl<'a> Blocks<'a> {
             .filter(|block| is_valid(block))
     }
 
-    /// Whether a block is superseded: one with windows by a plain one, and a plain one by two whose faults are longer.
+    /// Whether a block is superseded by two whose faults are longer.
     fn is_replaced(&self, block: &[&TrialAnalysis]) -> bool {
-        let own = block[0].plain_length();
-        let longer = self.valid().filter(|other| other[0].plain_length() > own);
-        is_valid(block) && longer.count() > usize::from(own.is_some())
+        let own = block[0].planned_fault_length();
+        let longer = self
+            .valid()
+            .filter(|other| other[0].planned_fault_length() > own);
+        is_valid(block) && longer.count() > 1
     }
 
     fn current(&self) -> impl Iterator<Item = &[&'a TrialAnalysis]> {
@@ -76,7 +88,8 @@ impl<'a> Blocks<'a> {
     }
 
     fn current_valid(&self) -> u32 {
-        self.current().filter(|block| is_valid(block)).count() as u32
+        let valid = self.current().filter(|block| is_valid(block));
+        (valid.count() as u32).saturating_sub(self.low_baselines)
     }
 
     /// Whether there are enough valid blocks to stop early with a pass.
@@ -104,13 +117,22 @@ impl<'a> Blocks<'a> {
 
     /// Returns how long the next block will probably take.
     pub fn each(&self) -> Duration {
-        self.current().map(took).sum::<Duration>() / self.current().count().max(1) as u32
+        // An invalid trial is never replaced, but it does not show how long the longer ones take.
+        let has_moved_on = self.replaced() > 0;
+        let alike = Vec::from_iter(
+            self.current()
+                .filter(|block| !has_moved_on || is_valid(block))
+                .map(took),
+        );
+        alike.iter().sum::<Duration>() / alike.len().max(1) as u32
     }
 
-    /// Returns the number of controls that go with this many plain trials in each of the `sharing` cells. Five trials get three,
-    /// and a plain failure waits for only one. The number grows with the root of that of the cells, as in Dunnett's design.
+    /// Returns the number of controls that go with this many trials in each of the `sharing` cells. They begin at the first look,
+    /// and their number grows with the root of that of the cells, as in Dunnett's design.
     pub fn controls(trials: u32, sharing: usize) -> u32 {
-        (f64::from(trials) * (CONTROLS_PER_TRIAL * (sharing as f64).sqrt()).min(1.0)) as u32
+        let own =
+            FIRST_CONTROLS.max(trials / TRIALS_PER_CONTROL) * u32::from(trials >= Blocks::LOOKS[0]);
+        trials.min((f64::from(own) * (sharing as f64).sqrt()) as u32)
     }
 
     /// The number of complete blocks.

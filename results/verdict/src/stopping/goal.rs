@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use evidence::{Metric, Ratio, WindowPair};
+use evidence::{Metric, Ratio};
 use records::Goal;
 use vocab::ids::Phase;
 
@@ -11,11 +11,7 @@ use crate::cell::CellAnalysis;
 use crate::expect::Expectation;
 
 /// Whether the goal is reached, given each bound with its ratio, and the throughput ratio. Call this only when a look is due.
-pub(crate) fn is_reached(
-    goal: Goal,
-    bounded: &[(Bound, Option<Ratio>)],
-    throughput: Option<Ratio>,
-) -> bool {
+fn is_reached(goal: Goal, bounded: &[(Bound, Option<Ratio>)], throughput: Option<Ratio>) -> bool {
     let mut verdicts = bounded.iter().map(|(bound, ratio)| {
         // Further trials would not make the fault any more severe.
         let ratio = ratio.map(|mut ratio| {
@@ -49,24 +45,8 @@ impl CellAnalysis {
 
     /// Whether the cell's results reach `goal`.
     pub fn reaches(&self, goal: Goal) -> bool {
-        self.decides(goal, &self.expected())
-    }
-
-    /// Whether the cell's results reach `goal` for these expectations.
-    pub fn decides(&self, goal: Goal, expected: &[Expectation]) -> bool {
-        is_reached(
-            goal,
-            &self.bounded(expected),
-            self.ratio(&Metric::Throughput, Phase::Fault),
-        )
-    }
-
-    /// Whether the cell's windows may not show what a lasting fault does to the metrics of these expectations.
-    pub fn doubts_windows(&self, expected: &[Expectation]) -> bool {
-        let mut readings = self.valid_trials().flat_map(|trial| &trial.readings);
-        readings.any(|reading| {
-            reading.doubt.is_some() && expected.iter().any(|one| one.of == reading.metric)
-        })
+        let throughput = self.ratio(&Metric::Throughput, Phase::Fault);
+        is_reached(goal, &self.bounded(&self.expected()), throughput)
     }
 
     /// Estimates the additional measuring time needed to decide the cell's expectations, or to reach the requested
@@ -80,11 +60,7 @@ impl CellAnalysis {
         };
         let efforts = effort_to_decide(&self.bounded(&self.expected()));
         let effort = efforts.into_iter().chain(for_precision).reduce(f64::max)?;
-        let windows = self.valid_trials().flat_map(|trial| &trial.pairs);
-        let mut steps = Vec::from_iter(windows.map(WindowPair::length));
-        if steps.is_empty() {
-            steps.extend(self.valid_trials().map(|trial| trial.record.took()));
-        }
+        let steps = Vec::from_iter(self.valid_trials().map(|trial| trial.record.took()));
         more_time(effort, &steps)
     }
 

@@ -33,7 +33,10 @@ impl Blocks<'_> {
 impl CellAnalysis {
     /// Whether the cell passes so far, but still needs the longer trial. No time limit ends a measurement in that state.
     pub(super) fn owes_longer_fault(&self) -> bool {
-        let lengths = self.trials.iter().filter_map(TrialAnalysis::plain_length);
+        let lengths = self
+            .trials
+            .iter()
+            .filter_map(TrialAnalysis::planned_fault_length);
         let verdicts = self.expectations.iter().map(|result| result.verdict);
         !self.expectations.is_empty()
             && BoundVerdict::of_all(verdicts) == BoundVerdict::Inside
@@ -47,7 +50,7 @@ impl CellAnalysis {
             && self.may_lengthen()
             && usual <= SHORT_FAULT
             && self.goal() == Some(Goal::Decided)
-            && valid.all(|trial| trial.plain_length() <= Some(usual))
+            && valid.all(|trial| trial.planned_fault_length() <= Some(usual))
     }
 
     fn may_lengthen(&self) -> bool {
@@ -68,7 +71,7 @@ impl CellAnalysis {
             return None;
         }
         let valid = self.trials.iter().filter(|trial| trial.is_valid());
-        let lengths = Vec::from_iter(valid.filter_map(TrialAnalysis::plain_length));
+        let lengths = Vec::from_iter(valid.filter_map(TrialAnalysis::planned_fault_length));
         let done = lengths.iter().filter(|length| **length > usual).count() as u32;
         let bounded = self.bounded(&self.expected());
         let are_kept = bounded

@@ -315,10 +315,14 @@ impl Acceptor {
         if entry.commit.is_some() {
             return false;
         }
+        let brief = entry.abbreviate(&commit.choice);
         entry.commit = Some(commit.clone());
         self.note_seen(role.other(), &commit);
         self.logs[role].entry_changed(index);
-        self.note(|| Record::Committed(role, index, commit));
+        self.note(|| match brief {
+            Some(brief) => Record::BrieflyCommitted(role, index, brief, commit.dep_seen),
+            None => Record::Committed(role, index, commit),
+        });
         true
     }
 
@@ -349,10 +353,14 @@ impl Acceptor {
         choice: Choice,
     ) {
         if let Some(entry) = self.logs[role].get_or_make(index) {
+            let brief = entry.abbreviate(&choice);
             entry.promised = Some(ballot);
             entry.accepted = Some((ballot, choice.clone()));
             self.logs[role].entry_changed(index);
-            self.note(|| Record::Accepted(role, index, ballot, choice));
+            self.note(|| match brief {
+                Some(brief) => Record::BrieflyAccepted(role, index, ballot, brief),
+                None => Record::Accepted(role, index, ballot, choice),
+            });
         }
     }
 

@@ -38,6 +38,15 @@ impl Choice {
     }
 }
 
+/// A choice without its commands, for a replica that holds them at the same entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct BriefChoice {
+    /// The view that identifies the batch.
+    pub origin: View,
+    /// The dependency, as in [`Choice`].
+    pub dep: Index,
+}
+
 /// A replica's answer to the pilot's proposal. It is kept as it was given until the entry is committed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Vote {
@@ -139,6 +148,20 @@ impl Entry {
             bytes += decided.len();
         }
         bytes
+    }
+
+    /// The brief form of a choice, if this entry holds its batch.
+    pub fn abbreviate(&self, choice: &Choice) -> Option<BriefChoice> {
+        let (origin, dep) = (choice.value.as_ref()?.origin, choice.dep);
+        self.batch_of(origin).map(|_| BriefChoice { origin, dep })
+    }
+
+    /// The whole choice, if this entry holds its batch.
+    pub fn complete(&self, brief: BriefChoice) -> Option<Choice> {
+        Some(Choice {
+            value: Some(self.batch_of(brief.origin)?.clone()),
+            dep: brief.dep,
+        })
     }
 
     /// The batch of `origin`, if it is known.

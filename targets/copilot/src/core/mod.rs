@@ -23,7 +23,7 @@ pub use acceptor::{Acceptor, Proposal};
 pub use choose::choose_counting_placeholders;
 pub use choose::{PrepareReport, choose, doubt};
 pub use decide::{final_dependency, majority_saw};
-pub use entry::{Choice, Commit, Entry, Value, Vote};
+pub use entry::{BriefChoice, Choice, Commit, Entry, Value, Vote};
 pub use executed_deps::ExecutedDeps;
 pub use log::Log;
 pub use record::Record;

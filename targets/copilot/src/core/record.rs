@@ -1,7 +1,17 @@
 //! The records of the log file, one for each change of the protocol state, and their replay.
+//!
+//! # A batch is logged once
+//!
+//! An acceptance or a decision is logged in brief if the entry's vote or its last acceptance has the same batch. That is safe because
+//! replay finds the entry as it was when the record was made:
+//!
+//! - Each change of an entry has a record, and any number of crashes keeps a prefix of the records.
+//! - A checkpoint holds all entries that are not executed, in full. An executed entry is decided, and gets no further record.
+//! - After a snapshot was installed, the old file may get records that it cannot replay, because they are too far beyond its entries.
+//!   None of them counted as durable, so they are passed over.
 
 use super::acceptor::Acceptor;
-use super::entry::{Choice, Commit, Entry, Vote};
+use super::entry::{BriefChoice, Choice, Commit, Entry, Vote};
 use super::types::{Ballot, Index, PerPilot, PilotRole, ReplicaId, View};
 use super::view::ViewState;
 
@@ -24,6 +34,10 @@ pub enum Record {
     Fenced(PilotRole, Index, Index),
     /// The member may have proposed up to this index, although its log file holds no such vote.
     ProposedUpTo(PilotRole, Index),
+    /// The replica accepted a choice whose batch it held.
+    BrieflyAccepted(PilotRole, Index, Ballot, BriefChoice),
+    /// The replica learned a decision whose batch it held. The view is [`Commit::dep_seen`].
+    BrieflyCommitted(PilotRole, Index, BriefChoice, Option<View>),
 }
 
 impl Acceptor {
@@ -91,6 +105,11 @@ impl Acceptor {
         self.install(executed, greatest_dep);
     }
 
+    /// The whole choice for an entry, if this replica holds its batch.
+    pub fn complete(&self, role: PilotRole, index: Index, brief: BriefChoice) -> Option<Choice> {
+        self.logs[role].get(index)?.complete(brief)
+    }
+
     /// Applies a logged record. Records are replayed in order, so views and votes never regress.
     pub fn replay(&mut self, record: Record) {
         let journal = self.journal.take();
@@ -108,6 +127,16 @@ impl Acceptor {
             }
             Record::Committed(role, index, commit) => {
                 self.commit(role, index, commit);
+            }
+            Record::BrieflyAccepted(role, index, ballot, brief) => {
+                if let Some(choice) = self.complete(role, index, brief) {
+                    self.record_acceptance(role, index, ballot, choice);
+                }
+            }
+            Record::BrieflyCommitted(role, index, brief, dep_seen) => {
+                if let Some(choice) = self.complete(role, index, brief) {
+                    self.commit(role, index, Commit { choice, dep_seen });
+                }
             }
             Record::ViewPromised(role, number, pilot) => {
                 self.views[role].promised = (number, pilot);

@@ -6,10 +6,10 @@ use super::Copilot;
 use super::round::Round;
 use super::state::CopilotState;
 use crate::core::{
-    AcceptReply, Ballot, Choice, Commit, Index, PilotRole, Quorums, Rejection, View, Vote,
-    majority_saw,
+    AcceptReply, Ballot, BriefChoice, Choice, Commit, Index, PilotRole, Quorums, Rejection, View,
+    Vote, majority_saw,
 };
-use crate::message::{ACCEPT, Accept, DECIDED, Decided};
+use crate::message::{ACCEPT, Accept, BRIEF_ACCEPT, DECIDED, Decided};
 use crate::mutation::Mutation;
 use crate::wire::Wire;
 
@@ -41,8 +41,19 @@ impl Copilot {
             choice: choice.clone(),
             dep_view,
         };
+        // Most peers have the batch from its proposal.
+        let brief = choice.value.as_ref();
+        let brief = brief.filter(|value| value.batch.bytes().len() > self.sizes.small_bytes);
+        let (method, encoded) = match brief.map(|value| (value.origin, choice.dep)) {
+            Some((origin, dep)) => (
+                BRIEF_ACCEPT,
+                request.with(BriefChoice { origin, dep }).encode(),
+            ),
+            None => (ACCEPT, request.encode()),
+        };
         let place = (role, index, ballot.view);
-        let round = Round::<AcceptReply, _>::ask(self, place, ACCEPT, request.encode(), |_, _| {});
+        let round = Round::<AcceptReply, _>::ask(self, place, method, encoded, |_, _| {});
+        round.in_full.get_or_init(|| request);
         self.wal.flushed("own acceptance").await;
         round.add(self.me, own);
         if round.majority("majority of acceptances").await {
@@ -70,13 +81,7 @@ impl Copilot {
 
     /// Commits a choice that every recovery would choose, too, and tells the peers.
     pub(crate) fn commit(&self, role: PilotRole, index: Index, commit: Commit) {
-        let message = Decided {
-            role,
-            index,
-            origin: commit.choice.value.as_ref().map(|value| value.origin),
-            dep: commit.choice.dep,
-            dep_seen: commit.dep_seen,
-        };
+        let message = Decided::of(role, index, &commit);
         self.learn_decision(&mut self.state.borrow_mut(), role, index, commit);
         let message = message.encode();
         for peer in &self.peers {

@@ -14,13 +14,13 @@ use crate::core::ReplicaId;
 use crate::roster::{LostLog, QuorumMismatch, Replaced, Roster};
 
 /// The version of the messages and entries.
-const VERSION: u32 = 1;
-pub(super) const FAST_QUORUM: &str = "`--fast-quorum`";
+const VERSION: u32 = 2;
+const FAST_QUORUM: &str = "`--fast-quorum`";
 
 pub(super) fn identity(config: &Config, roster: &Roster) -> Identity {
     let mut identity = kv::server::identity(
         Protocol::Copilot,
-        VERSION..=VERSION,
+        VERSION,
         config.sizes.sessions,
         config.durability,
     );
@@ -42,12 +42,11 @@ pub(super) fn identity(config: &Config, roster: &Roster) -> Identity {
 impl Observer for Copilot {
     /// Answers wait for the log, so the change is durable before any of them leaves.
     fn logs_changed(&self, identity: &Identity) {
-        if identity.log.has_id() {
-            let mut roster = self.roster.borrow_mut();
-            roster.own = identity.log;
-            roster.peers = Vec::from_iter(identity.peer_logs.clone());
-            self.wal.append_roster(&roster);
-        }
+        let mut roster = self.roster.borrow_mut();
+        roster.own = identity.log;
+        roster.peers = Vec::from_iter(identity.peer_logs.clone());
+        roster.has_met_peers |= !identity.peer_logs.is_empty();
+        self.wal.append_roster(&roster);
     }
 
     fn refused(&self, peer: ReplicaId, why: &Mismatch, is_own_choice: bool) {

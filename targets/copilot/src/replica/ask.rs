@@ -34,19 +34,7 @@ impl Copilot {
         let mut left = REQUEST_TIMEOUT;
         while !left.is_zero() && first.with(Option::is_none) {
             for &peer in peers {
-                let (first, env, sent) = (first.clone(), self.env.clone(), self.env.now());
-                self.call(peer, method, request.clone())
-                    .observe(move |result| {
-                        if let Ok(body) = result
-                            && first.with(Option::is_none)
-                        {
-                            first.set(Some(Answer {
-                                body,
-                                peer,
-                                took: env.now().since(sent),
-                            }));
-                        }
-                    });
+                self.ask_once(peer, method, request.clone(), &first);
             }
             let _either_way = self
                 .env
@@ -56,5 +44,24 @@ impl Copilot {
             pause *= 2;
         }
         first.with(Option::clone)
+    }
+
+    /// Sends one copy of a request. Its answer is put into `first`, unless that has one by then.
+    pub(super) fn ask_once(
+        &self,
+        peer: ReplicaId,
+        method: u8,
+        request: Bytes,
+        first: &ValueEvent<Option<Answer>>,
+    ) {
+        let (first, env, sent) = (first.clone(), self.env.clone(), self.env.now());
+        self.call(peer, method, request).observe(move |result| {
+            if let Ok(body) = result
+                && first.with(Option::is_none)
+            {
+                let took = env.now().since(sent);
+                first.set(Some(Answer { body, peer, took }));
+            }
+        });
     }
 }

@@ -26,7 +26,7 @@ impl Copilot {
             self.execute_some(&mut self.state.borrow_mut(), &null_entries, &mut results);
             let executed_below = self.state.borrow().proxy.low;
             self.decisions_safe().await;
-            self.state.borrow_mut().proxy.acked = executed_below;
+            self.acknowledge(executed_below);
             results.send();
             self.progressed.set(());
             self.env.yield_now().await;
@@ -68,7 +68,7 @@ impl Copilot {
             decided_at[role].remove(&index);
         }
         if has_loss {
-            self.repeat_unanswered(state);
+            self.go_back(state);
         }
     }
 }

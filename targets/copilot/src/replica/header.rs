@@ -2,16 +2,15 @@
 //!
 //! All replicas make the same changes in the same order, each at the same entry (`machine.rs`). So a replica has all changes
 //! of another one exactly if it has executed the entry of that one's last change. This decides whether it needs the store of
-//! a snapshot. Counts of commands cannot, because they may differ between checkpoints of version 0.2.0 and earlier.
+//! a snapshot. Counts of commands cannot, because they may differ between converted checkpoints.
 
-use bytes::{Bytes, BytesMut};
 use kv::Store;
 
 use super::state::CopilotState;
 use crate::core::{Acceptor, ExecutedDeps, Index, PerPilot, PilotRole, ViewState};
 use crate::executed::ExecutedCommands;
 use crate::machine::StateMachine;
-use crate::wire::{Wire, fields};
+use crate::wire::fields;
 
 /// How far each log must be executed to include the last change of a state machine.
 #[derive(Clone, Debug, Default)]
@@ -43,49 +42,10 @@ pub(crate) struct SnapshotHeader {
     applied: u64,
     digest: u64,
     pub(crate) last_change: LastChange,
-    /// These are written only if there are any, so the format with the default fast quorum does not have them.
     pub(crate) executed_deps: PerPilot<ExecutedDeps>,
 }
 
-impl Wire for SnapshotHeader {
-    fn put(&self, out: &mut BytesMut) {
-        self.views.put(out);
-        self.executed.put(out);
-        self.greatest_dep.put(out);
-        self.executed_commands.put(out);
-        (self.applied, self.digest).put(out);
-        self.last_change.put(out);
-        if self.executed_deps != PerPilot::default() {
-            self.executed_deps.put(out);
-        }
-    }
-
-    fn take(from: &mut Bytes) -> Option<Self> {
-        let (views, executed, greatest_dep, executed_commands) = Wire::take(from)?;
-        let (applied, digest) = Wire::take(from)?;
-        // An older checkpoint ends here, and any entry that it has executed may be its last change.
-        let last_change = if from.is_empty() {
-            LastChange(PerPilot::clone(&executed))
-        } else {
-            Wire::take(from)?
-        };
-        let executed_deps = if from.is_empty() {
-            PerPilot::default()
-        } else {
-            Wire::take(from)?
-        };
-        Some(Self {
-            views,
-            executed,
-            greatest_dep,
-            executed_commands,
-            applied,
-            digest,
-            last_change,
-            executed_deps,
-        })
-    }
-}
+fields!(SnapshotHeader: views, executed, greatest_dep, executed_commands, applied, digest, last_change, executed_deps);
 
 impl SnapshotHeader {
     pub(crate) fn of(state: &CopilotState) -> Self {
@@ -122,7 +82,7 @@ impl SnapshotHeader {
 
     /// Whether the store of this header has changes that the store of `other` lacks.
     pub(crate) fn is_ahead_of(&self, other: &Self) -> bool {
-        // Each can seem to be ahead only if one has not changed since an older checkpoint. Then the counts are all there is.
+        // Each can seem to be ahead only if one has not changed since a converted checkpoint. Then the counts are all there is.
         !self.last_change.is_within(&other.executed)
             && (other.last_change.is_within(&self.executed) || self.applied > other.applied)
     }
@@ -144,24 +104,27 @@ mod tests {
     use super::*;
     use crate::core::ReplicaId;
 
-    /// Reads a header in the format of version 0.2.0.
-    fn released(executed: (u64, u64), applied: u64) -> SnapshotHeader {
-        let views = PerPilot::new(|_| ViewState::first(ReplicaId(1)));
-        let logs = (views, executed, Index::ZERO);
-        SnapshotHeader::decode((logs, ExecutedCommands::default(), applied, 0_u64).encode())
-            .unwrap()
+    /// A header that may have made its last change at any of its entries.
+    fn converted((pilots, copilots): (u64, u64), applied: u64) -> SnapshotHeader {
+        let executed = PerPilot::new(|role| Index([pilots, copilots][role as usize]));
+        let core = Acceptor::new(ReplicaId(1), &[1, 2, 3].map(ReplicaId), false);
+        SnapshotHeader {
+            last_change: LastChange(executed.clone()),
+            executed,
+            applied,
+            ..SnapshotHeader::first(&core)
+        }
     }
 
     #[test]
     fn drifted_counts_do_not_decide_which_store_is_ahead() {
-        let (behind, ahead) = (released((5, 5), 900), released((9, 5), 20));
+        let (behind, ahead) = (converted((5, 5), 900), converted((9, 5), 20));
         assert!(ahead.is_ahead_of(&behind) && !behind.is_ahead_of(&ahead));
 
         let crossed = SnapshotHeader {
             last_change: LastChange::at(PilotRole::Pilot, Index(5)),
-            ..released((5, 8), 900)
+            ..converted((5, 8), 900)
         };
-        let crossed = SnapshotHeader::decode(crossed.encode()).unwrap();
         assert!(ahead.is_ahead_of(&crossed) && !crossed.is_ahead_of(&ahead));
     }
 }

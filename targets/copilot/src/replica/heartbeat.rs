@@ -22,18 +22,18 @@ impl Copilot {
                 self.cast(*peer, HEARTBEAT, heartbeat.clone());
             }
             self.forget_executed();
+            self.measure_gap();
             self.env.timeout("heartbeat", self.timing.heartbeat).await;
         }
     }
 
-    pub(super) fn heartbeat(&self) -> Bytes {
+    fn heartbeat(&self) -> Bytes {
         let state = self.state.borrow();
         let heartbeat = Heartbeat {
             views: PerPilot::new(|role| *state.core.view_state(role)),
             serves: PerPilot::new(|role| state.pilots[role].is_some()),
             committed: PerPilot::new(|role| state.core.log(role).committed()),
             executed: state.durably_executed.clone(),
-            incarnations: self.roster.borrow().peers.clone(),
         };
         heartbeat.encode()
     }
@@ -60,7 +60,6 @@ impl Copilot {
     }
 
     pub(crate) fn on_heartbeat(self: &Rc<Self>, from: ReplicaId, heartbeat: &Heartbeat) {
-        self.learn_from_heartbeat(from, &heartbeat.incarnations);
         for role in PilotRole::BOTH {
             self.take_over_for_peer(role, from, heartbeat);
         }

@@ -9,9 +9,12 @@ use super::Copilot;
 use super::fetch::IncomingSnapshot;
 use super::snapshot::RESUME_WITHIN;
 use super::source::Source;
-use crate::core::{Index, PerPilot, PilotRole, Rejection, ReplicaId};
-use crate::message::{Decisions, LEARN, Learn};
+use crate::core::{Entry, Index, PerPilot, PilotRole, Rejection, ReplicaId};
+use crate::message::{Decided, Decisions, LEARN, Learn, RECALL};
 use crate::wire::Wire;
+
+/// How many decisions without their batches make one answer, which is more than a window of large entries.
+const MAX_RECALLED: usize = 256;
 
 impl Copilot {
     /// Asks for decisions that a peer has known for a while and that this replica lacks.
@@ -39,7 +42,7 @@ impl Copilot {
         PerPilot::new(|role| state.core.log(role).committed())
     }
 
-    fn is_behind(&self) -> bool {
+    pub(super) fn is_behind(&self) -> bool {
         PilotRole::BOTH
             .into_iter()
             .any(|role| !self.peers_ahead_in(role).is_empty())
@@ -80,6 +83,10 @@ impl Copilot {
                 }
                 continue;
             };
+            if self.recall(role, &mut source).await {
+                sources[role] = Some(source);
+                continue;
+            }
             let from = self.committed()[role].next();
             let question = Learn { role, from }.encode();
             let answer = self
@@ -104,6 +111,32 @@ impl Copilot {
                 _ => self.forget_progress(role, source.peer),
             }
         }
+    }
+
+    /// Asks for decisions without their batches, if this replica holds a large one for the first undecided entry. Under load, its
+    /// announcement often just waits behind later proposals. Returns whether that entry is decided now.
+    async fn recall(&self, role: PilotRole, source: &mut Source) -> bool {
+        let from = self.committed()[role].next();
+        let held = self.inspect(|core, _| core.log(role).get(from).map_or(0, Entry::bytes));
+        if held <= self.sizes.small_bytes {
+            return false;
+        }
+        self.env.mark("decisions asked for in brief");
+        let question = Learn { role, from }.encode();
+        let answer = self.ask_source(source, RECALL, question, "lesson").await;
+        for decided in answer.and_then(Vec::<Decided>::decode).unwrap_or_default() {
+            self.on_decided(source.peer, decided);
+        }
+        self.committed()[role] >= from
+    }
+
+    pub(super) fn on_recall(&self, Learn { role, from }: Learn, respond: Responder) {
+        let answer = self.inspect(|core, _| {
+            let known = from.previous().until(core.log(role).committed());
+            let decided = |index| Some(Decided::of(role, index, core.decision(role, index)?));
+            Vec::from_iter(known.map_while(decided).take(MAX_RECALLED))
+        });
+        self.report_decisions(respond, answer.encode());
     }
 
     /// Assumes that a peer knows no more than this replica, until its next heartbeat.

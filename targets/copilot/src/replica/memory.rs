@@ -24,11 +24,20 @@
 //!
 //! The group commits without a replica whose disk has stalled, so proposals keep arriving there and their records pile up.
 //! Beyond [`disk_backlog`](crate::Config::disk_backlog) bytes the replica is *backlogged*: it ignores all requests of peers
-//! except heartbeats and view changes, queues no commands for proposal, and fetches no decisions.
+//! except heartbeats and view changes, proposes nothing, and fetches no decisions.
 //!
 //! This is safe because a request is ignored before it changes anything, which is the same as if the network had lost it. No
 //! record is discarded, and every reply still waits for the flush. The backlog shrinks by disk writes alone, so backlogged
 //! replicas cannot wait for each other. Afterwards the replica catches up as it does after a partition.
+//!
+//! # Entries behind a gap
+//!
+//! A replica that has missed an entry cannot execute the later ones until it has fetched that entry or a snapshot. While a peer is
+//! known to be ahead and those entries exceed [`gap_bytes`](crate::config::Sizes::gap_bytes), the replica is *overfull*: it proposes
+//! nothing, and ignores proposals and requests to accept beyond the ends of its logs. Again that is the same as their loss.
+//!
+//! If the group needs its votes, the group waits until it has caught up. That ends, because catching up needs no new decision: the
+//! peer that is ahead has all that is missing, and a peer that stays silent ceases to count as ahead.
 
 use super::Copilot;
 use crate::core::{Entry, Index, PilotRole};
@@ -58,6 +67,34 @@ impl Copilot {
             let base = log.base_within(least, max_bytes);
             state.core.truncate(role, base);
         }
+    }
+
+    /// Decides whether this replica is overfull until its next heartbeat.
+    pub(super) fn measure_gap(&self) {
+        let is_behind = self.is_behind();
+        let mut state = self.state.borrow_mut();
+        let waiting = |role| {
+            let log = state.core.log(role);
+            let entries = log
+                .executed()
+                .until(log.known())
+                .filter_map(|index| log.get(index));
+            entries
+                .map(|entry| size_of::<Entry>() + entry.bytes())
+                .sum::<usize>()
+        };
+        state.is_overfull =
+            is_behind && PilotRole::BOTH.map(waiting).iter().sum::<usize>() > self.sizes.gap_bytes;
+    }
+
+    /// Whether a request that brings a batch for this entry is ignored.
+    pub(super) fn has_no_room_for(&self, role: PilotRole, index: Index) -> bool {
+        let state = self.state.borrow();
+        let is_ignored = state.is_overfull && index > state.core.log(role).known();
+        if is_ignored {
+            self.env.mark("entries ignored behind a gap");
+        }
+        is_ignored
     }
 
     /// How many bytes of records wait for this replica's disk.

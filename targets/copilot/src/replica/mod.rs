@@ -12,13 +12,14 @@ mod late;
 mod learn;
 mod memory;
 mod null_entries;
-mod older_peers;
 mod peers;
 mod pilot;
 mod propose;
 mod proxy;
+mod queue;
 pub mod rebuild;
 mod recover;
+mod repeat;
 mod replace;
 mod round;
 mod sessions;
@@ -45,7 +46,7 @@ use crate::wal::{Lsn, Wal};
 use late::LateVoters;
 use state::CopilotState;
 
-/// An unanswered request is sent again after this time, then after twice that, and so on.
+/// An unanswered request is followed up after this time, then after twice that, and so on.
 const RESEND: Duration = Duration::from_millis(100);
 /// The longest time between two attempts.
 const RESEND_LIMIT: Duration = Duration::from_secs(1);

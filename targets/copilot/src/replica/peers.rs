@@ -1,17 +1,17 @@
-//! Dispatches the requests of peers to their handlers.
+//! Sends requests to peers, and dispatches theirs to the handlers.
 
 use std::rc::Rc;
 
 use bytes::Bytes;
-use depfast::{Responder, Service};
+use depfast::{Responder, RpcEvent, Service};
 
 use super::Copilot;
 use super::state::CopilotState;
 use crate::core::{Acceptor, Choice, Commit, Index, PerPilot, PilotRole, Rejection, ReplicaId};
 use crate::message::{
-    ACCEPT, Accept, DECIDED, Decided, FAST_ACCEPT, FastAccept, HEARTBEAT, Heartbeat, LEARN,
-    LOG_ENDS, Learn, PREPARE, Prepare, SNAPSHOT, SUBMIT, SnapshotRequest, VALIDATE, VIEW, VIEWS,
-    Validate, ViewRequest,
+    ACCEPT, Accept, BRIEF_ACCEPT, BriefAccept, DECIDED, Decided, FAST_ACCEPT, FastAccept,
+    HEARTBEAT, Heartbeat, INQUIRE, Inquiry, LEARN, LOG_ENDS, Learn, PREPARE, PROBE, Prepare,
+    RECALL, SNAPSHOT, SUBMIT, SnapshotRequest, VALIDATE, VIEW, VIEWS, Validate, ViewRequest,
 };
 use crate::wire::Wire;
 
@@ -19,20 +19,28 @@ use crate::wire::Wire;
 pub(crate) struct PeerService(pub(crate) Rc<Copilot>);
 
 impl Service for PeerService {
-    fn handle(&self, from: ReplicaId, number: u8, mut body: Bytes, respond: Responder) {
-        let Some(method) = self.0.open_request(from, number, &mut body) else {
+    fn handle(&self, from: ReplicaId, method: u8, body: Bytes, respond: Responder) {
+        if self.0.wal.failure().with(Option::is_some) {
             return;
-        };
+        }
         if self.0.is_backlogged() && !matches!(method, HEARTBEAT | VIEW) {
             // To the sender this is a lost message. `memory.rs` explains why that is safe.
             return;
         }
-        // A message that cannot be read is of a later version. Peers must be ready for calls that are not answered.
+        // A message that cannot be read counts as lost. Peers must be ready for calls that are not answered.
         let _unread = self.0.handle(from, method, body, respond);
     }
 }
 
 impl Copilot {
+    pub(super) fn call(&self, peer: ReplicaId, method: u8, body: Bytes) -> RpcEvent {
+        self.rpc.call(peer, method, vec![body])
+    }
+
+    pub(super) fn cast(&self, peer: ReplicaId, method: u8, body: Bytes) {
+        self.rpc.cast(peer, method, vec![body]);
+    }
+
     fn handle(
         self: &Rc<Self>,
         from: ReplicaId,
@@ -41,9 +49,13 @@ impl Copilot {
         respond: Responder,
     ) -> Option<()> {
         match method {
-            FAST_ACCEPT | ACCEPT | PREPARE | VALIDATE | VIEW if !self.is_voter() => {}
+            FAST_ACCEPT | ACCEPT | BRIEF_ACCEPT | PREPARE | VALIDATE | PROBE | VIEW
+                if !self.is_voter() => {}
             FAST_ACCEPT => {
                 let request = FastAccept::decode(body)?;
+                if self.has_no_room_for(request.role, request.index) {
+                    return None;
+                }
                 let (role, is_from_pilot) = (request.role, request.value.origin.pilot == from);
                 let is_accepted = self.answer(respond, |core| {
                     core.fast_accept(
@@ -60,18 +72,15 @@ impl Copilot {
                     self.take_ball(&mut state, role.other(), request.dep);
                 }
             }
-            ACCEPT => {
-                let request = Accept::decode(body)?;
-                self.answer(respond, |core| {
-                    core.accept(
-                        request.role,
-                        request.index,
-                        request.ballot,
-                        request.choice,
-                        request.dep_view,
-                    )
-                });
+            ACCEPT => self.on_accept(Accept::decode(body)?, respond),
+            BRIEF_ACCEPT => {
+                let brief = BriefAccept::decode(body)?;
+                match self.inspect(|core, _| core.complete(brief.role, brief.index, brief.choice)) {
+                    Some(choice) => self.on_accept(brief.with(choice), respond),
+                    None => respond.send(Vec::new()),
+                }
             }
+            PROBE => self.promises.send(self.wal.end(), respond, Bytes::new()),
             PREPARE => {
                 let Prepare {
                     role,
@@ -88,6 +97,8 @@ impl Copilot {
             }
             DECIDED => self.on_decided(from, Decided::decode(body)?),
             LEARN => self.on_learn(from, Learn::decode(body)?, respond),
+            RECALL => self.on_recall(Learn::decode(body)?, respond),
+            INQUIRE => self.on_inquiry(&Inquiry::decode(body)?, respond),
             SNAPSHOT => self.on_snapshot_request(from, SnapshotRequest::decode(body)?, respond),
             SUBMIT => self.on_submit(body),
             HEARTBEAT => self.on_heartbeat(from, &Heartbeat::decode(body)?),
@@ -122,7 +133,22 @@ impl Copilot {
         reply.is_ok()
     }
 
-    fn on_decided(&self, from: ReplicaId, message: Decided) {
+    fn on_accept(&self, request: Accept, respond: Responder) {
+        let Accept {
+            role,
+            index,
+            ballot,
+            choice,
+            dep_view,
+        } = request;
+        if !self.has_no_room_for(role, index) {
+            self.answer(respond, |core| {
+                core.accept(role, index, ballot, choice, dep_view)
+            });
+        }
+    }
+
+    pub(super) fn on_decided(&self, from: ReplicaId, message: Decided) {
         let Decided {
             role,
             index,

@@ -69,7 +69,7 @@ impl Copilot {
         } = proposal;
         let (view, dep) = (vote.value.origin, vote.proposed);
         self.state.borrow_mut().proposed_entries += 1;
-        let began = self.env.now();
+        let (began, is_in_bulk) = (self.env.now(), self.is_in_bulk(role));
         // The proposal is sent during its own flush, if the log then tells a restarted pilot at which index it may have
         // lost one. `core/placeholder.rs` has the argument.
         let sendable = logged.previous.unwrap_or(logged.own);
@@ -128,6 +128,7 @@ impl Copilot {
         let has_majority = round.majority("majority of votes").await;
         self.set_votes_due(&votes_due);
         if has_majority {
+            self.note_bulk_time(role, self.env.now().since(began) * u32::from(is_in_bulk));
             // The voters flush too. They begin only after this pilot if the proposal had to wait for its own flush.
             let flushes = 1 + u32::from(logged.previous.is_none());
             self.note_majority(role, index, began + flush_time * flushes);

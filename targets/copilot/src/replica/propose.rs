@@ -25,7 +25,7 @@ use depfast::Instant;
 use super::Copilot;
 use super::pilot::WalPosition;
 use super::state::{CopilotState, Pilot};
-use crate::batch::BatchBuilder;
+use crate::batch::{BatchBuilder, CommandRun};
 use crate::core::{Index, PilotRole, Proposal, View};
 
 /// After this many proposals in a row the other pilot counts as silent, and only the time since the last proposal is waited for.
@@ -97,6 +97,7 @@ impl Copilot {
             voted_at: Some(self.env.now()),
             is_busy: false,
             round_trip: Duration::ZERO,
+            bulk_time: Duration::ZERO,
             may_propose_at: self.env.now() + head_start,
             queued_since: self.env.now(),
             last_proposed: view.start.previous(),
@@ -117,6 +118,7 @@ impl Copilot {
                         .unwrap_or(true)
                 })
                 .await;
+            self.wait_for_room(role, view).await;
             self.wait_until_due(role, view).await;
             let Some((proposal, logged, left_out)) = self.propose(role, view) else {
                 if self.with_pilot(role, view, |_| ()).is_none() {
@@ -196,10 +198,10 @@ impl Copilot {
         }
         let pilot = pilots[role].as_mut()?;
         pilot.is_busy = pilot.queue.commands() >= BUSY;
-        let batch = pilot.queue.take(self.sizes.batch_bytes);
-        if machine.is_batch_executed(&batch) {
-            return None;
-        }
+        let is_executed = |group: &CommandRun<'_>| machine.is_group_executed(group);
+        let batch = pilot
+            .queue
+            .take_needed(self.sizes.batch_bytes, is_executed)?;
         pilot.ball = None;
         pilot.voted_at = None;
         pilot.unanswered += 1;

@@ -4,7 +4,7 @@
 //! empty command, and answered from the store when that command is executed.
 //!
 //! Groups with pipelined requests are executed only in order (`executed.rs`), so after a loss all unanswered groups are sent
-//! again, as in go-back-N.
+//! again, as in go-back-N. `repeat.rs` finds other losses. The front end bounds the unanswered requests, so none is refused here.
 //!
 //! Each group tells the replicas below which number they may treat its sender's commands as executed. That is a promise, like a
 //! reply, so it covers only executions that no crash can undo. A pilot executes its fast commit while it still flushes it. If it
@@ -15,30 +15,22 @@ use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
 
 use bytes::{Bytes, BytesMut};
+use depfast::Instant;
 use kv::{Query, Refusal, Store, Ticket};
 
 use super::Copilot;
+use super::repeat::SentGroup;
 use super::sessions::SessionRequests;
 use super::state::CopilotState;
-use crate::batch::{Batch, BatchCommand, ClientId, GroupBuilder};
-use crate::core::{Entry, Log, PilotRole, ReplicaId};
+use crate::batch::{Batch, BatchCommand, ClientId, GroupBuilder, GroupName};
+use crate::core::{PerPilot, PilotRole};
 use crate::executed::WINDOW;
 use crate::machine::{STAMPED, StateMachine};
 use crate::message::SUBMIT;
 use crate::mutation::Mutation;
 
-/// The maximum number of a pilot's undecided entries. This is half a second's worth, and more than a slow pilot has.
-const MAX_UNDECIDED_ENTRIES: u64 = 1 << 10;
-/// The limit on the bytes of a pilot's undecided entries.
-const MAX_UNDECIDED_BYTES: usize = 64 << 20;
-/// The maximum number of unanswered commands. More are refused.
-const MAX_IN_FLIGHT_COMMANDS: u64 = WINDOW / 2;
-/// The limit on the bytes of those commands, which are kept so that they can be sent again.
-const MAX_IN_FLIGHT_BYTES: usize = 128 << 20;
-/// The longest pause between two repetitions, as a multiple of the retry interval.
-const MAX_BACKOFF: u64 = 16;
-/// The size up to which repeated groups are joined into one message.
-const MAX_REPEATED_BYTES: usize = 64 << 10;
+/// The maximum number of commands in a group, so that several groups fit into the [`WINDOW`].
+const MAX_GROUP_COMMANDS: u64 = WINDOW / 4;
 
 /// The commands of the connected clients.
 pub(crate) struct Proxy {
@@ -48,12 +40,15 @@ pub(crate) struct Proxy {
     /// The requests from `low` on, with `None` for each answered one.
     waiting: VecDeque<Option<ProxyRequest>>,
     /// No crash can undo the execution of the commands below this number.
-    pub(super) acked: u64,
+    acked: u64,
     /// Commands that are not sent yet.
     gathered: GroupBuilder,
     /// Groups that were sent and are not all executed.
     sent: VecDeque<ForwardedRequest>,
-    sent_bytes: usize,
+    /// Groups that wait until they fit into the [`WINDOW`]. An earlier command that was lost would otherwise count as executed.
+    held: VecDeque<ForwardedRequest>,
+    /// When groups were last sent again to each pilot.
+    pub(super) repeated_at: PerPilot<Instant>,
     /// The commands below this number were repeated because a group was skipped.
     repeated_below: u64,
     pub(super) sessions: SessionRequests,
@@ -67,7 +62,7 @@ pub(crate) enum ProxyRequest {
 
 struct ForwardedRequest {
     end: u64,
-    group: Bytes,
+    group: SentGroup,
 }
 
 /// Answers that are sent when no crash can undo the execution so far.
@@ -102,7 +97,8 @@ impl Proxy {
             waiting: VecDeque::new(),
             gathered: GroupBuilder::default(),
             sent: VecDeque::new(),
-            sent_bytes: 0,
+            held: VecDeque::new(),
+            repeated_at: PerPilot::default(),
             repeated_below: 0,
             sessions: SessionRequests::new(client.0),
         }
@@ -111,6 +107,17 @@ impl Proxy {
     /// Whether commands that this replica has sent to both pilots are still unanswered.
     pub(super) fn has_forwarded(&self) -> bool {
         !self.sent.is_empty()
+    }
+
+    /// The groups of plain clients that were sent and are not all executed.
+    pub(super) fn sent_groups(&self) -> impl Iterator<Item = &SentGroup> {
+        self.sent.iter().map(|sent| &sent.group)
+    }
+
+    /// The numbers of the oldest unanswered groups of plain clients and of sessions.
+    pub(super) fn oldest_groups(&self) -> [Option<u64>; 2] {
+        let plain = self.sent.front().map(|sent| sent.end);
+        [plain, self.sessions.oldest_group()]
     }
 
     fn next(&self) -> u64 {
@@ -199,9 +206,11 @@ impl Proxy {
         {
             self.low += 1;
         }
-        while let Some(sent) = self.sent.pop_front_if(|sent| sent.end <= self.low) {
-            self.sent_bytes -= sent.group.len();
-        }
+        while self
+            .sent
+            .pop_front_if(|sent| sent.end <= self.low)
+            .is_some()
+        {}
     }
 }
 
@@ -209,16 +218,10 @@ impl Copilot {
     /// Submits a command to the pilots. It is answered when this replica executes it.
     pub(crate) fn order(&self, request: ProxyRequest, write: impl FnOnce(&mut BytesMut)) {
         let mut state = self.state.borrow_mut();
-        let proxy = &mut state.proxy;
-        if proxy.waiting.len() as u64 >= MAX_IN_FLIGHT_COMMANDS
-            || proxy.sent_bytes >= MAX_IN_FLIGHT_BYTES
+        let gathered = &state.proxy.gathered;
+        if gathered.size() > self.sizes.group_bytes
+            || u64::from(gathered.count()) >= MAX_GROUP_COMMANDS
         {
-            let (ProxyRequest::Write(ticket) | ProxyRequest::Read(_, ticket)) = request;
-            drop(state);
-            ticket.refuse(Refusal::Busy);
-            return;
-        }
-        if proxy.gathered.size() > self.sizes.group_bytes {
             self.submit_gathered(&mut state);
         }
         let proxy = &mut state.proxy;
@@ -261,120 +264,37 @@ impl Copilot {
         } else {
             proxy.acked
         };
-        let group = gathered.finish(proxy.client, acked, first);
-        proxy.sent_bytes += group.len();
-        proxy.sent.push_back(ForwardedRequest {
-            end,
-            group: group.clone(),
-        });
-        self.submit(state, &group);
-    }
-
-    /// Repeats commands that were not executed in time, because their pilot may have failed, and all commands when a role has
-    /// a new pilot. Clients with sessions repeat their commands themselves.
-    pub(crate) async fn repeat_forever(self: Rc<Self>) {
-        let views =
-            |state: &CopilotState| PilotRole::BOTH.map(|role| state.core.view_state(role).current);
-        let mut known = views(&self.state.borrow());
-        let (mut oldest, mut stalled_for) = (None, 0_u64);
-        loop {
-            self.env.timeout("retry", self.timing.retry).await;
-            let now = self.env.now();
-            let mut state = self.state.borrow_mut();
-            let before = std::mem::replace(&mut known, views(&state));
-            let first = state.proxy.sent.front().map(|sent| sent.end);
-            let is_stalled = std::mem::replace(&mut oldest, first) == first && known == before;
-            stalled_for = if is_stalled { stalled_for + 1 } else { 0 };
-            // The pause doubles, up to a limit.
-            if known != before
-                || stalled_for.is_power_of_two()
-                || (is_stalled && stalled_for.is_multiple_of(MAX_BACKOFF))
-            {
-                self.repeat_unanswered(&mut state);
-            }
-            let given_up = state.proxy.sessions.give_up(now);
-            drop(state);
-            for ticket in given_up {
-                ticket.refuse(Refusal::Unknown);
-            }
-        }
-    }
-
-    /// Sends all unanswered groups again. Small ones share a message, so that they cannot overtake each other.
-    pub(super) fn repeat_unanswered(&self, state: &mut CopilotState) {
-        let groups = Vec::from_iter(state.proxy.sent.iter().map(|sent| sent.group.clone()));
-        let mut rest = &groups[..];
-        while !rest.is_empty() {
-            let mut bytes = 0;
-            let fitting = rest.iter().take_while(|group| {
-                bytes += group.len();
-                bytes <= MAX_REPEATED_BYTES
-            });
-            let (message, later) = rest.split_at(fitting.count().max(1));
-            match message {
-                [group] => self.submit(state, group),
-                several => self.submit(state, &several.concat().into()),
-            }
-            rest = later;
-        }
-    }
-
-    pub(super) fn submit(&self, state: &mut CopilotState, group: &Bytes) {
-        let mut told: Option<ReplicaId> = None;
-        for role in PilotRole::BOTH {
-            let pilot = state.core.view_state(role).current.pilot;
-            if pilot == self.me {
-                self.enqueue(state, role, group);
-            } else if told != Some(pilot) {
-                told = Some(pilot);
-                self.cast(pilot, SUBMIT, group.clone());
-            }
-        }
-    }
-
-    /// Queues the commands of another replica's clients.
-    pub(crate) fn on_submit(&self, group: Bytes) {
-        let Some(batch) = Batch::checked(group) else {
-            return;
+        let client = proxy.client;
+        let group = SentGroup {
+            name: GroupName { client, first },
+            bytes: gathered.finish(client, acked, first),
         };
-        let mut state = self.state.borrow_mut();
-        for role in PilotRole::BOTH {
-            self.enqueue(&mut state, role, batch.bytes());
-        }
+        proxy.held.push_back(ForwardedRequest { end, group });
+        self.submit_held(state);
     }
 
-    /// Queues commands to be proposed, if this replica is a pilot. A pilot with too many undecided entries or a backlogged
-    /// disk drops them, and they are sent again later.
-    pub(super) fn enqueue(&self, state: &mut CopilotState, role: PilotRole, groups: &[u8]) {
-        if let Some(pilot) = &mut state.pilots[role]
-            && !self.is_backlogged()
-            && has_room(state.core.log(role))
-        {
-            let was_empty = pilot.queue.is_empty();
-            pilot.queue.extend(groups);
-            if was_empty {
-                pilot.queued_since = self.env.now();
-                self.work[role].set(());
+    fn submit_held(&self, state: &mut CopilotState) {
+        let limit = state.proxy.acked + WINDOW;
+        while let Some(next) = state.proxy.held.pop_front_if(|next| next.end <= limit) {
+            for role in PilotRole::BOTH {
+                self.submit_to(state, role, &next.group.bytes);
             }
+            state.proxy.sent.push_back(next);
         }
     }
 
-    /// Proposes the unexecuted groups of a batch whose entry became a no-op.
-    pub(crate) fn propose_again(&self, state: &mut CopilotState, role: PilotRole, lost: &Batch) {
-        for group in lost.groups() {
-            if !state.machine.is_group_executed(&group) {
-                self.enqueue(state, role, group.bytes);
-            }
+    /// Notes that no crash can undo the execution of the commands below a number.
+    pub(super) fn acknowledge(&self, below: u64) {
+        let state = &mut *self.state.borrow_mut();
+        state.proxy.acked = state.proxy.acked.max(below);
+        self.submit_held(state);
+    }
+
+    /// Sends groups to the pilot of a role.
+    pub(super) fn submit_to(&self, state: &mut CopilotState, role: PilotRole, groups: &Bytes) {
+        match state.core.view_state(role).current.pilot {
+            pilot if pilot == self.me => self.enqueue(state, role, groups),
+            pilot => self.cast(pilot, SUBMIT, groups.clone()),
         }
     }
-}
-
-/// Whether a pilot with this log may propose more.
-fn has_room(log: &Log) -> bool {
-    let open = log.known().0.saturating_sub(log.committed().0);
-    let size = |entry: &Entry| {
-        let vote = entry.vote.as_ref();
-        vote.map_or(0, |vote| vote.value.batch.bytes().len())
-    };
-    open < MAX_UNDECIDED_ENTRIES && log.open().map(size).sum::<usize>() < MAX_UNDECIDED_BYTES
 }

@@ -1,12 +1,20 @@
 //! Copilot's part of [rebuilding a group](kv::rebuild).
 //!
 //! Each log is first executed as far as its replica could have done alone. All replicas make the same changes in the same order, so
-//! the store that is furthest ahead contains the others. `entries` then settles and orders the rest of both logs.
+//! the store that is furthest ahead contains the others. `entries` orders the rest of both logs, and `commands` executes it.
+//!
+//! # Why a further directory costs no committed entry
+//!
+//! Each entry gets the choice with the latest ballot that any log holds. If it was committed, no later ballot has another one. So a
+//! log that holds a committed entry puts its commands into the result, whatever the other logs say or lack.
+//!
+//! One directory may show that the group has dropped a proposal which another one still holds. Its commands are left out and
+//! counted. Their sender may have crashed long ago, and they would then undo later writes and deletions. If they were acknowledged
+//! after all, that was through another entry, which no directory has.
 
+mod commands;
 mod entries;
-mod gaps;
 
-use std::collections::BTreeSet;
 use std::io;
 
 use depfast::Env;
@@ -17,18 +25,17 @@ use kv::rebuild::{Logs, Merge, Salvage, Source};
 use super::header::{LastChange, SnapshotHeader};
 use super::start::restore;
 use crate::config::Config;
-use crate::core::{Acceptor, ReplicaId};
+use crate::core::{Acceptor, Index, PilotRole, ReplicaId};
 use crate::machine::StateMachine;
-use crate::roster::Roster;
-use crate::wal::{Checkpoint, LogOwner, read_log, write_first_log};
+use crate::roster::{Incarnation, LogOwner, Roster};
+use crate::wal::{read_log, write_log};
 use crate::wire::Wire;
-use entries::Rest;
+use commands::Pending;
+use entries::{Rest, unexecuted};
 
 /// A log whose decided beginning is executed.
 pub struct OldLog {
     core: Acceptor,
-    /// This is empty if the directory is too old to tell.
-    members: BTreeSet<ReplicaId>,
     header: SnapshotHeader,
     machine: StateMachine,
 }
@@ -36,7 +43,7 @@ pub struct OldLog {
 /// The entries of all logs so far, and the store that is furthest ahead.
 #[derive(Default)]
 pub struct OldLogs {
-    cores: Vec<(Acceptor, BTreeSet<ReplicaId>)>,
+    cores: Vec<Acceptor>,
     ahead: Option<(SnapshotHeader, StateMachine)>,
 }
 
@@ -45,25 +52,20 @@ impl Merge for OldLogs {
 
     async fn read(env: Env) -> io::Result<(Source, OldLog)> {
         let disk = env.disk().read_only();
-        let (recovered, is_cut_short) = read_log(&disk).await?;
-        // An owner file that cannot be read must not keep the data from being saved.
-        let file = Owner::read(&disk, Protocol::Copilot)
-            .await
-            .unwrap_or_default();
-        let owner = recovered.owner.clone().or_else(|| {
-            let (id, members) = file.map(|file| (file.id(), file.members().clone()))?;
-            Some(LogOwner {
-                id,
-                members: members.into_keys().collect(),
-            })
-        });
-        let roster = recovered
-            .roster
-            .unwrap_or_else(|| Roster::new(0, false, false));
-        let mut core = old_core(owner.as_ref(), &roster);
+        // Replaying a log does not depend on its members, and five of them fit either fast quorum.
+        let members = Vec::from_iter((1..=5).map(ReplicaId));
+        let anybody = LogOwner {
+            id: members[0],
+            members: members.clone(),
+        };
+        let unknown = Roster::new(anybody, 0, false, false);
+        let (recovered, is_cut_short) = read_log(&disk, &unknown).await?;
+        let roster = recovered.roster.unwrap_or(unknown);
+        let mut core = Acceptor::new(roster.owner.id, &members, false)
+            .with_fast_quorum(Roster::setting(roster.is_three_of_five));
         let (mut machine, mut last_change) = restore(&mut core, recovered.state)?;
         // A pilot that has never met a peer has only proposals that nobody received. It may be one that had lost its log.
-        if !roster.own.has_id() || !roster.peers.is_empty() {
+        if roster.has_met_peers {
             recovered
                 .records
                 .into_iter()
@@ -81,16 +83,21 @@ impl Merge for OldLogs {
             }
             core.executed(role, index);
         }
+        let has_executed = PilotRole::BOTH
+            .into_iter()
+            .any(|role| core.log(role).executed() > Index::ZERO);
         let source = Source {
-            id: owner.as_ref().map(|owner| owner.id),
-            log: roster.own,
+            // The ID of a converted log says nothing about its group until its replica has met a peer again.
+            log: if roster.peers.is_empty() {
+                Incarnation::default()
+            } else {
+                roster.own
+            },
             peer_logs: Logs::from_iter(roster.peers),
-            is_empty: Rest::new(&[&core], None).entries() == 0,
+            is_empty: !has_executed && unexecuted(&core).next().is_none(),
             is_cut_short,
-            is_learner: !roster.is_voter,
         };
         let log = OldLog {
-            members: owner.into_iter().flat_map(|owner| owner.members).collect(),
             header: SnapshotHeader::new(&core, &machine, &last_change),
             core,
             machine,
@@ -106,48 +113,24 @@ impl Merge for OldLogs {
         {
             self.ahead = Some((log.header, log.machine));
         }
-        self.cores.push((log.core, log.members));
+        self.cores.push(log.core);
     }
 
-    fn finish(self, voters: &[Option<ReplicaId>]) -> Salvage {
-        let cores = Vec::from_iter(self.cores.iter().map(|(core, _)| core));
-        let counted = || {
-            voters
-                .iter()
-                .zip(&self.cores)
-                .filter_map(|(id, log)| Some(((*id)?, log)))
-        };
-        let any = counted().map(|(_, log)| log).chain(&self.cores).next();
-        let mut salvage = Salvage {
-            members: any.map(|(_, members)| members.clone()).unwrap_or_default(),
-            present: counted().map(|(id, _)| id).collect(),
+    fn finish(self) -> Salvage {
+        let machine = self.ahead.map(|(_, machine)| machine).unwrap_or_default();
+        let rest = Rest::new(&self.cores);
+        let all = Vec::from_iter(self.cores.iter().flat_map(unexecuted));
+        let mut pending = Pending::new(&machine, &all);
+        let mut store = machine.store;
+        pending.execute(&rest.in_order(), &mut store);
+        Salvage {
+            store,
+            entries: rest.entries(),
+            gaps: rest.gaps(),
+            dropped: pending.count(),
             ..Salvage::default()
-        };
-        let majority = Vec::from_iter(counted().map(|(_, (core, _))| core));
-        let rest = Rest::new(&cores, salvage.is_complete().then_some(&majority));
-        let mut machine = self.ahead.map(|(_, machine)| machine).unwrap_or_default();
-        let (certain, uncertain) = rest.in_order();
-        for batch in certain {
-            machine.execute(batch, |_, _, _| {});
         }
-        salvage.store = gaps::execute(machine, &uncertain);
-        (salvage.entries, salvage.gaps) = (rest.entries(), rest.gaps());
-        salvage
     }
-}
-
-/// Replaying a log does not depend on its members, so any will do if they are unknown.
-fn old_core(owner: Option<&LogOwner>, roster: &Roster) -> Acceptor {
-    let unknown = LogOwner {
-        id: ReplicaId(1),
-        members: (1..=5).map(ReplicaId).collect(),
-    };
-    let fits = |owner: &&LogOwner| {
-        owner.members.len() == 5 || (owner.members.len() > 2 && !roster.is_three_of_five)
-    };
-    let owner = owner.filter(fits).unwrap_or(&unknown);
-    Acceptor::new(owner.id, &owner.members, false)
-        .with_fast_quorum(Roster::setting(roster.is_three_of_five))
 }
 
 /// Makes the environment's empty directory that of a member whose group begins with `store`.
@@ -160,19 +143,18 @@ pub async fn found(env: &Env, config: &Config, store: &Store, logs: &Logs) -> io
     Owner::new(Protocol::Copilot, config.id, &config.members, false)
         .write(env)
         .await?;
-    let (owner, mut peers) = (LogOwner::of(config), Vec::from_iter(logs.clone()));
+    let owner = LogOwner::new(config.id, &config.members);
     let core = Acceptor::new(config.id, &owner.members, false).with_fast_quorum(config.fast_quorum);
+    let mut peers = Vec::from_iter(logs.clone());
     peers.retain(|(peer, _)| *peer != config.id);
-    let checkpoint = Checkpoint {
-        head: SnapshotHeader::first(&core).encode(),
-        store: store.snapshot(),
-        roster: Roster {
-            own: logs[&config.id],
-            is_voter: true,
-            peers,
-            is_three_of_five: core.quorums().needs_validation(),
-        },
-        records: Vec::new(),
+    let roster = Roster {
+        owner,
+        own: logs[&config.id],
+        is_voter: true,
+        peers,
+        has_met_peers: true,
+        is_three_of_five: core.quorums().needs_validation(),
     };
-    write_first_log(env, config.log_bytes, &owner, checkpoint).await
+    let state = (SnapshotHeader::first(&core).encode(), store.snapshot());
+    write_log(env, config.log_bytes, Some(state), Some(roster), Vec::new()).await
 }

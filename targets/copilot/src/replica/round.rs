@@ -1,14 +1,20 @@
 //! A request to all peers, repeated until enough have answered.
+//!
+//! A request about a large entry may take long without being lost, and another copy of it or of its answer would make that worse.
+//! A silent peer is therefore probed first. Messages to a peer keep their order, and so do its answers, so the request is repeated
+//! only if the probe is answered and the request is not. If a network reorders them, that merely costs a copy.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use bytes::Bytes;
 use depfast::event::RpcResult;
-use depfast::{Outcome, QuorumEvent, Verdict};
+use depfast::{Instant, Outcome, QuorumEvent, Verdict};
 
 use super::{Copilot, RESEND, RESEND_LIMIT};
-use crate::core::{Index, PilotRole, Rejection, ReplicaId, View};
+use crate::core::{Entry, Index, PilotRole, Rejection, ReplicaId, View};
+use crate::message::{ACCEPT, Accept, PROBE};
 use crate::wire::Wire;
 
 /// One round of messages about an entry.
@@ -19,6 +25,10 @@ pub(crate) struct Round<T, J> {
     view: View,
     method: u8,
     request: Bytes,
+    /// The whole form of a brief request, for the peers that lack its batch.
+    pub(crate) in_full: OnceCell<Accept>,
+    /// When each peer was last asked again.
+    repeated_at: RefCell<BTreeMap<ReplicaId, Instant>>,
     /// The answers, by replica.
     pub(crate) answers: RefCell<Vec<(ReplicaId, T)>>,
     /// The quorum of replicas that have answered.
@@ -44,22 +54,66 @@ impl<T: Wire + 'static, J: Fn(ReplicaId, Option<&T>) + Clone + 'static> Round<T,
             view,
             method,
             request,
+            in_full: OnceCell::new(),
+            repeated_at: RefCell::default(),
             answers: RefCell::default(),
             majority: QuorumEvent::majority(&copilot.env, copilot.peers.len() + 1),
             judge,
             preempted: Cell::new(false),
         });
-        round.ask_unanswered();
+        for peer in &copilot.peers {
+            round.send(*peer, method, round.request.clone());
+        }
         round
     }
 
+    fn send(self: &Rc<Self>, peer: ReplicaId, method: u8, request: Bytes) {
+        let call = self.copilot.call(peer, method, request);
+        call.observe(self.observer(peer));
+    }
+
+    fn send_again(self: &Rc<Self>, peer: ReplicaId, method: u8, request: Bytes) {
+        self.repeated_at
+            .borrow_mut()
+            .insert(peer, self.copilot.env.now());
+        self.send(peer, method, request);
+    }
+
     fn ask_unanswered(self: &Rc<Self>) {
-        for peer in &self.copilot.peers {
-            if self.has_answer_of(*peer) {
-                continue;
+        let copilot = &self.copilot;
+        let bytes =
+            copilot.inspect(|core, _| core.log(self.role).get(self.index).map_or(0, Entry::bytes));
+        for peer in copilot
+            .peers
+            .iter()
+            .filter(|peer| !self.has_answer_of(**peer))
+        {
+            if bytes <= copilot.sizes.small_bytes {
+                self.send_again(*peer, self.method, self.request.clone());
+            } else {
+                self.probe(*peer);
             }
-            let call = self.copilot.call(*peer, self.method, self.request.clone());
-            call.observe(self.observer(*peer));
+        }
+    }
+
+    fn probe(self: &Rc<Self>, peer: ReplicaId) {
+        let (round, probed) = (Rc::downgrade(self), self.copilot.env.now());
+        let call = self.copilot.call(peer, PROBE, Bytes::new());
+        call.observe(move |result| {
+            if let Some(round) = round.upgrade().filter(|_| result.is_ok())
+                && !round.has_answer_of(peer)
+                && round.repeated_at.borrow().get(&peer) < Some(&probed)
+            {
+                round.copilot.env.mark("losses that a probe shows");
+                round.send_again(peer, round.method, round.request.clone());
+            }
+        });
+    }
+
+    fn send_in_full(self: &Rc<Self>, peer: ReplicaId) {
+        if let Some(request) = self.in_full.get() {
+            self.copilot.env.mark("brief requests without their batch");
+            self.send_again(peer, ACCEPT, request.encode());
         }
     }
 
@@ -76,6 +130,7 @@ impl<T: Wire + 'static, J: Fn(ReplicaId, Option<&T>) + Clone + 'static> Round<T,
         let (round, copilot) = (Rc::downgrade(self), Rc::clone(&self.copilot));
         let (role, index, judge) = (self.role, self.index, self.judge.clone());
         move |result| {
+            let lacks_batch = result.as_ref().is_ok_and(Bytes::is_empty);
             let answer = result.ok().and_then(Result::<T, Rejection>::decode);
             match (answer, round.upgrade()) {
                 (Some(Ok(answer)), Some(round)) => round.add(peer, answer),
@@ -89,6 +144,7 @@ impl<T: Wire + 'static, J: Fn(ReplicaId, Option<&T>) + Clone + 'static> Round<T,
                         round.majority.vote(peer, Verdict::Reject);
                     }
                 }
+                (None, Some(round)) if lacks_batch => round.send_in_full(peer),
                 (None, _) => judge(peer, None),
             }
         }

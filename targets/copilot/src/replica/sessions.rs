@@ -1,9 +1,13 @@
 //! The commands of clients with sessions. These clients ask both pilots themselves, and may repeat a command anywhere.
+//!
+//! A replica still sees each command through by itself. A client's repetition would wait behind the first request, on its connection
+//! or for the front end's budget. So a repetition of a command that waits here adds only its ticket.
 
-use std::time::Duration;
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
 
-use bytes::BytesMut;
-use depfast::Instant;
+use bytes::{Bytes, BytesMut};
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
@@ -11,14 +15,11 @@ use kv::{Op, Refusal, SessionId, Stamp, Store, Ticket};
 
 use super::Copilot;
 use super::proxy::Results;
+use super::repeat::SentGroup;
 use super::state::CopilotState;
-use crate::batch::GroupBuilder;
+use crate::batch::{GroupBuilder, GroupName};
 use crate::core::PilotRole;
 use crate::machine::STAMPED;
-
-/// A command that was neither repeated nor executed for this long may be lost, because a deposed pilot does not forward its
-/// commands. It gets an answer all the same, so that the connection of a client that is gone can end.
-const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The requests that wait for the result of a session's command.
 ///
@@ -28,7 +29,23 @@ pub(crate) struct SessionRequests {
     waiting: HashMap<Name, WaitingCommand, FixedState>,
     /// Commands that are not queued or sent yet.
     pub(super) gathered: GroupBuilder,
-    gathered_since: Instant,
+    /// The group that they will form.
+    next_group: Rc<StampedGroup>,
+}
+
+/// A group of commands of sessions. It is kept for as long as one of them waits.
+struct StampedGroup {
+    /// Names the group. Each replica counts from a random number.
+    number: u64,
+    /// This is set when the group is complete.
+    bytes: OnceCell<Bytes>,
+}
+
+impl StampedGroup {
+    fn new(number: u64) -> Rc<Self> {
+        let bytes = OnceCell::new();
+        Rc::new(Self { number, bytes })
+    }
 }
 
 /// Identifies a command. For a request to open a session, the generation is the one that it expects.
@@ -44,8 +61,7 @@ struct WaitingCommand {
     ticket: Ticket,
     /// The tickets of later requests for the same command.
     repeats: Vec<Ticket>,
-    /// The time of the latest request for the command.
-    asked: Instant,
+    group: Rc<StampedGroup>,
 }
 
 impl Name {
@@ -86,27 +102,55 @@ impl SessionRequests {
         Self {
             waiting: HashMap::with_hasher(FixedState::with_seed(seed)),
             gathered: GroupBuilder::default(),
-            gathered_since: Instant::default(),
+            next_group: StampedGroup::new(seed >> 1),
         }
     }
 
     fn add(&mut self, command: &kv::Command<'_>, stamp: Stamp, ticket: Ticket) {
-        let asked = self.gathered_since;
-        self.gathered.push(|out| command.encode(out));
         match self.waiting.entry(Name::of(command, stamp)) {
-            Entry::Occupied(mut known) => {
-                known.get_mut().repeats.push(ticket);
-                known.get_mut().asked = asked;
-            }
+            Entry::Occupied(mut known) => known.get_mut().repeats.push(ticket),
             Entry::Vacant(new) => {
+                self.gathered.push(|out| command.encode(out));
                 new.insert(WaitingCommand {
                     stamp,
                     ticket,
                     repeats: Vec::new(),
-                    asked,
+                    group: Rc::clone(&self.next_group),
                 });
             }
         }
+    }
+
+    fn finish_group(&mut self) -> Bytes {
+        let next = StampedGroup::new(self.next_group.number + 1);
+        let group = std::mem::replace(&mut self.next_group, next);
+        let bytes = std::mem::take(&mut self.gathered).finish(STAMPED, 0, group.number);
+        group.bytes.get_or_init(|| bytes).clone()
+    }
+
+    /// The number of the oldest group with a command that waits.
+    pub(super) fn oldest_group(&self) -> Option<u64> {
+        self.waiting
+            .values()
+            .map(|command| command.group.number)
+            .min()
+    }
+
+    /// The complete groups with a command that waits, from the oldest on.
+    pub(super) fn sent_groups(&self) -> Vec<SentGroup> {
+        let groups = self.waiting.values().map(|command| &*command.group);
+        let complete = groups.filter_map(|group| Some((group.number, group.bytes.get()?)));
+        let sent = |(first, bytes): (u64, &Bytes)| SentGroup {
+            name: GroupName {
+                client: STAMPED,
+                first,
+            },
+            bytes: bytes.clone(),
+        };
+        BTreeMap::from_iter(complete)
+            .into_iter()
+            .map(sent)
+            .collect()
     }
 
     /// Answers the requests for a command that was executed: just now, or earlier if `result` is empty.
@@ -153,13 +197,13 @@ impl SessionRequests {
                 .for_each(|ticket| ticket.refuse(Refusal::Unknown));
         }
     }
+}
 
-    /// Removes the requests that have waited for too long.
-    pub(crate) fn give_up(&mut self, now: Instant) -> Vec<Ticket> {
-        let late = self
-            .waiting
-            .extract_if(|_, command| now.since(command.asked) > COMMAND_TIMEOUT);
-        late.flat_map(|(_, waiting)| waiting.tickets()).collect()
+impl CopilotState {
+    /// Whether this replica submits the commands of sessions for a role's log. A pilot proposes them in its own log only, because
+    /// their clients ask the other pilot too.
+    pub(super) fn takes_sessions(&self, role: PilotRole) -> bool {
+        self.pilots[role].is_some() || self.pilots[role.other()].is_none()
     }
 }
 
@@ -175,27 +219,35 @@ impl Copilot {
         }
         let sessions = &mut state.proxy.sessions;
         if sessions.gathered.count() == 0 {
-            sessions.gathered_since = self.env.now();
             self.commands_waiting.set(());
         }
         sessions.add(command, stamp, ticket);
     }
 
-    /// A pilot proposes the gathered commands in its own log only, because their clients ask the other pilot too.
     pub(super) fn submit_stamped(&self, state: &mut CopilotState) {
         if state.proxy.sessions.gathered.count() == 0 {
             return;
         }
-        let group = std::mem::take(&mut state.proxy.sessions.gathered).finish(STAMPED, 0, 0);
-        if PilotRole::BOTH
-            .into_iter()
-            .any(|role| state.pilots[role].is_some())
-        {
-            for role in PilotRole::BOTH {
-                self.enqueue(state, role, &group);
+        let group = state.proxy.sessions.finish_group();
+        for role in PilotRole::BOTH {
+            if state.takes_sessions(role) {
+                self.submit_to(state, role, &group);
             }
-        } else {
-            self.submit(state, &group);
+        }
+    }
+
+    /// Answers the commands that their sessions have left behind. No pilot proposes those any more.
+    pub(super) fn answer_settled(&self) {
+        let settled = {
+            let CopilotState { proxy, machine, .. } = &mut *self.state.borrow_mut();
+            let waiting = &mut proxy.sessions.waiting;
+            Vec::from_iter(waiting.extract_if(|_, command| machine.store.is_settled(command.stamp)))
+        };
+        for (_, command) in settled {
+            let stamp = command.stamp;
+            for ticket in command.tickets() {
+                self.answer_executed(stamp, ticket);
+            }
         }
     }
 

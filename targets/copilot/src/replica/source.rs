@@ -6,9 +6,10 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use depfast::ValueEvent;
 
 use super::Copilot;
-use super::ask::Answer;
+use super::ask::{Answer, REQUEST_TIMEOUT};
 use crate::core::{Index, PilotRole, ReplicaId};
 use crate::message::{LEARN, Learn};
 use crate::wire::Wire;
@@ -54,11 +55,18 @@ impl Copilot {
         request: Bytes,
         label: &'static str,
     ) -> Option<Bytes> {
-        // Answers are large, so needless copies would slow a slow link down further.
-        let pause = SLOW + source.round_trip * 3;
-        let answer = self
-            .ask_any(&[source.peer], method, request, pause, label)
-            .await?;
+        let (first, began) = (ValueEvent::new(&self.env, None), self.env.now());
+        // The question below is small, so it may be asked early.
+        let pause = (SLOW + source.round_trip).min(REQUEST_TIMEOUT);
+        while first.with(Option::is_none) && self.env.now().since(began) < REQUEST_TIMEOUT {
+            self.ask_once(source.peer, method, request.clone(), &first);
+            let answered = first.wait(label, Option::is_some);
+            if self.env.within(label, pause, answered).await.is_none() {
+                // Answers are large, so one counts as lost only when the answer to a later, small request has come.
+                self.fastest_of(&[source.peer]).await;
+            }
+        }
+        let answer = first.with(Option::clone)?;
         source.round_trip = answer.took;
         source.slow_for = if answer.took > SLOW {
             source.slow_for + answer.took

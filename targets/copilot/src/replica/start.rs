@@ -7,7 +7,6 @@ use std::rc::Rc;
 use bytes::{Bytes, BytesMut};
 use depfast::rpc::Promises;
 use depfast::{Endpoint, Env, Rpc, ValueEvent};
-use kv::owner::{NotTheOwner, check_peers};
 use kv::{Command, Query, Replica, ReplicaStatus, Store, Ticket};
 
 use super::Copilot;
@@ -18,16 +17,17 @@ use super::peers::PeerService;
 use super::proxy::{Proxy, ProxyRequest};
 use super::state::CopilotState;
 use crate::batch::ClientId;
-use crate::config::Config;
+use crate::config::{Config, Durability};
 use crate::core::{Acceptor, PerPilot, PilotRole, ReplicaId, View};
 use crate::machine::StateMachine;
 use crate::mutation::Mutation;
-use crate::roster::{QuorumMismatch, Roster};
-use crate::wal::{LogOwner, Recovered, Wal};
+use crate::roster::{LogOwner, Roster};
+use crate::wal::{Wal, convert};
 use crate::wire::Wire;
 
-/// How many bytes may wait for one peer. Further messages are dropped, and the peer catches up later.
-const QUEUE_BYTES: usize = 8 << 20;
+/// How many bytes may wait for one peer. Further messages are dropped, and the peer catches up later. A pilot's undecided
+/// proposals and the commands of its own clients fit in together.
+const QUEUE_BYTES: usize = 16 << 20;
 const UNREADABLE: &str = "the log file begins with a state that this version cannot read";
 
 impl Copilot {
@@ -37,33 +37,29 @@ impl Copilot {
     ///
     /// Fails if the log cannot be read, is damaged, or has another owner or fast quorum, or if the address for peers cannot be bound.
     pub async fn start(env: &Env, config: &Config) -> io::Result<Rc<Self>> {
-        let (wal, recovered) = Wal::open(env, config.durability, config.log_bytes).await?;
         let members: Vec<ReplicaId> = config.members.keys().copied().collect();
-        let mut core = Acceptor::new(config.id, &members, wal.is_persistent())
-            .with_fast_quorum(config.fast_quorum);
+        let is_persistent = config.durability == Durability::Fsync;
+        let mut core =
+            Acceptor::new(config.id, &members, is_persistent).with_fast_quorum(config.fast_quorum);
         #[cfg(feature = "mutations")]
         core.set_mutation(config.mutation);
+        let new = Roster::new(
+            LogOwner::new(config.id, &config.members),
+            env.random_u64() | 1,
+            config.replace,
+            core.quorums().needs_validation(),
+        );
+        if is_persistent {
+            convert(env, config, &new).await?;
+        }
+        let (wal, recovered) = Wal::open(env, config.durability, config.log_bytes).await?;
         // A restarted replica has no role, because it does not know what it proposed last.
         let is_new = recovered.is_blank();
-        let is_three_of_five = core.quorums().needs_validation();
-        let logged = recovered
-            .roster
-            .as_ref()
-            .map(|roster| roster.is_three_of_five);
-        // A used log without a roster is older than the setting.
-        let logged = logged.unwrap_or(is_new && is_three_of_five);
-        if logged != is_three_of_five {
-            let mismatch = QuorumMismatch::Log(Roster::setting(logged));
-            return Err(io::Error::new(io::ErrorKind::InvalidInput, mismatch));
-        }
-        wal.set_owner(claim(config, &recovered)?).await?;
         let roster = match recovered.roster {
-            Some(roster) => roster,
-            None if !is_new => Roster::new(0, false, false),
+            Some(roster) => roster.claim(&new)?,
             None => {
-                let roster = Roster::new(env.random_u64() | 1, config.replace, is_three_of_five);
-                wal.write_first_roster(&roster).await?;
-                roster
+                wal.write_first_roster(&new).await?;
+                new
             }
         };
         let (machine, last_change) = restore(&mut core, recovered.state)?;
@@ -90,6 +86,7 @@ impl Copilot {
             mismatched_peers: std::collections::BTreeSet::new(),
             snapshots: std::collections::BTreeMap::new(),
             is_campaigning: false,
+            is_overfull: false,
             last_contact: PerPilot::new(|_| env.now()),
         };
         let copilot = Rc::new(Self {
@@ -124,12 +121,7 @@ impl Copilot {
             .handshake()
             .observe(Rc::<Self>::downgrade(&copilot));
         copilot.rpc.serve(Rc::new(PeerService(Rc::clone(&copilot))));
-        let log = copilot.roster().own;
-        if log.has_id() {
-            copilot.run(is_new && log.epoch == 0);
-        } else {
-            env.spawn(Rc::clone(&copilot).adopt_older_log());
-        }
+        copilot.run(is_new && copilot.roster().own.epoch == 0);
         Ok(copilot)
     }
 
@@ -139,7 +131,7 @@ impl Copilot {
         machine.counts_refusals = self.mutates(Mutation::CountRefusedCommands);
     }
 
-    pub(super) fn run(self: &Rc<Self>, is_new: bool) {
+    fn run(self: &Rc<Self>, is_new: bool) {
         let this = || Rc::clone(self);
         for role in PilotRole::BOTH {
             let mut state = self.state.borrow_mut();
@@ -200,21 +192,6 @@ impl Copilot {
     }
 }
 
-/// Returns the owner that the options make of this replica. Fails if the log has had another one, unless it has never met a peer.
-fn claim(config: &Config, recovered: &Recovered) -> Result<LogOwner, NotTheOwner> {
-    let claimant = LogOwner::of(config);
-    let peers = recovered
-        .roster
-        .as_ref()
-        .map_or(&[][..], |roster| &roster.peers);
-    match recovered.owner.clone().filter(|_| !peers.is_empty()) {
-        Some(owner) if owner.id != claimant.id => Err(NotTheOwner::Member(owner.id.0)),
-        Some(owner) if owner != claimant => Err(NotTheOwner::Members(owner.members)),
-        _ => check_peers(config.id, &config.members, peers.iter().map(|(id, _)| *id))
-            .map(|()| claimant),
-    }
-}
-
 /// Gives the protocol's state and the state machine those of a checkpoint, if there is one.
 pub(super) fn restore(
     core: &mut Acceptor,
@@ -257,6 +234,10 @@ impl Replica for Copilot {
 
     fn read(&self, query: Query, ticket: Ticket) {
         self.order(ProxyRequest::Read(query, ticket), |_: &mut BytesMut| {});
+    }
+
+    fn value_bytes(&self, key: &[u8]) -> usize {
+        self.state.borrow().machine.store.value_bytes(key)
     }
 
     fn has_disk_space(&self) -> bool {

@@ -42,6 +42,8 @@ pub(crate) struct CopilotState {
     pub(crate) snapshots: BTreeMap<ReplicaId, OutgoingSnapshot>,
     /// Whether this replica is asking for a role.
     pub(crate) is_campaigning: bool,
+    /// Whether this replica lags, and had too many unexecuted entries at its last heartbeat.
+    pub(crate) is_overfull: bool,
     /// When each role's pilot last sent anything.
     pub(crate) last_contact: PerPilot<Instant>,
 }
@@ -62,6 +64,8 @@ pub(crate) struct Pilot {
     pub(crate) voted_at: Option<Instant>,
     /// How long after its own vote it last had a majority. All voters flush, so this estimates the network's round trip.
     pub(crate) round_trip: Duration,
+    /// How long its proposals have lately waited for a majority because they were large, or behind large ones.
+    pub(crate) bulk_time: Duration,
     /// Whether its last proposal had many commands.
     pub(crate) is_busy: bool,
     /// When it may propose without the ball, at the earliest.

@@ -1,15 +1,22 @@
 //! Fast takeover: when a pilot recovers entries of the other one.
 
 use std::rc::Rc;
+use std::time::Duration;
 
 use depfast::Instant;
 
 use super::Copilot;
+use super::queue::undecided_bytes;
 use crate::core::{Index, PilotRole, ReplicaId};
 use crate::message::Heartbeat;
 
 /// The waiting time never falls below the takeover time divided by this number.
 const MAX_TIMEOUT_DIVISOR: u32 = 16;
+
+/// From this many undecided bytes on, their transfer and their flush can take as long as the takeover time.
+const BULK_BYTES: usize = 128 << 10;
+/// A healthy pilot may need two rounds and an announcement, each of which waits behind as many bytes as a proposal does.
+const BULK_ROUNDS: u32 = 3;
 
 impl Copilot {
     /// Recovers the entries of the other log for which a decided entry of this pilot's log has waited too long.
@@ -17,6 +24,9 @@ impl Copilot {
     /// The waiting time is halved after each takeover, and doubled after each entry that was decided in time, so that a pilot
     /// that stays slow does not delay every entry by the full takeover time. It is never shorter than a takeover takes, so that
     /// a pilot that has recovered decides its own entries again, also with slow disks or a slow network.
+    ///
+    /// Both pilots propose the same commands. While those are large, the other pilot is therefore slow only if it takes several times
+    /// as long as this one.
     pub(crate) async fn take_over_forever(self: Rc<Self>, role: PilotRole) {
         let takeover = self.timing.takeover;
         let mut patience = takeover;
@@ -30,7 +40,7 @@ impl Copilot {
                 continue;
             };
             let decided = self.time_of_decision(role, executed.next());
-            let due = decided + patience;
+            let due = decided + patience.max(self.bulk_patience(role));
             self.env.timeout_at("takeover time", due).await;
             if self.blocked_at(role) != before {
                 patience = (patience * 2).min(takeover);
@@ -52,6 +62,24 @@ impl Copilot {
         }
     }
 
+    /// Whether this pilot's proposals wait because of their size.
+    pub(super) fn is_in_bulk(&self, role: PilotRole) -> bool {
+        undecided_bytes(self.state.borrow().core.log(role)) >= BULK_BYTES
+    }
+
+    /// Notes how long a proposal has waited for a majority because of its size. A few small ones make the pilot forget that.
+    pub(super) fn note_bulk_time(&self, role: PilotRole, took: Duration) {
+        if let Some(pilot) = &mut self.state.borrow_mut().pilots[role] {
+            pilot.bulk_time = took.max(pilot.bulk_time / 2);
+        }
+    }
+
+    fn bulk_patience(&self, role: PilotRole) -> Duration {
+        let state = self.state.borrow();
+        let took = state.pilots[role].as_ref().map(|pilot| pilot.bulk_time);
+        (took.unwrap_or_default() * BULK_ROUNDS).min(self.timing.suspicion)
+    }
+
     /// Recovers the entries of the other log at which a peer has been stuck since its previous heartbeat.
     ///
     /// This pilot may have skipped them as null dependencies, which a peer that lacks their batches cannot do. Any replica
@@ -69,7 +97,9 @@ impl Copilot {
                 && now.executed[role] < before.committed[role]
                 && before.committed[other] == decided
         });
+        // Heartbeats are too frequent to tell a slow pilot from large entries.
         if is_stuck
+            && self.bulk_patience(role) < self.timing.heartbeat
             && state.pilots[role].is_some()
             && let Some(waiting) = state.core.decision(role, now.committed[role])
         {

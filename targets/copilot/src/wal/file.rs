@@ -4,8 +4,8 @@
 //! leave no room for the next frame's header. A truncated file is therefore always detected, either by its length or by a
 //! frame header.
 //!
-//! The header's page also names the log's [owner](LogOwner), at a place that versions up to 0.5.0 do not read. The salt of a file
-//! is that of the file which it has replaced plus one, so the salt in `copilot.end` shows whether the file is an earlier one.
+//! The header names the log, which keeps its ID through all compactions. The salt of a file is that of the file which it has
+//! replaced plus one. So `copilot.end` shows whether the file is an earlier one, or belongs to another log.
 
 use std::cell::Cell;
 use std::io;
@@ -15,42 +15,29 @@ use depfast::disk::Flush;
 use depfast::disk::frame::{HEAD, aligned};
 use depfast::wire::fields;
 use depfast::{Env, File};
-use kv::wal::{
-    DamageKind, FIRST, FrameBuilder, read_header, write_checked, write_header, zeros_ahead,
-};
+use kv::wal::{DamageKind, FIRST, FrameBuilder, read_header, write_header, zeros_ahead};
 
 use super::NAME;
-use crate::config::Config;
-use crate::core::ReplicaId;
 
 /// The name of a file that is to take the log's place.
 const UNFINISHED: &str = "copilot.log.unfinished";
 /// The length of the file header.
-pub(super) const HEADER: usize = 28;
-/// The offset of the owner. It has a sector of its own, so writing it cannot tear the header.
-pub(super) const OWNER: usize = 512;
-const MAGIC: &[u8; 8] = b"DFCOPLT\x01";
+pub(super) const HEADER: usize = 36;
+const MAGIC: &[u8; 8] = b"DFCOPLT\x02";
 /// The minimum and the maximum step by which a file is extended.
 const MIN_GROWTH_STEP: u64 = 64 << 10;
 const MAX_GROWTH_STEP: u64 = 4 << 20;
 
-/// The replica that has written a log, and its group. Under another ID or among other members, the log's votes would count twice.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct LogOwner {
-    pub(crate) id: ReplicaId,
-    pub(crate) members: Vec<ReplicaId>,
+/// How far a log is durable.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Position {
+    pub(super) log: u64,
+    /// How many files have been replaced.
+    pub(super) file: u64,
+    pub(super) end: u64,
 }
 
-fields!(LogOwner: id, members);
-
-impl LogOwner {
-    pub(crate) fn of(config: &Config) -> Self {
-        Self {
-            id: config.id,
-            members: config.members.keys().copied().collect(),
-        }
-    }
-}
+fields!(Position: log, file, end);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct WalHeader {
@@ -58,18 +45,22 @@ pub(super) struct WalHeader {
     pub(super) salt: u64,
     /// The step by which the file is extended.
     pub(super) step: u64,
+    /// The ID of the log, which is the salt of its first file.
+    pub(super) log: u64,
 }
 
 impl WalHeader {
     fn encode(self) -> Bytes {
-        write_header(&[MAGIC, &self.salt.to_le_bytes(), &self.step.to_le_bytes()])
+        let [salt, step, log] = [self.salt, self.step, self.log].map(u64::to_le_bytes);
+        write_header(&[MAGIC, &salt, &step, &log])
     }
 
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let mut fields = read_header(bytes, HEADER, MAGIC)?;
         let salt = fields.try_get_u64_le().ok()?;
         let step = fields.try_get_u64_le().ok()?;
-        (step > 0).then_some(Self { salt, step })
+        let log = fields.try_get_u64_le().ok()?;
+        (step > 0).then_some(Self { salt, step, log })
     }
 
     /// How long a file with frames up to `end` must be.
@@ -110,13 +101,21 @@ pub(super) struct LogFile {
 }
 
 impl LogFile {
-    /// Creates a file that will replace the log. It may be renamed as soon as this returns.
-    pub(super) async fn begin(env: &Env, log_bytes: u64, salt: u64) -> io::Result<Self> {
+    /// Creates a file that will replace the log. It may be renamed as soon as this returns. Without a `predecessor`, it begins a
+    /// new log.
+    pub(super) async fn begin(
+        env: &Env,
+        log_bytes: u64,
+        predecessor: Option<Position>,
+    ) -> io::Result<Self> {
+        let (log, number) =
+            predecessor.map_or_else(|| (env.random_u64(), 0), |old| (old.log, old.file + 1));
         let disk = env.disk();
         remove_unfinished(env).await?;
         let file = disk.open(UNFINISHED).wait("begin log").await?;
         let header = WalHeader {
-            salt,
+            salt: log.wrapping_add(number),
+            log,
             step: (log_bytes / 16).clamp(MIN_GROWTH_STEP, MAX_GROWTH_STEP),
         };
         let length = header.length(FIRST);
@@ -144,34 +143,30 @@ impl LogFile {
         }
     }
 
-    /// Names the owner durably.
-    pub(super) async fn write_owner(&self, owner: &LogOwner) -> io::Result<()> {
-        let bytes = write_checked(owner);
-        if (OWNER + bytes.len()) as u64 > FIRST {
-            return Err(io::Error::other("the group has too many members"));
-        }
-        let written = self.file.write(OWNER as u64, vec![bytes], Flush::Data);
-        written.wait("write owner").await
-    }
-
     /// Where the last frame ends.
     pub(super) const fn end(&self) -> u64 {
         self.end.get()
     }
 
-    /// The salt, which identifies the file, and its durable end.
-    pub(super) const fn position(&self) -> (u64, u64) {
-        (self.header.salt, self.end())
+    /// Returns its durable end.
+    pub(super) const fn position(&self) -> Position {
+        Position {
+            log: self.header.log,
+            file: self.header.salt.wrapping_sub(self.header.log),
+            end: self.end(),
+        }
     }
 
     /// Writes a frame durably. An empty frame proves that all earlier frames were durable.
     ///
     /// All earlier frames must be durable, so calls must not overlap. `label` names the wait.
-    pub(super) async fn append(&self, body: Bytes, label: &'static str) -> io::Result<()> {
+    pub(super) async fn append(&self, body: &[Bytes], label: &'static str) -> io::Result<()> {
         let place = aligned(self.end.get());
         let mut frame = FrameBuilder::new(place, self.previous.get());
-        let covered = body.len();
-        let end = frame.push(body, covered);
+        for part in body {
+            frame.push(part.clone(), part.len());
+        }
+        let end = frame.end();
         let length = self.header.length(end);
         if length > self.length.get() {
             self.file.truncate(length).wait("extend log").await?;

@@ -7,6 +7,7 @@
 //! A write that finds the disk full is repeated. Nothing counts as durable meanwhile, so to the protocol this is a stalled disk.
 
 mod compact;
+mod convert;
 mod file;
 mod piece;
 mod recovery;
@@ -28,9 +29,9 @@ use crate::config::Durability;
 use crate::core::Record;
 use crate::roster::Roster;
 use compact::Compaction;
-pub(crate) use compact::{Checkpoint, write_first_log};
-use file::LogFile;
-pub(crate) use file::LogOwner;
+pub(crate) use compact::{Checkpoint, write_log};
+pub(crate) use convert::convert;
+use file::{LogFile, Position};
 use piece::FramePart;
 pub(crate) use recovery::Recovered;
 
@@ -39,6 +40,8 @@ const NAME: &str = "copilot.log";
 const END: &str = "copilot.end";
 /// The pause before a write to a full disk is repeated.
 const FULL_DISK_PAUSE: Duration = Duration::from_millis(100);
+/// How many bytes of small records share an allocation.
+const ENCODING_BYTES: usize = 16 << 10;
 /// How a member with a damaged log is replaced.
 const REMEDY: &str = "start this one with `--replace` on an empty directory, while all others run";
 
@@ -51,9 +54,12 @@ pub(crate) struct Wal {
     env: Env,
     /// This is `None` for an in-memory replica.
     current: RefCell<Option<Rc<LogFile>>>,
-    queue: RefCell<BytesMut>,
+    /// The encoded records that wait for the next flush. A compaction shares them, so large ones are not copied again.
+    queue: RefCell<Vec<Bytes>>,
+    /// The buffer from which they are cut.
+    encoded: RefCell<BytesMut>,
     /// The frame for which the disk had no space, and its end. It precedes the queue.
-    refused: RefCell<Option<(Bytes, Lsn)>>,
+    refused: RefCell<Option<(Vec<Bytes>, Lsn)>>,
     progress: WalProgress<Lsn>,
     /// The position up to which records were flushed. After a snapshot was installed, this is ahead of what counts as
     /// durable.
@@ -61,15 +67,17 @@ pub(crate) struct Wal {
     /// Whether the last frame needs a proof.
     needs_proof: Cell<bool>,
     compaction: Compaction,
-    /// The owner, which each new file names too.
-    owner: RefCell<Option<LogOwner>>,
 }
 
-/// Reads a log, and changes nothing. Also returns whether it is known to have been longer, as a copy that was made while its
-/// replica ran often is.
-pub(crate) async fn read_log(disk: &Disk) -> io::Result<(Recovered, bool)> {
-    let noted = Sidecar::read(disk, END).await?;
+/// Reads a log of any version, and changes nothing. `new` supplies what an old one does not tell. Also returns whether the log is
+/// known to have been longer, as a copy that was made while its replica ran often is.
+pub(crate) async fn read_log(disk: &Disk, new: &Roster) -> io::Result<(Recovered, bool)> {
+    if let Some((recovered, lack)) = convert::read_old(disk, new).await? {
+        return Ok((recovered, lack.is_some()));
+    }
+    let noted = Sidecar::<Position>::read(disk, END).await?;
     let found = recovery::read(disk).await?.ok_or_else(missing)?;
+    let noted = noted.filter(|noted| noted.log == found.file.position().log);
     let is_cut_short = noted.is_some_and(|noted| found.check_reaches(noted).is_err());
     Ok((found.recovered, is_cut_short))
 }
@@ -100,11 +108,11 @@ impl Wal {
         log_bytes: u64,
     ) -> io::Result<(Rc<Self>, Recovered)> {
         let (mut recovered, mut initial_length) = (Recovered::default(), 0);
-        let mut current = None;
+        let (mut current, mut needs_proof) = (None, false);
         let mut noted_end = Sidecar::in_memory(env);
         if durability == Durability::Fsync {
             noted_end = Sidecar::open(env, END).await?;
-            let noted = Some(noted_end.get()).filter(|noted| *noted != (0, 0));
+            let noted = Some(noted_end.get()).filter(|noted| *noted != Position::default());
             let found = recovery::read(&env.disk()).await.and_then(|found| {
                 if let Some(noted) = noted {
                     found.as_ref().ok_or_else(missing)?.check_reaches(noted)?;
@@ -116,12 +124,16 @@ impl Wal {
                     file::remove_unfinished(env).await?;
                     (recovered, initial_length) = (found.recovered, found.state_end);
                     if !found.is_proven {
-                        found.file.append(Bytes::new(), "prove log").await?;
+                        match found.file.append(&[], "prove log").await {
+                            // The flusher repeats it, as it does any other write.
+                            Err(error) if file::is_disk_full(&error) => needs_proof = true,
+                            result => result?,
+                        }
                     }
                     found.file
                 }
                 None => {
-                    let file = LogFile::begin(env, log_bytes, env.random_u64()).await?;
+                    let file = LogFile::begin(env, log_bytes, None).await?;
                     file::rename_into_place(env).await?;
                     file
                 }
@@ -132,12 +144,12 @@ impl Wal {
             env: env.clone(),
             current: RefCell::new(current),
             queue: RefCell::default(),
+            encoded: RefCell::new(BytesMut::with_capacity(ENCODING_BYTES)),
             refused: RefCell::default(),
             progress: WalProgress::new(env, Lsn::default()),
             flushed_to: Cell::default(),
-            needs_proof: Cell::default(),
+            needs_proof: Cell::new(needs_proof),
             compaction: Compaction::new(env, log_bytes, initial_length),
-            owner: RefCell::new(recovered.owner.clone()),
         });
         let (flusher, prover) = (Rc::clone(&wal), Rc::clone(&wal));
         env.spawn(async move {
@@ -166,24 +178,12 @@ impl Wal {
         Ok((wal, recovered))
     }
 
-    fn position(&self) -> (u64, u64) {
+    fn position(&self) -> Position {
         self.current
             .borrow()
             .as_ref()
             .map(|file| file.position())
             .unwrap_or_default()
-    }
-
-    /// Makes the log name its owner. A full disk delays that until the next compaction, so that the replica still starts.
-    pub(crate) async fn set_owner(&self, owner: LogOwner) -> io::Result<()> {
-        let is_new = self.owner.replace(Some(owner.clone())).as_ref() != Some(&owner);
-        let Some(file) = self.current.borrow().clone().filter(|_| is_new) else {
-            return Ok(());
-        };
-        match file.write_owner(&owner).await {
-            Err(error) if file::is_disk_full(&error) => Ok(()),
-            result => result,
-        }
     }
 
     /// Whether the log is stored on disk.
@@ -222,27 +222,28 @@ impl Wal {
         };
         let mut bytes = BytesMut::new();
         piece::put(&FramePart::Roster(roster.clone()), &mut bytes);
-        file.append(bytes.freeze(), "first roster").await
+        file.append(&[bytes.freeze()], "first roster").await
     }
 
     fn append_parts(&self, parts: impl IntoIterator<Item = FramePart>) {
         if !self.is_persistent() {
             return;
         }
-        let mut queue = self.queue.borrow_mut();
-        let before = queue.len();
+        let mut encoded = self.encoded.borrow_mut();
         for part in parts {
-            piece::put(&part, &mut queue);
+            piece::put(&part, &mut encoded);
+            let added = encoded.split().freeze();
+            self.compaction.note(&added);
+            self.set_end(Lsn(self.end().0 + added.len() as u64));
+            self.queue.borrow_mut().push(added);
         }
-        let added = &queue[before..];
-        self.compaction.note(added);
-        self.set_end(Lsn(self.end().0 + added.len() as u64));
         self.wake();
     }
 
     async fn flush(&self) -> io::Result<()> {
         // Voting makes it a pilot's turn to propose. Yielding lets its proposal share this flush.
         self.env.yield_now().await;
+        self.compaction.keep_pace().await;
         if self.compaction.is_written() {
             return self.switch().await;
         }
@@ -251,9 +252,9 @@ impl Wal {
         };
         let (bytes, end) = self.refused.borrow().clone().unwrap_or_else(|| {
             self.needs_proof.set(false);
-            (self.queue.borrow_mut().split().freeze(), self.end())
+            (self.queue.take(), self.end())
         });
-        match file.append(bytes.clone(), "log flush").await {
+        match file.append(&bytes, "log flush").await {
             Ok(()) => self.became_durable(end),
             Err(error) if file::is_disk_full(&error) => {
                 self.refused.replace(Some((bytes, end)));

@@ -21,6 +21,11 @@ pub(crate) enum FramePart {
     Roster(Roster),
 }
 
+impl FramePart {
+    /// The first byte of a roster.
+    pub(super) const ROSTER: u8 = 4;
+}
+
 impl Wire for FramePart {
     fn put(&self, out: &mut BytesMut) {
         match self {
@@ -37,7 +42,7 @@ impl Wire for FramePart {
                 out.put_slice(bytes);
             }
             Self::Roster(roster) => {
-                out.put_u8(4);
+                out.put_u8(Self::ROSTER);
                 roster.put(out);
             }
         }
@@ -48,7 +53,7 @@ impl Wire for FramePart {
             1 => Self::Change(Wire::take(from)?),
             2 => Self::Head(std::mem::take(from)),
             3 => Self::Store(std::mem::take(from)),
-            4 => Self::Roster(Wire::take(from)?),
+            Self::ROSTER => Self::Roster(Wire::take(from)?),
             _ => return None,
         })
     }
@@ -63,9 +68,12 @@ pub(super) fn put(piece: &FramePart, out: &mut BytesMut) {
     out[start..body].copy_from_slice(&length.to_le_bytes());
 }
 
-/// Consumes the first part. Returns `None` if there is none, or if this version cannot decode it.
-pub(super) fn take(bytes: &mut Bytes) -> Option<FramePart> {
-    FramePart::decode(<Bytes as Wire>::take(bytes)?)
+/// Consumes the first part. Returns `None` if there is none, or if it cannot be decoded.
+pub(super) fn take(
+    bytes: &mut Bytes,
+    decode: impl Fn(Bytes) -> Option<FramePart>,
+) -> Option<FramePart> {
+    decode(<Bytes as Wire>::take(bytes)?)
 }
 
 #[cfg(test)]
@@ -91,7 +99,7 @@ mod tests {
             }
             let length = cut.index(out.len() + 1);
             let mut bytes = out.freeze().slice(..length);
-            let read: Vec<_> = std::iter::from_fn(|| take(&mut bytes)).collect();
+            let read: Vec<_> = std::iter::from_fn(|| take(&mut bytes, FramePart::decode)).collect();
             let whole = ends.iter().filter(|end| **end <= length).count();
             prop_assert_eq!(&read[..], &pieces[..whole]);
         }
@@ -99,7 +107,7 @@ mod tests {
         #[test]
         fn any_bytes_are_read_without_panic(bytes: Vec<u8>) {
             let mut bytes = Bytes::from(bytes);
-            while take(&mut bytes).is_some() {}
+            while take(&mut bytes, FramePart::decode).is_some() {}
         }
     }
 }

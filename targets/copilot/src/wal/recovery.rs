@@ -5,17 +5,15 @@ use std::io;
 use bytes::Bytes;
 use depfast::Disk;
 use depfast::disk::frame::{Content, HEAD, aligned};
-use kv::wal::{DamageKind, FIRST, FrameReader, read_checked};
+use kv::wal::{DamageKind, FIRST, FrameReader};
 use kv::{Restoring, Store};
 
-use super::NAME;
-use super::file::{HEADER, LogFile, LogOwner, OWNER, WalHeader, cut};
+use super::file::{HEADER, LogFile, Position, WalHeader, cut};
 use super::piece::{self, FramePart};
+use super::{END, NAME};
 use crate::core::Record;
 use crate::roster::Roster;
-
-/// No log is replaced more often than this. Earlier versions drew each salt at random, and those are almost never so close.
-const MAX_COMPACTIONS: u64 = 1 << 32;
+use crate::wire::Wire;
 
 /// The checkpoint and the records that were read from a log file.
 #[derive(Debug, Default)]
@@ -24,10 +22,8 @@ pub(crate) struct Recovered {
     pub(crate) state: Option<(Bytes, Store)>,
     /// The changes after the checkpoint, in order.
     pub(crate) records: Vec<Record>,
-    /// This is `None` for a new log, and for one of version 0.2.0 or earlier.
+    /// This is `None` for a new log.
     pub(crate) roster: Option<Roster>,
-    /// This is `None` for a new log, and for one of version 0.5.0 or earlier.
-    pub(crate) owner: Option<LogOwner>,
 }
 
 impl Recovered {
@@ -48,53 +44,73 @@ pub(super) struct ScannedFile {
 }
 
 impl ScannedFile {
-    /// Refuses a file that ends before a [position](LogFile::position) that was once durable.
-    pub(super) fn check_reaches(&self, (salt, end): (u64, u64)) -> Result<(), DamageKind> {
-        let (own_salt, own_end) = self.file.position();
-        match salt.wrapping_sub(own_salt) {
-            0 if own_end < end => Err(changed(aligned(own_end))),
-            1..=MAX_COMPACTIONS => Err(DamageKind::Outdated { file: NAME.into() }),
-            _ => Ok(()),
+    /// Refuses a file that ends before a position that was once durable, or that belongs to another log.
+    pub(super) fn check_reaches(&self, noted: Position) -> Result<(), DamageKind> {
+        let own = self.file.position();
+        if own.log != noted.log {
+            let (file, other) = (NAME.into(), END.into());
+            Err(DamageKind::Foreign { file, other })
+        } else if own.file < noted.file {
+            Err(DamageKind::Outdated { file: NAME.into() })
+        } else if own.file == noted.file && own.end < noted.end {
+            Err(ends_at(own.end))
+        } else {
+            Ok(())
         }
+    }
+}
+
+/// Opens the log file; `None` if there is none.
+pub(super) async fn open(disk: &Disk) -> io::Result<Option<FrameReader>> {
+    match disk.open_existing(NAME).wait("open log").await {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        opened => Ok(Some(FrameReader::new(opened?, 0))),
     }
 }
 
 /// Reads the log file, up to a torn end; `None` if there is no file.
 pub(super) async fn read(disk: &Disk) -> io::Result<Option<ScannedFile>> {
-    let file = match disk.open_existing(NAME).wait("open log").await {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        opened => opened?,
+    let Some(mut reader) = open(disk).await? else {
+        return Ok(None);
     };
-    let mut reader = FrameReader::new(file, 0);
-    let length = reader.length();
     let header = WalHeader::decode(reader.ahead(HEADER).await?);
     let header = header.ok_or_else(|| DamageKind::Header { file: NAME.into() })?;
+    scan(reader, header, FramePart::decode).await.map(Some)
+}
+
+/// Reads the frames of a file with this header.
+pub(super) async fn scan(
+    mut reader: FrameReader,
+    header: WalHeader,
+    decode: impl Fn(Bytes) -> Option<FramePart>,
+) -> io::Result<ScannedFile> {
+    let length = reader.length();
     header.check_length(length, FIRST)?;
-    let owner = reader
-        .ahead(FIRST as usize)
-        .await?
-        .get(OWNER..)
-        .and_then(read_checked);
     let (mut reading, mut state_end) = (RecoveredParts::default(), 0);
     let (mut previous, mut end, mut is_proven) = (0, FIRST, true);
     while let Some(body) = next_body(&mut reader, header.salt, aligned(end), previous).await? {
         previous = aligned(end);
         end = previous + (HEAD + body.len()) as u64;
         is_proven = body.is_empty();
-        if reading.add(previous, body)? {
+        if reading.add(previous, body, &decode)? {
             state_end = end;
         }
     }
     header.check_length(length, end)?;
     if reader.has_frame_after(header.salt, aligned(end)).await? {
-        return Err(changed(aligned(end)).into());
+        return Err(ends_at(end).into());
     }
-    Ok(Some(ScannedFile {
-        recovered: reading.finish(owner)?,
+    Ok(ScannedFile {
+        recovered: reading.finish()?,
         file: LogFile::resume(reader.into_file(), header, length, (previous, end)),
         state_end,
         is_proven,
-    }))
+    })
+}
+
+/// The damage of a file whose last frame ends too early.
+pub(super) fn ends_at(end: u64) -> DamageKind {
+    changed(aligned(end))
 }
 
 fn changed(offset: u64) -> DamageKind {
@@ -141,11 +157,16 @@ struct RecoveredParts {
 
 impl RecoveredParts {
     /// Adds the body of the frame at `offset`. Returns whether it holds a part of the checkpoint.
-    fn add(&mut self, offset: u64, mut body: Bytes) -> Result<bool, DamageKind> {
+    fn add(
+        &mut self,
+        offset: u64,
+        mut body: Bytes,
+        decode: &impl Fn(Bytes) -> Option<FramePart>,
+    ) -> Result<bool, DamageKind> {
         let unreadable = || unreadable(offset);
         let mut has_state = false;
         while !body.is_empty() {
-            match piece::take(&mut body).ok_or_else(unreadable)? {
+            match piece::take(&mut body, decode).ok_or_else(unreadable)? {
                 FramePart::Change(record) => self.records.push(record),
                 FramePart::Roster(roster) => self.roster = Some(roster),
                 FramePart::Head(head) => {
@@ -161,7 +182,7 @@ impl RecoveredParts {
         Ok(has_state)
     }
 
-    fn finish(self, owner: Option<LogOwner>) -> Result<Recovered, DamageKind> {
+    fn finish(self) -> Result<Recovered, DamageKind> {
         // A file is renamed into place only when its checkpoint is complete.
         let unreadable = |_bad| unreadable(FIRST);
         let state = match self.head {
@@ -172,7 +193,6 @@ impl RecoveredParts {
             state,
             records: self.records,
             roster: self.roster,
-            owner,
         })
     }
 }

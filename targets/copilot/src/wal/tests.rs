@@ -9,7 +9,7 @@ use depfast::disk::frame::{HEAD, aligned};
 use depfast::{Env, File, real};
 use kv::wal::FIRST;
 
-use super::file::{HEADER, LogFile, rename_into_place};
+use super::file::{HEADER, LogFile, Position, rename_into_place};
 use super::piece::{self, FramePart};
 use super::{Damage, DamageKind, NAME, Wal, recovery};
 use crate::batch::{BatchBuilder, BatchCommand, ClientId};
@@ -180,11 +180,13 @@ fn a_file_cut_between_frames_is_refused() {
     on_disk(|env| async move {
         let least = body_of(record(1, 0)).len();
         for gap in 0..2 * HEAD {
-            let file = LogFile::begin(&env, 0, env.random_u64()).await.unwrap();
+            let file = LogFile::begin(&env, 0, None).await.unwrap();
             let room = usize::try_from(STEP - FIRST).unwrap() - HEAD - least - gap;
-            file.append(body_of(record(1, room)), "test").await.unwrap();
+            file.append(&[body_of(record(1, room))], "test")
+                .await
+                .unwrap();
             assert_eq!(file.end(), STEP - gap as u64);
-            file.append(body_of(record(2, 5)), "test").await.unwrap();
+            file.append(&[body_of(record(2, 5))], "test").await.unwrap();
             rename_into_place(&env).await.unwrap();
             let content = content(&env).await;
             assert_eq!(content.len() as u64, 2 * STEP, "{gap}");
@@ -201,10 +203,14 @@ fn a_file_cut_between_frames_is_refused() {
 #[test]
 fn a_torn_last_frame_is_forgotten_and_written_over() {
     on_disk(|env| async move {
-        let file = LogFile::begin(&env, 0, env.random_u64()).await.unwrap();
-        file.append(body_of(record(1, 30)), "test").await.unwrap();
+        let file = LogFile::begin(&env, 0, None).await.unwrap();
+        file.append(&[body_of(record(1, 30))], "test")
+            .await
+            .unwrap();
         let end = file.end();
-        file.append(body_of(record(2, 300)), "test").await.unwrap();
+        file.append(&[body_of(record(2, 300))], "test")
+            .await
+            .unwrap();
         let last = aligned(end)..file.end();
         rename_into_place(&env).await.unwrap();
         let good = content(&env).await;
@@ -232,11 +238,11 @@ fn an_idle_log_whose_end_was_erased_is_refused() {
     on_disk(|env| async move {
         let (ends, mut bytes) = written(&env).await;
         let noted = async || {
-            kv::wal::Sidecar::<(u64, u64)>::open(&env, "copilot.end")
+            kv::wal::Sidecar::<Position>::open(&env, "copilot.end")
                 .await
                 .unwrap()
                 .get()
-                .1
+                .end
         };
         while noted().await < ends[FRAMES - 1] {
             env.timeout("idle log", Duration::from_millis(20)).await;
@@ -255,9 +261,9 @@ fn an_idle_log_whose_end_was_erased_is_refused() {
 #[test]
 fn a_start_removes_an_unfinished_compaction() {
     on_disk(|env| async move {
-        LogFile::begin(&env, 0, env.random_u64()).await.unwrap();
+        LogFile::begin(&env, 0, None).await.unwrap();
         rename_into_place(&env).await.unwrap();
-        LogFile::begin(&env, 0, env.random_u64()).await.unwrap();
+        LogFile::begin(&env, 0, None).await.unwrap();
         Wal::open(&env, Durability::Fsync, 0).await.unwrap();
         assert_eq!(env.disk().list().wait("list").await.unwrap(), [NAME]);
     });
@@ -267,9 +273,9 @@ fn a_start_removes_an_unfinished_compaction() {
 fn rejects_a_file_that_is_not_a_log() {
     on_disk(|env| async move {
         assert_eq!(read(&env, &[1; 100]).await, no_header());
-        let file = LogFile::begin(&env, 0, env.random_u64()).await.unwrap();
+        let file = LogFile::begin(&env, 0, None).await.unwrap();
         let body = Bytes::from_static(b"\xff\xff\xff\xff");
-        file.append(body, "test").await.unwrap();
+        file.append(&[body], "test").await.unwrap();
         rename_into_place(&env).await.unwrap();
         let opened = Wal::open(&env, Durability::Fsync, 0).await;
         let damage: Damage = opened.err().unwrap().downcast().unwrap();
@@ -280,34 +286,5 @@ fn rejects_a_file_that_is_not_a_log() {
             text.contains("must not start") && text.contains(remedy),
             "{text}"
         );
-    });
-}
-
-/// The file was computed from the description of the format, not by this code.
-#[test]
-fn a_file_of_the_released_format_is_read_and_written_alike() {
-    on_disk(|env| async move {
-        let released: &[u8] = include_bytes!("../../tests/released/copilot.log");
-        replace(&env, released).await;
-        let found = recovery::read(&env.disk()).await.unwrap().unwrap();
-        assert!(found.is_proven);
-        let change = Record::ViewPromised(PilotRole::Copilot, 5, ReplicaId(2));
-        assert_eq!(found.recovered.records, std::slice::from_ref(&change));
-        let (head, store) = found.recovered.state.unwrap();
-        assert_eq!(
-            (&head[..], store.len(), store.sessions()),
-            (&b"head"[..], 1, 1)
-        );
-
-        let mut begun = released.to_vec();
-        begun[FIRST as usize..].fill(0);
-        replace(&env, &begun).await;
-        let file = recovery::read(&env.disk()).await.unwrap().unwrap().file;
-        let state =
-            std::iter::once(FramePart::Head(head)).chain(store.snapshot().map(FramePart::Store));
-        for body in [body(state), body_of(change), Bytes::new()] {
-            file.append(body, "test").await.unwrap();
-        }
-        assert!(content(&env).await == released, "not a byte differs");
     });
 }

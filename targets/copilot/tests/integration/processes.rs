@@ -7,8 +7,9 @@
 )]
 
 mod chaos;
+mod full;
 mod identity;
-mod upgrade;
+mod overload;
 
 use std::thread;
 use std::time::{Duration, Instant};

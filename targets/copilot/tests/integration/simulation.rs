@@ -13,6 +13,7 @@ mod alone;
 mod behind;
 mod catching_up;
 mod cluster;
+mod conversion;
 mod duels;
 mod durable;
 mod entries;
@@ -32,6 +33,7 @@ mod moments;
 mod mutations;
 mod operator;
 mod order;
+mod overload;
 mod pairs;
 mod pipelines;
 mod placeholders;
@@ -53,7 +55,7 @@ mod waits;
 
 use std::path::Path;
 
-use testkit::sim::{Life, MISTAKES, check_seeds, marks_in};
+use testkit::sim::{Life, MISTAKES, Traffic, check_seeds, marks_in};
 
 use life::live;
 
@@ -106,6 +108,7 @@ fn faults_break_no_promise() {
         .iter()
         .map(|moments| moments.name)
         .chain(MISTAKES)
+        .chain(Traffic::COUNTS)
     {
         assert!(total.get(name) > Some(&rare), "{name}: {total:?}");
     }

@@ -4,13 +4,13 @@ use std::cell::{Cell, RefCell};
 
 use bytes::Bytes;
 
-use super::Handshake;
 use super::identity::Party;
+use super::{Handshake, Incarnation, Mismatch};
 use crate::env::Frame;
 use crate::id::NodeId;
 use crate::wire::Wire;
 
-/// The first byte of a hello. Versions without the handshake ignore such frames.
+/// The first byte of a hello.
 const HELLO: u8 = 2;
 
 /// What is known about the other end of a connection.
@@ -24,7 +24,7 @@ pub(crate) enum Standing {
 
 enum Remote {
     Silent,
-    WithoutHandshake,
+    /// Its hello cannot be read, or it has sent something else first.
     Unreadable,
     /// The node that it means to talk to, and what it has last said about itself.
     Greeted(NodeId, Party),
@@ -70,26 +70,21 @@ impl Channel {
                 hello.map_or(Remote::Unreadable, |(to, peer)| Remote::Greeted(to, peer)),
             );
         } else if matches!(*self.remote.borrow(), Remote::Silent) {
-            self.set_remote(Remote::WithoutHandshake);
+            self.set_remote(Remote::Unreadable);
         }
-        let (remote, revision) = (self.remote.borrow(), Some(self.handshake.revision()));
-        let mut version = None;
-        if let Remote::Greeted(to, peer) = &*remote {
-            version = Some(*peer.identity.versions.end());
-            if self.handled.replace(revision) != revision {
-                self.handshake.meet(
-                    peer,
-                    (self.peer, *to),
-                    Some(self.is_dialled),
-                    Some(&self.address),
-                );
+        let (handshake, revision) = (&self.handshake, Some(self.handshake.revision()));
+        if self.handled.replace(revision) != revision {
+            match &*self.remote.borrow() {
+                Remote::Greeted(to, peer) => {
+                    handshake.meet(peer, (self.peer, *to), self.is_dialled, &self.address);
+                }
+                Remote::Silent | Remote::Unreadable => {
+                    let (log, why) = (Incarnation::default(), Mismatch::NoHandshake);
+                    handshake.refuse(self.peer, log, &why, self.is_dialled, &self.address);
+                }
             }
         }
-        let is_admitted = self.standing() == Standing::Admitted;
-        if is_admitted {
-            self.handshake.note_version(self.peer, version);
-        }
-        is_admitted && !is_hello
+        self.standing() == Standing::Admitted && !is_hello
     }
 
     fn set_remote(&self, remote: Remote) {
@@ -106,11 +101,10 @@ impl Channel {
         }
         let standing = match &*self.remote.borrow() {
             Remote::Silent => Standing::Pending,
-            Remote::WithoutHandshake if self.peer != self.handshake.me() => Standing::Admitted,
-            Remote::WithoutHandshake | Remote::Unreadable => Standing::Refused,
+            Remote::Unreadable => Standing::Refused,
             Remote::Greeted(to, peer) => {
                 self.handshake
-                    .standing(peer, (self.peer, *to), Some(self.is_dialled))
+                    .standing(peer, (self.peer, *to), self.is_dialled)
             }
         };
         self.cached.set(Some((revision, standing)));

@@ -1,7 +1,6 @@
 //! What a node says about itself, and its encoding.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::RangeInclusive;
 
 use bytes::{Bytes, BytesMut};
 
@@ -35,8 +34,8 @@ impl Incarnation {
 pub struct Identity {
     /// The name of the protocol.
     pub protocol: String,
-    /// The versions of the protocol that the node speaks. Two nodes need one in common.
-    pub versions: RangeInclusive<u32>,
+    /// The version of the protocol, which must be equal at both ends.
+    pub version: u32,
     /// The settings that must agree, by name. A setting that only one side has is not compared.
     pub settings: BTreeMap<String, String>,
     /// The members of the group, including this node. A node that waits to be added has none.
@@ -59,16 +58,16 @@ pub struct Identity {
 
 impl Default for Identity {
     fn default() -> Self {
-        Self::new("", 0..=0)
+        Self::new("", 0)
     }
 }
 
 impl Identity {
-    /// Describes a node that speaks these versions of a protocol, and has no settings, members or log yet.
-    pub fn new(protocol: &str, versions: RangeInclusive<u32>) -> Self {
+    /// Describes a node that speaks this version of a protocol, and has no settings, members or log yet.
+    pub fn new(protocol: &str, version: u32) -> Self {
         Self {
             protocol: protocol.to_owned(),
-            versions,
+            version,
             settings: BTreeMap::new(),
             members: BTreeSet::new(),
             log: Incarnation::default(),
@@ -132,7 +131,7 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-/// Later versions may append fields.
+/// The layout is the same in every release, so that any two can say why they refuse each other. It has the version twice.
 impl Wire for Party {
     fn put(&self, out: &mut BytesMut) {
         let bytes = |text: &String| Bytes::from(text.clone());
@@ -144,7 +143,7 @@ impl Wire for Party {
         (
             self.id,
             bytes(&said.protocol),
-            said.versions.clone().into_inner(),
+            (said.version, said.version),
             Vec::from_iter(settings),
         )
             .put(out);
@@ -161,7 +160,7 @@ impl Wire for Party {
         let id = Wire::take(from)?;
         let identity = Identity {
             protocol: text(&Bytes::take(from)?),
-            versions: u32::take(from)?..=u32::take(from)?,
+            version: <(u32, u32)>::take(from)?.1,
             settings: (Vec::<(Bytes, Bytes)>::take(from)?.iter())
                 .map(|(name, value)| (text(name), text(value)))
                 .collect(),
@@ -203,7 +202,7 @@ mod tests {
     /// `DEPFAST_SEEDS` sets the number of damaged copies.
     #[test]
     fn a_damaged_hello_is_refused_or_read_consistently() {
-        let mut identity = Identity::new("store", 1..=2);
+        let mut identity = Identity::new("store", 2);
         identity.settings.insert("size".into(), "3".into());
         identity.members.insert(NodeId(2));
         identity.learn(NodeId(2), LOG);

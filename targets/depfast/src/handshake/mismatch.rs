@@ -3,6 +3,9 @@
 use super::identity::Incarnation;
 use crate::id::NodeId;
 
+const UPGRADE: &str =
+    "All members must run the same version: stop the group, upgrade all members, and start it";
+
 /// Why two nodes may not work together.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -17,7 +20,9 @@ pub enum Mismatch {
         /// The node that the peer meant to reach.
         meant: NodeId,
     },
-    /// The nodes have no version of the protocol in common.
+    /// The peer sends no hello that this node can read.
+    NoHandshake,
+    /// The nodes speak different versions of the protocol.
     Version {
         /// Whether the peer has the older version.
         is_older: bool,
@@ -62,8 +67,9 @@ impl Mismatch {
             Self::WrongRecipient { meant: NodeId(meant) } => format!(
                 "it expects member {meant} at this address. Give it the right address of member {meant}, or replace that member if it is gone"
             ),
-            Self::Version { is_older: true } => "it runs a version that is too old. Upgrade it".to_owned(),
-            Self::Version { is_older: false } => "it runs a version that is too new. Upgrade this member".to_owned(),
+            Self::NoHandshake => format!("it sends no handshake, so it runs an older version or another program. Check the address. {UPGRADE}"),
+            Self::Version { is_older: true } => format!("it runs an older version. {UPGRADE}"),
+            Self::Version { is_older: false } => format!("it runs a newer version. {UPGRADE}"),
             Self::Setting { name, own, theirs } => format!(
                 "{name} is `{:.200}` there and `{own}` here. Check the addresses, and start all members of a group with the same settings",
                 theirs.escape_debug().to_string()

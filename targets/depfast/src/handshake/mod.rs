@@ -4,7 +4,7 @@
 //! its identity changes. The receiver drops every frame unless the latest hello before it passes these checks:
 //!
 //! 1. Each end is the node that the other one meant, whoever listens at the address.
-//! 2. The ends share the protocol, a version and the settings.
+//! 2. The ends share the protocol, its version and the settings.
 //! 3. Each end has the log by which the other one knows it, or one with a greater epoch. A member without its log has
 //!    forgotten its promises. Only the protocol raises an epoch, when it has a safe way to replace or add a member.
 //! 4. The ends belong to one group.
@@ -24,8 +24,7 @@
 //! calls and answers come from that log, or from one that the protocol has put in its place.
 //!
 //! The handshake guards against mistakes, and authenticates nobody. It cannot recognise an old copy of a log, or the loss
-//! of a log of which the peer has never heard. Frames from versions without the handshake pass, and the protocol decides
-//! about them; see [`Handshake::version_of`].
+//! of a log of which the peer has never heard. A peer that sends anything else before its hello is refused.
 
 mod channel;
 mod identity;
@@ -33,7 +32,6 @@ mod mismatch;
 mod rules;
 
 use std::cell::{Cell, Ref, RefCell};
-use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
@@ -72,7 +70,6 @@ struct Inner {
     encoded: RefCell<Bytes>,
     /// Counts the changes of the identity.
     revision: Cell<u64>,
-    versions: RefCell<BTreeMap<NodeId, Option<u32>>>,
     observer: RefCell<Option<Weak<dyn Observer>>>,
     transport: RefCell<Option<Weak<dyn Transport>>>,
 }
@@ -85,7 +82,6 @@ impl Handshake {
             encoded: RefCell::new(own.encode()),
             own: RefCell::new(own),
             revision: Cell::default(),
-            versions: RefCell::default(),
             observer: RefCell::default(),
             transport: RefCell::default(),
         }))
@@ -131,20 +127,6 @@ impl Handshake {
         self.0.own.borrow().is_established()
     }
 
-    /// The newest version that a peer speaks, according to the last frame that was admitted from it. Returns `None` if
-    /// there was no such frame, or if it came from a version without the handshake.
-    pub fn version_of(&self, peer: NodeId) -> Option<u32> {
-        self.0.versions.borrow().get(&peer).copied().flatten()
-    }
-
-    /// Applies the checks to a peer without the handshake, whose identity the protocol has read from a message that was
-    /// meant for `recipient`. Returns whether that message counts.
-    pub fn admits(&self, id: NodeId, recipient: NodeId, identity: Identity) -> bool {
-        let peer = Party { id, identity };
-        self.meet(&peer, (id, recipient), None, None);
-        self.standing(&peer, (id, recipient), None) == Standing::Admitted
-    }
-
     pub(crate) fn revision(&self) -> u64 {
         self.0.revision.get()
     }
@@ -161,19 +143,15 @@ impl Handshake {
         self.0.observer.borrow().as_ref()?.upgrade()
     }
 
-    fn note_version(&self, peer: NodeId, version: Option<u32>) {
-        self.0.versions.borrow_mut().insert(peer, version);
-    }
-
     fn judge<T>(
         &self,
         peer: &Party,
         meant: (NodeId, NodeId),
-        is_dialled: Option<bool>,
+        is_dialled: bool,
         ask: impl FnOnce(Meeting<'_>) -> T,
     ) -> Result<T, Mismatch> {
         let own = &*self.0.own.borrow();
-        let dialler = is_dialled.map(|is_dialled| if is_dialled { own.id } else { peer.id });
+        let dialler = if is_dialled { own.id } else { peer.id };
         let meeting = Meeting {
             own,
             peer,
@@ -184,12 +162,7 @@ impl Handshake {
         meeting.check().map(|()| ask(meeting))
     }
 
-    fn standing(
-        &self,
-        peer: &Party,
-        meant: (NodeId, NodeId),
-        is_dialled: Option<bool>,
-    ) -> Standing {
+    fn standing(&self, peer: &Party, meant: (NodeId, NodeId), is_dialled: bool) -> Standing {
         match self.judge(peer, meant, is_dialled, |meeting| meeting.is_current()) {
             Ok(true) => Standing::Admitted,
             Ok(false) => Standing::Pending,
@@ -198,17 +171,11 @@ impl Handshake {
     }
 
     /// Learns from a peer, or reports why it is refused.
-    fn meet(
-        &self,
-        peer: &Party,
-        meant: (NodeId, NodeId),
-        is_dialled: Option<bool>,
-        address: Option<&str>,
-    ) {
+    fn meet(&self, peer: &Party, meant: (NodeId, NodeId), is_dialled: bool, address: &str) {
         match self.judge(peer, meant, is_dialled, |meeting| meeting.own_log()) {
             Ok(log) => self.update(|own| {
                 own.log = log;
-                if is_dialled == Some(true) && own.invited == Some((peer.id, 0)) {
+                if is_dialled && own.invited == Some((peer.id, 0)) {
                     own.invited = Some((peer.id, peer.identity.log.id));
                 }
                 // Two groups may invite a node at once. If both noted its log, they would take each other for one group.
@@ -221,31 +188,34 @@ impl Handshake {
                     }
                 }
             }),
-            Err(why) => {
-                self.report(meant.0, peer.identity.log, &why, address);
-                if let Some(observer) = self.observer() {
-                    observer.refused(meant.0, &why, is_dialled != Some(false));
-                }
-            }
+            Err(why) => self.refuse(meant.0, peer.identity.log, &why, is_dialled, address),
         }
     }
 
-    fn report(&self, peer: NodeId, log: Incarnation, why: &Mismatch, address: Option<&str>) {
-        // The news that a peer's log has got an ID can overtake its own hello. If it really has none, it says so itself.
-        if !log.has_id() && matches!(why, Mismatch::LostLog { member, .. } if *member == peer) {
-            return;
+    fn refuse(
+        &self,
+        peer: NodeId,
+        log: Incarnation,
+        why: &Mismatch,
+        is_dialled: bool,
+        address: &str,
+    ) {
+        self.report(peer, log, why, address);
+        if let Some(observer) = self.observer() {
+            observer.refused(peer, why, is_dialled);
         }
+    }
+
+    fn report(&self, peer: NodeId, log: Incarnation, why: &Mismatch, address: &str) {
         // A node that has dialled itself reports that at the dialling end.
         if log.has_id() && (peer, log) == (self.me(), self.identity().log) {
             return;
         }
-        let place = address.map_or(String::new(), |address| {
-            format!(" at {}", address.escape_debug())
-        });
         let (me, reason) = (self.me().0, why.explain(peer));
         let text = format!(
-            "member {me} refuses member {}{place}, because {reason}",
-            peer.0
+            "member {me} refuses member {} at {}, because {reason}",
+            peer.0,
+            address.escape_debug()
         );
         // The two connections with a peer have different addresses, but they are one mistake.
         let topic = format!("{peer} {} {reason}", log.id);

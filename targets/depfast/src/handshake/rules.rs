@@ -10,7 +10,7 @@ use crate::id::NodeId;
 pub enum Check {
     /// Each end is the node that the other one meant.
     Ids,
-    /// The protocol, a version and the settings are shared.
+    /// The protocol, its version and the settings are shared.
     Settings,
     /// Each end has the log by which the other one knows it.
     Logs,
@@ -27,8 +27,8 @@ pub(super) struct Meeting<'a> {
     pub(super) peer: &'a Party,
     /// The node that this end meant, and the one that the peer meant.
     pub(super) meant: (NodeId, NodeId),
-    /// The node that opened the connection. It is unknown for a peer without the handshake.
-    pub(super) dialler: Option<NodeId>,
+    /// The node that opened the connection.
+    pub(super) dialler: NodeId,
     pub(super) skipped: Option<Check>,
 }
 
@@ -78,7 +78,7 @@ impl Meeting<'_> {
     /// An invitation is for the first log that is found at the given address, and not for any other node with the same ID.
     fn is_invited(&self) -> bool {
         let fits = |(id, log)| id == self.own.id && [0, self.own.identity.log.id].contains(&log);
-        self.dialler == Some(self.peer.id) && self.peer.identity.invited.is_some_and(fits)
+        self.dialler == self.peer.id && self.peer.identity.invited.is_some_and(fits)
     }
 
     fn on_both_sides<T>(&self, find: impl Fn(&Self) -> Option<T>) -> Option<T> {
@@ -117,11 +117,12 @@ impl Meeting<'_> {
                 theirs: theirs.to_owned(),
             })
         };
-        let is_older = peer.versions.end() < own.versions.start();
-        let is_newer = peer.versions.start() > own.versions.end();
+        let version = (own.version != peer.version).then_some(Mismatch::Version {
+            is_older: peer.version < own.version,
+        });
         let mut settings = own.settings.iter();
         differs("the protocol", &own.protocol, &peer.protocol)
-            .or((is_older || is_newer).then_some(Mismatch::Version { is_older }))
+            .or(version)
             .or_else(|| {
                 settings.find_map(|(name, own)| differs(name, own, peer.settings.get(name)?))
             })
@@ -185,11 +186,7 @@ impl Meeting<'_> {
     fn are_rivals(&self) -> bool {
         let is_displaced =
             |side: &Self| side.peer.log_of(side.own.id).is_some() && side.peer.is_established();
-        // A peer without the handshake names too few logs to show that.
-        self.dialler.is_some()
-            && !self.are_related()
-            && is_displaced(self)
-            && is_displaced(&self.reversed())
+        !self.are_related() && is_displaced(self) && is_displaced(&self.reversed())
     }
 
     /// Why the peer cannot take this end into its group, if they know no log in common.
@@ -211,14 +208,13 @@ impl Meeting<'_> {
         {
             return Some(Mismatch::OtherGroup);
         }
-        let dialler = self.dialler?;
         // Only the address shows that a new log was meant for this group.
         let supersedes = peer
             .log_of(own.id)
             .is_some_and(|known| known.epoch < self.own_log().epoch);
         // A peer that has not found its group yet may have lost its log too.
         let is_early = own.identity.is_replacement && !peer.is_established();
-        ((supersedes && dialler != peer.id) || is_early)
+        ((supersedes && self.dialler != peer.id) || is_early)
             .then_some(Mismatch::Unconfirmed { member: own.id })
     }
 }

@@ -160,19 +160,6 @@ impl Rpc {
         } else {
             Err(RpcError::Disconnected)
         };
-        self.event_of(to, sent)
-    }
-
-    /// Calls the node from which a call has come. It need not be a peer.
-    pub fn call_back(&self, caller: &Responder, method: u8, body: Vec<Bytes>) -> RpcEvent {
-        self.event_of(caller.to, self.0.call(caller.to, method, body))
-    }
-
-    fn event_of(
-        &self,
-        to: NodeId,
-        sent: Result<(Completion<RpcResult>, u64), RpcError>,
-    ) -> RpcEvent {
         let (completion, id) = match sent {
             Ok((completion, id)) => (completion, Some(id)),
             Err(error) => (Completion::done(Err(error)), None),

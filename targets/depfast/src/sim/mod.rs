@@ -178,6 +178,13 @@ impl Sim {
         network.queues.insert((from, to), wait);
     }
 
+    /// Limits the bytes that leave in a second in one direction. Messages then wait for each other in the sender's queue, which
+    /// its [`Endpoint`](crate::Endpoint) limits. This takes the place of [`set_queue`](Self::set_queue).
+    pub fn set_bandwidth(&self, from: NodeId, to: NodeId, bytes_per_second: u64) {
+        let bandwidths = &mut self.world.network.borrow_mut().bandwidths;
+        bandwidths.insert((from, to), bytes_per_second.max(1));
+    }
+
     /// Sets how many calls to one peer may be unanswered before the oldest is given up. `None` is the limit of a real node.
     pub fn set_max_pending_calls(&self, limit: Option<usize>) {
         self.world.network.borrow_mut().max_pending_calls = limit;
@@ -188,6 +195,7 @@ impl Sim {
         let mut network = self.world.network.borrow_mut();
         network.links.clear();
         network.queues.clear();
+        network.bandwidths.clear();
     }
 
     /// Drops every message between `island` and the other nodes, in both directions. This replaces any earlier

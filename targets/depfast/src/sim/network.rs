@@ -62,6 +62,8 @@ pub(super) struct Network {
     pub(super) links: BTreeMap<(NodeId, NodeId), Link>,
     /// The time that messages spend in the sender's queue, for the links that have one.
     pub(super) queues: BTreeMap<(NodeId, NodeId), Range<Duration>>,
+    /// The bytes that leave in a second, for the links that have a limit.
+    pub(super) bandwidths: BTreeMap<(NodeId, NodeId), u64>,
     pub(super) max_pending_calls: Option<usize>,
     pub(super) island: Vec<NodeId>,
     /// The links that are cut, each in one direction.
@@ -92,6 +94,8 @@ pub(super) struct SendQueue {
     limit: usize,
     last: FrameId,
     waiting: BTreeMap<FrameId, Packet>,
+    /// The nodes to which a message is leaving over a link of limited bandwidth.
+    busy: BTreeSet<NodeId>,
 }
 
 impl SendQueue {
@@ -100,6 +104,7 @@ impl SendQueue {
             limit,
             last: 0,
             waiting: BTreeMap::new(),
+            busy: BTreeSet::new(),
         }
     }
 
@@ -107,18 +112,30 @@ impl SendQueue {
         self.waiting.remove(&frame_id)
     }
 
-    fn push(&mut self, packet: Packet) -> Result<FrameId, SendError> {
+    /// Takes the oldest message for a node, which keeps the link busy.
+    fn next_for(&mut self, to: NodeId) -> Option<Packet> {
+        let mut waiting = self.waiting.iter();
+        let Some((&first, _)) = waiting.find(|(_, packet)| packet.route.node == to) else {
+            self.busy.remove(&to);
+            return None;
+        };
+        self.busy.insert(to);
+        self.remove(first)
+    }
+
+    fn has_room_for(&self, packet: &Packet) -> bool {
         let same = self
             .waiting
             .values()
             .filter(|other| other.route.node == packet.route.node);
         let waiting: usize = same.map(|other| other.message.len()).sum();
-        if waiting + packet.message.len() > self.limit {
-            return Err(SendError::QueueFull);
-        }
+        waiting + packet.message.len() <= self.limit
+    }
+
+    fn push(&mut self, packet: Packet) -> FrameId {
         self.last += 1;
         self.waiting.insert(self.last, packet);
-        Ok(self.last)
+        self.last
     }
 }
 
@@ -202,6 +219,23 @@ fn report(world: &World, packet: &Packet) {
     }
 }
 
+/// Lets the messages for a node leave one after the other, each in the time that its bytes take.
+fn transmit(world: &Rc<World>, epoch: u64, queue: Rc<RefCell<SendQueue>>, to: NodeId) {
+    let Some(packet) = queue.borrow_mut().next_for(to) else {
+        return;
+    };
+    let link = (packet.from, to);
+    let bandwidth = world.network.borrow().bandwidths.get(&link).copied();
+    let bytes = packet.message.len() as u64;
+    let nanos = bandwidth.map_or(0, |bandwidth| bytes * 1_000_000_000 / bandwidth);
+    world.schedule(Duration::from_nanos(nanos), move |world| {
+        if world.is_alive(packet.from, epoch) {
+            travel(world, &packet);
+            transmit(world, epoch, queue, to);
+        }
+    });
+}
+
 /// Sends a message at once, or through the queue of its sender, which runs in `epoch`.
 pub(super) fn send(
     world: &Rc<World>,
@@ -209,18 +243,25 @@ pub(super) fn send(
     queue: &Rc<RefCell<SendQueue>>,
     packet: Packet,
 ) -> Result<FrameId, SendError> {
+    let (from, to) = (packet.from, packet.route.node);
+    let is_narrow = world.network.borrow().bandwidths.contains_key(&(from, to));
+    let wait = world.network.borrow().queues.get(&(from, to)).cloned();
+    if (is_narrow || wait.is_some()) && !queue.borrow().has_room_for(&packet) {
+        return Err(SendError::QueueFull);
+    }
     report(world, &packet);
-    let wait = world
-        .network
-        .borrow()
-        .queues
-        .get(&(packet.from, packet.route.node))
-        .cloned();
+    if is_narrow {
+        let frame_id = queue.borrow_mut().push(packet);
+        if !queue.borrow().busy.contains(&to) {
+            transmit(world, epoch, Rc::clone(queue), to);
+        }
+        return Ok(frame_id);
+    }
     let Some(wait) = wait else {
         travel(world, &packet);
         return Ok(NEVER_WAITED);
     };
-    let frame_id = queue.borrow_mut().push(packet)?;
+    let frame_id = queue.borrow_mut().push(packet);
     let (wait, queue) = (world.rng.borrow_mut().duration(&wait), Rc::clone(queue));
     world.schedule(wait, move |world| {
         let left = queue.borrow_mut().remove(frame_id);

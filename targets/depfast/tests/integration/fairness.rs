@@ -49,11 +49,17 @@ fn call(method: u8) -> Vec<u8> {
     [&10u32.to_le_bytes()[..], &[0, method], &[0; 8]].concat()
 }
 
+/// Encodes the hello of a node that says nothing about itself but its ID. All other fields of an empty identity are zeros.
+fn hello(me: u32) -> Vec<u8> {
+    let (kind, to, identity) = ([2], 0_u32.to_le_bytes(), [0; 64]);
+    let body = [&kind[..], &to, &me.to_le_bytes(), &identity].concat();
+    [&(body.len() as u32).to_le_bytes()[..], &body].concat()
+}
+
 fn dial(address: &str, me: u32) -> TcpStream {
     let mut stream = TcpStream::connect(address).unwrap();
-    let hello = [&b"DPF1"[..], &me.to_le_bytes()].concat();
-    stream.write_all(&hello).unwrap();
-    stream.write_all(&call(GREETING)).unwrap();
+    let opening = [&b"DPF1"[..], &me.to_le_bytes(), &hello(me), &call(GREETING)];
+    stream.write_all(&opening.concat()).unwrap();
     stream
 }
 

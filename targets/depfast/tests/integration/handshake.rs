@@ -10,7 +10,7 @@ use crate::support::{Echo, ONE, SECOND, TWO, endpoint, run_on};
 
 /// A member of a group of three, with its log and those that it knows.
 fn member(log: u64, known: &[(u32, u64)]) -> Identity {
-    let mut identity = Identity::new("echo", 2..=3);
+    let mut identity = Identity::new("echo", 3);
     identity.members.extend([1, 2, 3].map(NodeId));
     identity.log.id = log;
     for (member, id) in known.iter().copied() {
@@ -67,11 +67,10 @@ fn nodes_without_an_identity_check_their_ids() {
 #[test]
 fn each_mismatch_is_refused_and_logged_once_at_both_ends() {
     type Change = fn(&mut Identity, &mut Identity);
-    let cases: [(Change, Option<&str>); 12] = [
+    let cases: [(Change, Option<&str>); 11] = [
         (|_, _| {}, None),
-        (|_, two| two.versions = 3..=4, None),
-        (|_, two| two.versions = 4..=4, Some("too new")),
-        (|_, two| two.versions = 1..=1, Some("too old")),
+        (|_, two| two.version = 4, Some("a newer version")),
+        (|_, two| two.version = 2, Some("an older version")),
         (
             |_, two| two.protocol = "a\x1b[2J".into(),
             Some(r"`a\u{1b}[2J` there and `echo` here"),

@@ -16,7 +16,6 @@ mod membership;
 mod promises;
 mod quorums;
 mod real;
-mod released;
 mod serde_messages;
 mod services;
 mod simulation;

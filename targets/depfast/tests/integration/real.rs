@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use depfast::disk::Flush;
-use depfast::{Env, RpcError, real};
+use depfast::handshake::{Identity, Mismatch, Observer};
+use depfast::{Env, NodeId, RpcError, real};
 
 use crate::support::{MILLI, ONE, TWO, call, endpoint, free_addresses, join_at, open, read, write};
 
@@ -136,6 +137,44 @@ fn a_peer_that_reads_nothing_costs_a_bounded_queue() {
             }
         }
         assert!(refused > 100, "{refused} of a thousand are dropped at once");
+    });
+}
+
+#[derive(Default)]
+struct Refusals(RefCell<Vec<Mismatch>>);
+
+impl Observer for Refusals {
+    fn logs_changed(&self, _: &Identity) {}
+
+    fn refused(&self, _: NodeId, why: &Mismatch, _: bool) {
+        self.0.borrow_mut().push(why.clone());
+    }
+}
+
+#[test]
+fn a_call_without_a_handshake_is_refused() {
+    run(|env| async move {
+        let [own] = free_addresses();
+        let rpc = join_at(&env, endpoint(ONE, &own, &[])).await;
+        let refusals = Rc::new(Refusals::default());
+        rpc.handshake()
+            .observe(Rc::<Refusals>::downgrade(&refusals));
+        let mut stream = TcpStream::connect(own).unwrap();
+        let call = b"\x0e\0\0\0\0\x01\x01\0\0\0\0\0\0\0echo";
+        stream
+            .write_all(&[b"DPF1\x02\0\0\0", &call[..]].concat())
+            .unwrap();
+        stream.shutdown(Shutdown::Write).unwrap();
+        let reader = std::thread::spawn(move || {
+            let mut received = Vec::new();
+            stream.read_to_end(&mut received).unwrap();
+            received
+        });
+        while !reader.is_finished() {
+            env.timeout("end of the connection", MILLI).await;
+        }
+        assert!(!reader.join().unwrap().ends_with(b"echo"));
+        assert_eq!(refusals.0.take(), [Mismatch::NoHandshake]);
     });
 }
 

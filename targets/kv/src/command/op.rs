@@ -111,6 +111,22 @@ pub enum Query {
 }
 
 impl<'a> Op<'a> {
+    /// The keys whose values the reply contains.
+    pub(crate) fn returned_keys(&self) -> impl Iterator<Item = &[u8]> {
+        let (one, many): (Option<&[u8]>, &[Bytes]) = match self {
+            Self::Take(key)
+            | Self::SetIf {
+                key,
+                answer: SetReply::Old,
+                ..
+            } => (Some(key), &[]),
+            Self::Ask(Query::Get(key)) => (Some(key), &[]),
+            Self::Ask(Query::GetMany(keys)) => (None, keys),
+            _ => (None, &[]),
+        };
+        one.into_iter().chain(many.iter().map(|key| &key[..]))
+    }
+
     pub(super) const fn kind(&self) -> u8 {
         match self {
             Self::Set { .. } => SET,

@@ -1,21 +1,29 @@
-//! A client connection. Requests are read as they arrive, and replies are sent in the same order.
+//! A client connection. Its requests are executed as their replies and the replica's backlog have room.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::future::poll_fn;
 use std::io;
+use std::pin::pin;
 use std::rc::Rc;
+use std::task::Poll;
+use std::time::Duration;
 
 use bytes::{Buf, Bytes, BytesMut};
 use depfast::{Stream, ValueEvent};
-use resp::{RequestParser, RespVersion, encode};
+use resp::{Request, RequestParser, RespVersion, encode};
 
 use super::attachment::Attachment;
 use super::commands::{self, AfterRequest};
+use super::input::Input;
+use super::replies::Replies;
+use super::ticket::Cost;
 use super::{FrontEnd, FrontShared, Ticket};
 use crate::command::SessionId;
 
-/// Requests are read in pieces of this size; a larger one grows its buffer.
-const READ_SIZE: usize = 16 << 10;
+/// A client that takes no reply for so long, while no more can be read ahead, is taken to wait for the server.
+const STALL: Duration = Duration::from_secs(10);
+/// A whole pipeline of values below this size fits into the room for unread replies.
+const LONG_REQUEST: usize = 4 << 10;
 
 pub(super) struct Connection {
     pub(super) id: i64,
@@ -27,33 +35,17 @@ pub(super) struct Connection {
     pub(super) name: RefCell<Bytes>,
     /// Whether the client has sent `MULTI`, and has not ended that transaction yet.
     pub(super) in_transaction: Cell<bool>,
-    issued: Cell<u64>,
-    answers: RefCell<ReplyQueue>,
+    replies: RefCell<Replies>,
+    /// The turn of the latest long request, and the greatest length of those before it that were unanswered then.
+    long_request: Cell<(u64, usize)>,
     /// Whether the connection is in the flusher's list, or waits for the client to read.
     flushing: Cell<bool>,
-    /// The reading coroutine waits on this event while the connection is at its limits.
-    room: ValueEvent<()>,
-    full: Cell<bool>,
+    /// Wakes the reading coroutine after replies were sent, or could not be.
+    progress: ValueEvent<()>,
 }
 
-#[derive(Default)]
-struct ReplyQueue {
-    out: BytesMut,
-    /// The number of the request whose reply must be sent next.
-    next: u64,
-    /// Replies that were ready before those of earlier requests.
-    early: BTreeMap<u64, Bytes>,
-    early_bytes: usize,
-    /// Whether the client was disconnected for leaving too much unread. Its replies are then discarded.
-    dropped: bool,
-}
-
-/// The result of an attempt to send the pending replies.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum FlushOutcome {
-    AllThereIs,
-    Partly,
-}
+/// The client sends more than can be read ahead, and reads nothing.
+struct Overflow;
 
 /// Serves a new client in the background.
 pub(super) fn start(shared: &Rc<FrontShared>, stream: Stream) {
@@ -67,11 +59,10 @@ pub(super) fn start(shared: &Rc<FrontShared>, stream: Stream) {
         session: Cell::default(),
         name: RefCell::default(),
         in_transaction: Cell::new(false),
-        issued: Cell::new(0),
-        answers: RefCell::default(),
+        replies: RefCell::default(),
+        long_request: Cell::default(),
         flushing: Cell::new(false),
-        room: ValueEvent::new(&shared.front.env, ()),
-        full: Cell::new(false),
+        progress: ValueEvent::new(&shared.front.env, ()),
     });
     let count = shared.connections.get();
     if count >= shared.front.limits.connections {
@@ -83,8 +74,12 @@ pub(super) fn start(shared: &Rc<FrontShared>, stream: Stream) {
     }
     shared.connections.set(count + 1);
     shared.front.env.spawn(async move {
-        let _broken_or_ended = connection.serve().await;
-        connection.all_answered().await;
+        let mut input = Input::new(connection.stream.clone(), &connection.shared);
+        let _broken_or_ended = connection.serve(&mut input).await;
+        let is_done = || connection.replies.borrow().are_all_sent();
+        while let Err(Overflow) = connection.wait("last answers", &mut input, is_done).await {
+            input.discard();
+        }
         connection.stream.close();
         let connections = &connection.shared.connections;
         connections.set(connections.get() - 1);
@@ -104,184 +99,218 @@ impl Connection {
         self.in_transaction.take();
     }
 
-    async fn serve(self: &Rc<Self>) -> io::Result<()> {
-        let mut buffer = BytesMut::with_capacity(READ_SIZE);
-        let mut parser = RequestParser::new(self.shared.front.limits.wire());
+    async fn serve(self: &Rc<Self>, input: &mut Input) -> io::Result<()> {
+        let FrontEnd { env, limits, .. } = self.front();
+        let mut buffer = BytesMut::new();
+        let mut parser = RequestParser::new(limits.wire());
         loop {
-            if self.stream.read(&mut buffer).await? == 0 {
+            if input.ahead_bytes() > 0 {
+                if self.replies.borrow().is_broken() {
+                    return Ok(());
+                }
+                // What was read ahead is there without a wait, and may take seconds to go through.
+                env.yield_now().await;
+            }
+            if input.read(&mut buffer).await? == 0 {
                 return Ok(());
             }
             loop {
-                self.wait_for_room().await;
                 let request = match parser.next(&buffer) {
                     Ok(Some(request)) => request,
                     Ok(None) => break,
+                    Err(_) if self.replies.borrow().is_refusing() => return Ok(()),
                     Err(malformed) => {
-                        let text = self.shared.front.limits.explain(malformed);
+                        let text = limits.explain(malformed);
                         self.ticket(b"").answer(|out| encode::error(out, &text));
                         return Ok(());
                     }
                 };
-                if self.is_opening() && commands::needs_session(&request) {
-                    self.wait_for_session().await;
+                if request.arg_count() > 0 {
+                    if self.admit(&request, input).await.is_err() {
+                        self.replies.borrow_mut().refuse();
+                        self.flush_soon();
+                    } else if commands::serve(self, &request) == AfterRequest::Close {
+                        return Ok(());
+                    }
                 }
                 let length = request.length();
-                if request.arg_count() > 0 && commands::serve(self, &request) == AfterRequest::Close
-                {
-                    return Ok(());
-                }
                 buffer.advance(length);
+                input.leave_place();
             }
-            if buffer.is_empty() {
-                buffer.clear();
-            }
-            buffer.reserve(READ_SIZE / 4);
         }
+    }
+
+    /// Waits until a request may be executed.
+    async fn admit(&self, request: &Request<'_>, input: &mut Input) -> Result<(), Overflow> {
+        if self.replies.borrow().is_refusing() {
+            return Err(Overflow);
+        }
+        let has_room = || self.replies.borrow().has_room(&self.front().limits);
+        if !has_room() {
+            self.wait("pipeline room", input, has_room).await?;
+        }
+        let is_attached = || !matches!(self.session.get(), Attachment::Opening(..));
+        if !is_attached() && commands::needs_session(request) {
+            self.wait("session", input, is_attached).await?;
+        }
+        let backlog = &self.shared.backlog;
+        if !backlog.admits(request.length()) && commands::needs_replica(request) {
+            backlog.wait_for(request.length()).await;
+        }
+        Ok(())
+    }
+
+    /// Waits for a condition on the replies. It reads ahead while they wait for the client, which may be busy sending.
+    async fn wait(
+        &self,
+        label: &'static str,
+        input: &mut Input,
+        is_met: impl Fn() -> bool,
+    ) -> Result<(), Overflow> {
+        let FrontEnd { env, limits, .. } = self.front();
+        let is_blocked = || self.replies.borrow().is_blocked();
+        let sent = || self.replies.borrow().sent();
+        input.leave_place();
+        while !is_met() {
+            if input.has_ended() {
+                self.progress.wait(label, |()| is_met()).await;
+            } else if !is_blocked() {
+                let is_news = |(): &()| is_met() || is_blocked();
+                self.progress.wait(label, is_news).await;
+            } else {
+                let before = sent();
+                let is_news = |(): &()| is_met() || sent() > before || !is_blocked();
+                let news = self.progress.wait(label, is_news);
+                if input.ahead_bytes() < limits.read_ahead_bytes {
+                    either(news, input.read_ahead()).await;
+                } else {
+                    let news = env.within("stalled client", STALL, news).await;
+                    news.ok_or(Overflow)?;
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Issues the ticket for the next request, whose first key is `key`.
     pub(super) fn ticket(self: &Rc<Self>, key: &[u8]) -> Ticket {
-        let turn = self.issued.get();
-        self.issued.set(turn + 1);
         Ticket {
             connection: Rc::downgrade(self),
-            turn,
+            turn: self.replies.borrow_mut().issue(),
+            cost: Cost::default(),
             slot: resp::slot(key),
             protocol: self.protocol.get(),
         }
     }
 
-    /// Returns the number of the request that must be answered next.
-    pub(super) fn turn(&self) -> u64 {
-        self.answers.borrow().next
+    /// Counts a request of `length` bytes that goes to the replica, and whose reply has the values of `keys`.
+    pub(super) fn charge<'a>(
+        &self,
+        ticket: &mut Ticket,
+        length: usize,
+        keys: impl Iterator<Item = &'a [u8]>,
+    ) {
+        let mut replies = self.replies.borrow_mut();
+        // An unanswered write may still make a value longer.
+        let (turn, longest) = self.long_request.get();
+        let longest = if turn < replies.next() { 0 } else { longest };
+        if length >= LONG_REQUEST {
+            self.long_request.set((ticket.turn, longest.max(length)));
+        }
+        // One reply always has room, so a client without a pipeline costs no look-up.
+        let mut reply = 0;
+        if ticket.turn > replies.next() {
+            let replica = &self.front().replica;
+            reply = keys.map(|key| replica.value_bytes(key).max(longest)).sum();
+        }
+        replies.expect(reply);
+        self.shared.backlog.add(length);
+        ticket.cost = Cost {
+            request: length,
+            reply,
+        };
     }
 
-    /// Appends a reply, or holds it back until all earlier replies are ready.
-    pub(super) fn answer(this: &Rc<Self>, turn: u64, write: impl FnOnce(&mut BytesMut)) {
-        let write = |out: &mut BytesMut| {
+    /// Returns the number of the request that must be answered next.
+    pub(super) fn turn(&self) -> u64 {
+        self.replies.borrow().next()
+    }
+
+    /// Takes the reply to the request with this turn.
+    pub(super) fn answer(
+        self: &Rc<Self>,
+        turn: u64,
+        cost: Cost,
+        write: impl FnOnce(&mut BytesMut),
+    ) {
+        let mut replies = self.replies.borrow_mut();
+        replies.put(turn, cost.reply, |out| {
             let start = out.len();
             write(out);
-            if let Attachment::Opening(session, opening) = this.session.get()
+            if let Attachment::Opening(session, opening) = self.session.get()
                 && turn == opening
             {
-                this.session
+                self.session
                     .set(Attachment::from_reply(session, &out[start..]));
             }
-        };
-        let mut answers = this.answers.borrow_mut();
-        let ReplyQueue {
-            out,
-            next,
-            early,
-            early_bytes,
-            dropped,
-        } = &mut *answers;
-        if turn == *next {
-            write(out);
-            *next += 1;
-            while let Some(answer) = early.remove(next) {
-                out.extend_from_slice(&answer);
-                *early_bytes -= answer.len();
-                *next += 1;
-            }
-        } else {
-            let mut answer = BytesMut::new();
-            write(&mut answer);
-            *early_bytes += answer.len();
-            early.insert(turn, answer.freeze());
+        });
+        if replies.bytes() > self.front().limits.answer_bytes {
+            replies.discard();
+            self.stream.close();
         }
-        if out.len() + *early_bytes > this.shared.front.limits.answer_bytes {
-            *dropped = true;
-            this.stream.close();
+        drop(replies);
+        if cost.request > 0 {
+            self.shared.backlog.remove(cost.request);
         }
-        if *dropped {
-            out.clear();
-            early.values_mut().for_each(Bytes::clear);
-            *early_bytes = 0;
-        }
-        drop(answers);
-        if !this.flushing.replace(true) {
-            this.shared.flusher.add(this);
+        self.flush_soon();
+    }
+
+    fn flush_soon(self: &Rc<Self>) {
+        if !self.flushing.replace(true) {
+            self.shared.flusher.add(self);
         }
     }
 
     /// Sends the pending replies. If the socket is full, a coroutine sends the rest when the client reads.
     pub(super) fn flush(self: &Rc<Self>) {
-        if self.send_some() == FlushOutcome::Partly {
-            let this = Rc::clone(self);
-            self.shared.front.env.spawn(async move {
-                while this.stream.writable().await.is_ok()
-                    && this.send_some() == FlushOutcome::Partly
-                {}
-                this.answers.borrow_mut().out.clear();
-                this.flushed();
-            });
-        } else {
-            self.flushed();
+        if self.send() {
+            return;
         }
-    }
-
-    /// Sends as much as the socket accepts. The replies for a broken connection are discarded.
-    fn send_some(&self) -> FlushOutcome {
-        let mut answers = self.answers.borrow_mut();
-        while !answers.out.is_empty() {
-            match self.stream.try_write(&answers.out) {
-                Ok(sent) => answers.out.advance(sent),
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                    return FlushOutcome::Partly;
+        let this = Rc::clone(self);
+        self.front().env.spawn(async move {
+            loop {
+                if this.stream.writable().await.is_err() {
+                    this.replies.borrow_mut().discard();
                 }
-                Err(_broken) => break,
+                if this.send() {
+                    return;
+                }
             }
-        }
-        answers.out.clear();
-        FlushOutcome::AllThereIs
+        });
     }
 
-    fn flushed(&self) {
-        self.flushing.set(false);
-        if self.full.get() {
-            self.room.set(());
-        }
-    }
-
-    /// Whether the client must receive replies before more of its requests are read.
-    fn is_full(&self) -> bool {
-        let limits = &self.shared.front.limits;
-        let answers = self.answers.borrow();
-        self.issued.get() - answers.next >= limits.pipeline
-            || answers.out.len() >= limits.unread_bytes
-    }
-
-    async fn wait_for_room(&self) {
-        if self.is_full() {
-            self.full.set(true);
-            self.room.wait("pipeline room", |()| !self.is_full()).await;
-            self.full.set(false);
-        }
+    /// Sends as much as the socket accepts. Returns whether that was everything.
+    fn send(&self) -> bool {
+        let mut replies = self.replies.borrow_mut();
+        replies.send(&self.stream, &self.front().limits);
+        self.flushing.set(replies.is_blocked());
+        self.progress.set(());
+        !replies.is_blocked()
     }
 
     /// Attaches the connection to the generation that the reply to its latest request will name.
     pub(super) fn attach_on_reply(&self, session: SessionId) {
-        self.session
-            .set(Attachment::Opening(session, self.issued.get() - 1));
+        let latest = self.replies.borrow().issued() - 1;
+        self.session.set(Attachment::Opening(session, latest));
     }
+}
 
-    fn is_opening(&self) -> bool {
-        matches!(self.session.get(), Attachment::Opening(..))
-    }
-
-    async fn wait_for_session(&self) {
-        self.full.set(true);
-        self.room.wait("session", |()| !self.is_opening()).await;
-        self.full.set(false);
-    }
-
-    async fn all_answered(&self) {
-        self.full.set(true);
-        let done = |(): &()| {
-            let answers = self.answers.borrow();
-            self.issued.get() == answers.next && answers.out.is_empty()
-        };
-        self.room.wait("last answers", done).await;
-    }
+/// Waits until one of two futures is ready.
+async fn either(first: impl Future<Output = ()>, second: impl Future<Output = ()>) {
+    let (mut first, mut second) = (pin!(first), pin!(second));
+    poll_fn(|cx| match first.as_mut().poll(cx) {
+        Poll::Ready(()) => Poll::Ready(()),
+        Poll::Pending => second.as_mut().poll(cx),
+    })
+    .await;
 }

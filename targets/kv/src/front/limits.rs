@@ -19,11 +19,18 @@ pub struct ClientLimits {
     /// The maximum number of unanswered requests on a connection. Further requests are read only after replies have
     /// been sent.
     pub pipeline: u64,
-    /// The bytes of unread replies beyond which a client's further requests wait.
+    /// The bytes of unread replies beyond which a client's further requests wait. A reply that is not ready yet counts with
+    /// the present size of its values.
     pub unread_bytes: usize,
-    /// The bytes of unread replies beyond which a client is disconnected. Large replies to a long pipeline can become
-    /// ready all at once.
+    /// The bytes of unread replies beyond which a client is disconnected. That takes values that others make much longer
+    /// while the client's reads of them are under way.
     pub answer_bytes: usize,
+    /// The bytes of waiting requests that are kept for a client that reads no replies. Beyond that they are refused.
+    pub read_ahead_bytes: usize,
+    /// The maximum bytes of requests, of all clients, that the replica has not answered. Further ones wait.
+    pub backlog_bytes: usize,
+    /// The maximum number of those requests.
+    pub backlog_requests: usize,
     /// The maximum number of connections. Further ones are refused with an error.
     pub connections: usize,
 }
@@ -35,8 +42,11 @@ impl Default for ClientLimits {
             value_bytes: VALUE_BYTES,
             args: 8192,
             pipeline: 1024,
-            unread_bytes: 1 << 20,
-            answer_bytes: 32 << 20,
+            unread_bytes: 4 << 20,
+            answer_bytes: 256 << 20,
+            read_ahead_bytes: 256 << 20,
+            backlog_bytes: 4 << 20,
+            backlog_requests: 1 << 15,
             connections: 10_000,
         }
     }
@@ -64,6 +74,14 @@ impl ClientLimits {
             request_bytes: 2 * bulk_bytes,
             inline_bytes: 64 << 10,
         }
+    }
+
+    /// Returns the error message for the requests of a pipeline that is too long.
+    pub(super) fn pipeline_error(&self) -> String {
+        format!(
+            "ERR not executed: more than {} bytes of requests were sent without reading a reply. Use shorter pipelines",
+            self.read_ahead_bytes
+        )
     }
 
     /// Returns the error message for a client that is disconnected for a malformed request.

@@ -1,11 +1,14 @@
 //! The Redis protocol in front of a replica.
 
 mod attachment;
+mod backlog;
 mod commands;
 mod connection;
 mod flush;
 mod info;
+mod input;
 mod limits;
+mod replies;
 mod ticket;
 
 use std::cell::Cell;
@@ -17,6 +20,7 @@ use depfast::env::Addresses;
 use depfast::{Env, NodeId};
 
 use crate::replica::Replica;
+use backlog::Backlog;
 use connection::Connection;
 use flush::Flusher;
 pub use limits::ClientLimits;
@@ -41,6 +45,9 @@ pub struct FrontEnd {
 struct FrontShared {
     front: FrontEnd,
     flusher: Flusher,
+    backlog: Backlog,
+    /// The long requests that are being read, or wait for the backlog.
+    long_requests: Backlog,
     connections: Cell<usize>,
     /// The number of connections accepted so far, from which their IDs are taken.
     accepted: Cell<i64>,
@@ -79,6 +86,12 @@ impl FrontEnd {
         let listener = env.listen(address).await?;
         let shared = Rc::new(FrontShared {
             flusher: Flusher::new(&env),
+            backlog: Backlog::new(
+                &env,
+                self.limits.backlog_bytes,
+                self.limits.backlog_requests,
+            ),
+            long_requests: Backlog::new(&env, 0, input::LONG_REQUESTS),
             front: self,
             connections: Cell::new(0),
             accepted: Cell::new(0),

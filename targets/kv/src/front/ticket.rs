@@ -15,9 +15,19 @@ pub struct Ticket {
     /// coroutine keeps it alive until every ticket is answered.
     pub(super) connection: Weak<Connection>,
     pub(super) turn: u64,
+    pub(super) cost: Cost,
     /// The hash slot of the request's first key, for a `MOVED` reply.
     pub(super) slot: u16,
     pub(super) protocol: RespVersion,
+}
+
+/// The bytes that a request holds until it is answered. They are zero if it does not go to the replica.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Cost {
+    /// The length of the request, in the replica's backlog.
+    pub(super) request: usize,
+    /// The estimated length of the reply, in its connection's room for unread replies.
+    pub(super) reply: usize,
 }
 
 impl Ticket {
@@ -36,7 +46,7 @@ impl Ticket {
     /// Answers the request. `write` appends the reply in the client's protocol version.
     pub(super) fn answer_as(self, write: impl FnOnce(&mut BytesMut, RespVersion)) {
         if let Some(connection) = self.connection.upgrade() {
-            Connection::answer(&connection, self.turn, |out| write(out, self.protocol));
+            connection.answer(self.turn, self.cost, |out| write(out, self.protocol));
         }
     }
 
@@ -68,10 +78,10 @@ impl Ticket {
                     None => encode::error(out, "CLUSTERDOWN no leader is known at present"),
                 }
             }
-            Refusal::Busy => encode::error(out, "TRYAGAIN too many requests are under way"),
+            Refusal::Busy => encode::error(out, "TRYAGAIN the leader is changing"),
             Refusal::NoSpace => encode::error(
                 out,
-                "MISCONF the disk of the leader or those of a majority are full: writes are refused until there is room, reads are served",
+                "MISCONF the leader's disk is full, or too few other members have room: writes are refused until there is room, reads are served",
             ),
             Refusal::NoLocalSpace => encode::error(
                 out,

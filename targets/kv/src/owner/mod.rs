@@ -5,8 +5,7 @@
 //! small text file, and every other replica is refused before anything is changed.
 //!
 //! Safety does not rest on that file, because each log also names its replica and the members with which it began. The file
-//! adds their addresses, and may be removed when those change. A log of version 0.5.0 or earlier names nobody until its first
-//! start with a later one, which therefore [checks the peers](check_peers) that the log has met.
+//! adds their addresses, and may be removed when those change. No message advises that for any other reason.
 //!
 //! The file is written only after the log has been created, and a log is never removed whole. A crash during the first start
 //! therefore leaves no owner file, and an owner file without a log shows that the log was lost. Such a replica is refused too.
@@ -14,8 +13,8 @@
 //! A group is known by the numbers of its members and the addresses at which they reach each other. It is still the same
 //! group while a majority keep their addresses, so that one machine after the other can be replaced.
 //!
-//! Raft can change its members, so a replica may be restarted with a different list of them. It still starts from the members
-//! of its log, whichever list it was given.
+//! Raft can change its members, so a replica may be restarted with a different list of them. Its log then decides whether it has
+//! had those members.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -100,12 +99,12 @@ pub enum NotTheOwner {
     Protocol(Protocol),
     /// The directory belongs to another member.
     #[error(
-        "the data directory belongs to replica {0}. Start that replica on it, or give this one a directory of its own. Nothing was changed"
+        "the data directory belongs to replica {0}. Start that replica on it, or give this one a directory of its own. If that replica refuses it too, the `.owner` file does not belong to the log: delete that file, and start the replica that the log names. Nothing was changed"
     )]
     Member(u32),
-    /// The members differ.
+    /// Most members have other addresses.
     #[error(
-        "the data directory belongs to another group, whose members reach each other at {members}. Start the replica with those members, or give it a directory of its own. If the same members have moved to other addresses, remove the file `{file}` from the directory. Nothing was changed"
+        "the data directory belongs to another group, whose members reach each other at {members}. Check `--data`, or start the replica with those members. If the same members have moved to other addresses, remove the file `{file}` from the directory. Nothing was changed"
     )]
     Group {
         /// The members that the directory names.
@@ -115,20 +114,20 @@ pub enum NotTheOwner {
     },
     /// The log names other members than the replica was given.
     #[error(
-        "the log in the data directory has worked with the members {}. Start the replica with its own `--id`, and with one `--member` option for each member of its group, including itself. If it belongs to another group, give it a directory of its own",
+        "the log in the data directory names the members {}, but the `--member` options name others, and options cannot change the members of a group. Start the replica with its own `--id`, and with one `--member` option for each member of its group, including itself. Only if it has never served in a group may you empty its directory to give it other members",
         list(.0)
     )]
     Members(Vec<NodeId>),
-    /// A file beside the log belongs to another log.
-    #[error(
-        "the file `{0}` belongs to another log than the one in the data directory. Files of different directories must not be mixed. If you are sure that all others are this replica's latest, remove that file"
-    )]
-    ForeignFile(&'static str),
     /// The replica would start a new group with data that it received from another group.
     #[error(
         "the data directory belongs to a replica that was joining a group. Start it with `--join` again, or empty the directory to begin a new group. Nothing was changed"
     )]
     Joining,
+    /// The replica is to wait for a group, but its log has begun with one.
+    #[error(
+        "the data directory belongs to a founder of a group, so the replica cannot wait to be added to one. Start it without `--join`, and with the members of its group. Only if it has been removed from that group, or its data is no longer needed, may you empty its directory to let it join"
+    )]
+    Founder,
     /// The replica has run in this directory, but its log is gone.
     #[error(
         "the data directory has the file `{0}` but no log, so this replica has lost votes and writes that it may have acknowledged. Replace the member, because an earlier copy of its log would lack them too. If most members have lost their logs, make a new group from the others with `depbench serve rebuild`. To begin without any data, give all members new directories. Nothing was changed"
@@ -293,6 +292,11 @@ impl Owner {
             return Err(NotTheOwner::Joining);
         }
         if !self.is_same_group(&claimant.members) {
+            if self.membership == Membership::Founded
+                && !self.members.keys().eq(claimant.members.keys())
+            {
+                return Err(NotTheOwner::Members(self.members.into_keys().collect()));
+            }
             let address =
                 |(id, member): (&NodeId, &MemberEndpoints)| format!("{}={}", id.0, member.peer);
             return Err(NotTheOwner::Group {

@@ -70,7 +70,10 @@ fn create(sim: &Sim, name: &'static str) {
 }
 
 fn is_other_group(claimed: &Result<Owner, NotTheOwner>) -> bool {
-    matches!(claimed, Err(NotTheOwner::Group { .. }))
+    matches!(
+        claimed,
+        Err(NotTheOwner::Group { .. } | NotTheOwner::Members(_))
+    )
 }
 
 #[test]
@@ -92,6 +95,18 @@ fn another_member_group_or_protocol_is_refused() {
         );
     }
     claim(&sim, raft(1, THREE)).unwrap();
+}
+
+#[test]
+fn only_other_addresses_are_a_reason_to_remove_the_file() {
+    let sim = Sim::new(1);
+    claim(&sim, raft(1, &THREE[..1])).unwrap();
+    let advises_removal = |members| {
+        let refused = claim(&sim, raft(1, members)).unwrap_err();
+        refused.to_string().contains("remove the file")
+    };
+    assert!(advises_removal(&[(1, "x:1")]));
+    assert!(!advises_removal(THREE));
 }
 
 #[test]

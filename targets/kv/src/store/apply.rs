@@ -1,6 +1,6 @@
 //! Applies each operation to the store and writes its reply.
 
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use resp::encode;
 
 use super::map::Map;
@@ -8,6 +8,11 @@ use crate::command::{KeyList, Op, Query, SetCondition, SetReply};
 
 /// The maximum length of a value in bytes.
 pub const VALUE_BYTES: usize = 1 << 20;
+/// The maximum bytes of values in one reply. A short request can name a long value thousands of times, and every replica
+/// executes a logged one again after each restart.
+const REPLY_BYTES: usize = 32 << 20;
+pub(super) const REPLY_TOO_LONG: &[u8] =
+    b"-ERR the values of a reply may have at most 32 MiB together. Ask for fewer keys at a time\r\n";
 
 impl Map {
     pub(super) fn apply(&mut self, op: &Op<'_>, reply: &mut BytesMut) {
@@ -57,10 +62,7 @@ impl Map {
             SetReply::Done if holds => encode::simple(reply, "OK"),
             SetReply::Done => encode::nil(reply),
             SetReply::Count => encode::integer(reply, i64::from(holds)),
-            SetReply::Old => match old {
-                Some(old) => encode::bulk(reply, old),
-                None => encode::nil(reply),
-            },
+            SetReply::Old => self::answer(old, reply),
         }
         if holds {
             self.set(key, value);
@@ -117,12 +119,7 @@ impl Map {
     pub(super) fn query(&self, query: &Query, reply: &mut BytesMut) {
         match query {
             Query::Get(key) => self.answer_value(key, reply),
-            Query::GetMany(keys) => {
-                encode::array(reply, keys.len());
-                for key in keys {
-                    self.answer_value(key, reply);
-                }
-            }
+            Query::GetMany(keys) => self.answer_values(keys, reply),
             Query::Exists(keys) => {
                 let found = keys.iter().filter(|key| self.get(key).is_some()).count();
                 encode::integer(reply, found as i64);
@@ -134,11 +131,28 @@ impl Map {
         }
     }
 
-    fn answer_value(&self, key: &[u8], reply: &mut BytesMut) {
-        match self.get(key) {
-            Some(value) => encode::bulk(reply, value),
-            None => encode::nil(reply),
+    fn answer_values(&self, keys: &[Bytes], reply: &mut BytesMut) {
+        let values = Vec::from_iter(keys.iter().map(|key| self.get(key)));
+        let bytes: usize = values.iter().flatten().map(|value| value.len()).sum();
+        if bytes > REPLY_BYTES {
+            return reply.extend_from_slice(REPLY_TOO_LONG);
         }
+        reply.reserve(bytes);
+        encode::array(reply, values.len());
+        for value in values {
+            answer(value, reply);
+        }
+    }
+
+    fn answer_value(&self, key: &[u8], reply: &mut BytesMut) {
+        answer(self.get(key), reply);
+    }
+}
+
+fn answer(value: Option<&[u8]>, reply: &mut BytesMut) {
+    match value {
+        Some(value) => encode::bulk(reply, value),
+        None => encode::nil(reply),
     }
 }
 

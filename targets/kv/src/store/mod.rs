@@ -3,6 +3,7 @@
 mod apply;
 mod map;
 mod sessions;
+mod shard;
 mod snapshot;
 #[cfg(test)]
 mod tests;
@@ -133,6 +134,11 @@ impl Store {
     /// Executes a read-only query and appends its reply.
     pub fn query(&self, query: &Query, reply: &mut BytesMut) {
         self.map.query(query, reply);
+    }
+
+    /// Returns the length of a key's value, which is 0 if there is none.
+    pub fn value_bytes(&self, key: &[u8]) -> usize {
+        self.map.get(key).map_or(0, <[u8]>::len)
     }
 
     /// Returns the number of keys.

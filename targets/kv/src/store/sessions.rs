@@ -21,6 +21,7 @@ use hashbrown::HashMap;
 use resp::encode;
 
 use super::Applied;
+use super::apply::REPLY_TOO_LONG;
 use crate::command::{SessionId, Stamp};
 
 /// The number of commands that a session remembers. Older ones are evicted as if they had been acknowledged.
@@ -239,6 +240,8 @@ impl Session {
     fn note(&mut self, seq: u64, answer: &[u8]) {
         let slot = match answer {
             b"+OK\r\n" => CommandSlot::Ok,
+            // Sessions are replicated state, which must not depend on the limit for replies.
+            REPLY_TOO_LONG => CommandSlot::Long,
             long if long.len() > MAX_ANSWER_BYTES => CommandSlot::Long,
             other => CommandSlot::Answered(other.into()),
         };

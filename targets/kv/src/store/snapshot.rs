@@ -17,8 +17,9 @@ use std::rc::Rc;
 use bytes::{BufMut, Bytes, BytesMut};
 
 use super::Store;
-use super::map::{Map, Shard};
+use super::map::Map;
 use super::sessions::{CommandSlot, Session, Sessions, WINDOW};
+use super::shard::Shard;
 use crate::command::SessionId;
 use crate::command::wire::{put_string, take_string, take_u32, take_u64};
 
@@ -87,8 +88,9 @@ fn chunks<T>(
     })
 }
 
-fn sorted_keys(shard: Rc<Shard>) -> impl Iterator<Item = (Rc<Shard>, Box<[u8]>)> {
-    let mut keys: Vec<Box<[u8]>> = shard.keys().map(Box::from).collect();
+fn sorted_keys(shard: Shard) -> impl Iterator<Item = (Rc<Shard>, Box<[u8]>)> {
+    let shard = Rc::new(shard);
+    let mut keys: Vec<Box<[u8]>> = shard.pairs().map(|(key, _)| Box::from(key)).collect();
     keys.sort_unstable();
     keys.into_iter().map(move |key| (Rc::clone(&shard), key))
 }

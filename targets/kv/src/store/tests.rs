@@ -306,6 +306,28 @@ fn perform(store: &mut Store, (kind, name, session, seq, below): (u8, u8, u64, u
     reply.freeze()
 }
 
+#[test]
+fn a_reply_beyond_the_limit_is_refused_before_it_is_built() {
+    let mut store = Store::default();
+    plain(&mut store, set(b"long", &vec![b'x'; VALUE_BYTES]));
+    let many = |count| Query::GetMany(vec![key("long"); count]);
+    assert!(ask(&store, &many(32)).starts_with("*32\r\n$1048576\r\n"));
+    let mut reply = BytesMut::new();
+    store.query(&many(33), &mut reply);
+    assert!(reply.starts_with(b"-ERR the values of a reply") && reply.capacity() < 1000);
+
+    // The session ends up as after any reply that is too long to keep, so old logs replay to the same state.
+    let after = |count| {
+        let mut store = Store::default();
+        plain(&mut store, set(b"long", &vec![b'x'; VALUE_BYTES]));
+        open(&mut store, 7, None);
+        let (stamp, op) = (Some(stamp(7, 1, 0)), Op::Ask(many(count)));
+        apply(&mut store, &Command { stamp, op });
+        store.digest()
+    };
+    assert_eq!(after(8000), after(3));
+}
+
 proptest! {
     #[test]
     fn a_restored_store_behaves_like_the_original(

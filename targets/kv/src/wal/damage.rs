@@ -64,6 +64,16 @@ pub enum DamageKind {
         /// The file's name within the data directory.
         file: String,
     },
+    /// A file names another log than the rest of the directory does.
+    #[error(
+        "file `{file}` does not belong to the same log as file `{other}`, so files of different directories were mixed"
+    )]
+    Foreign {
+        /// The file's name within the data directory.
+        file: String,
+        /// The file with which it was compared.
+        other: String,
+    },
     /// A frame is intact, but one of its records cannot be decoded.
     #[error(
         "the frame at byte {offset} of file `{file}` is intact, but holds a record that this version cannot read"

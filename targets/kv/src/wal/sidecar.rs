@@ -98,15 +98,6 @@ impl<T: Wire + Clone + Default + PartialEq + 'static> Sidecar<T> {
         self.durable.wait("durable sidecar", holds).await;
     }
 
-    /// Changes the value.
-    pub fn update(&self, change: impl FnOnce(&mut T)) {
-        let mut value = self.get();
-        change(&mut value);
-        if self.value.with(|old| *old != value) {
-            self.set(value);
-        }
-    }
-
     /// Replaces the value.
     pub fn set(&self, value: T) {
         self.value.set(value);

@@ -98,7 +98,10 @@ impl Raft {
             Mismatch::WrongPeer { .. } => {
                 "a replica with another ID listens at that address. Check the ID and the address for peers"
             }
-            Mismatch::Setting { .. } | Mismatch::Version { .. } => {
+            Mismatch::Version { .. } | Mismatch::NoHandshake => {
+                "the new member runs another version than the group. Start it with the same program"
+            }
+            Mismatch::Setting { .. } => {
                 "the new member has other settings than the group, such as `--durability`. Its standard error says which one must be changed"
             }
             _ => return,

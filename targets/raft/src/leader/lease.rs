@@ -16,11 +16,9 @@ use depfast::Instant;
 use super::LeaderState;
 use crate::config::Reads;
 use crate::membership::GroupMembers;
-use crate::message::LEASE_VERSION;
 use crate::mutation::Mutation;
 use crate::replica::Raft;
 use crate::state::RoleState;
-use crate::types::ReplicaId;
 
 /// While `voters` are the members, no other leader can be elected before `end`.
 pub(super) struct Lease {
@@ -49,11 +47,9 @@ impl Raft {
             || self.mutates(Mutation::StaleLease)
     }
 
-    /// The promise that a request asks of a peer, if this replica uses leases and the peer can read that.
-    pub(super) fn lease_to_ask_of(&self, peer: ReplicaId) -> Option<Duration> {
-        let asks = self.reads == Reads::Lease
-            && self.rpc.handshake().version_of(peer) >= Some(LEASE_VERSION);
-        asks.then_some(self.timing.election_timeout.start)
+    /// The promise that a request asks of a peer, if this replica uses leases.
+    pub(super) fn lease_to_ask(&self) -> Option<Duration> {
+        (self.reads == Reads::Lease).then_some(self.timing.election_timeout.start)
     }
 
     /// Notes that a majority of `voters` has answered the round that began at `began`.

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  clients ─→ next batch ─→ in flight: log file + all peers ─→ quorum ─→ apply, answer
-//!                 ↑ at most WINDOW batches are in flight; meanwhile requests join the next one
+//!                 ↑ while WINDOW batches are in flight, requests join the next one, until that is full
 //! ```
 //!
 //! A read joins the next batch like a write, but adds no entry. It is answered at its place among the writes when the
@@ -40,9 +40,6 @@ use change::PendingChange;
 use lease::Lease;
 use progress::Progress;
 use stages::Replies;
-
-/// The size limit of the next batch. Requests beyond it are refused, because the quorum is far slower than the clients.
-const MAX_BATCH_BYTES: usize = 32 << 20;
 
 /// The state that only a leader has.
 pub(crate) struct LeaderState {
@@ -105,10 +102,6 @@ impl InFlightBatch {
 }
 
 impl LeaderState {
-    pub(crate) fn accepts_requests(&self, max_requests: usize) -> bool {
-        self.next_batch.size() < MAX_BATCH_BYTES && self.next_requests.len() < max_requests
-    }
-
     /// Whether so many disks are full that no majority can store more entries.
     pub(crate) const fn is_majority_full(&self) -> bool {
         self.is_majority_full

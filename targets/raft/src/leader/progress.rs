@@ -85,7 +85,12 @@ impl Progress {
         self.probing = true;
     }
 
-    /// Handles a message that could not be sent, or whose connection broke.
+    /// Handles a message that could not be queued. Earlier ones are still on their way, or fail by themselves.
+    pub(super) const fn on_refusal(&mut self) {
+        self.unreachable = true;
+    }
+
+    /// Handles a message whose connection broke.
     pub(super) fn on_failure(&mut self) {
         self.resume_from(self.matched.next());
         self.unreachable = true;

@@ -14,6 +14,9 @@ use crate::types::Term;
 /// The maximum number of batches in flight. Beyond that, requests join one larger batch, which costs less per request.
 /// Two keep disk and network busy while the next requests arrive.
 const WINDOW: usize = 2;
+/// A batch of this size is proposed at once. A batch travels as one message, during which a follower hears nothing else from its
+/// leader, and a larger one would save nothing.
+const FULL_BATCH_BYTES: usize = 512 << 10;
 
 impl Raft {
     pub(super) async fn propose_while_leading(self: Rc<Self>, term: Term) {
@@ -37,6 +40,20 @@ impl Raft {
                 return;
             }
             self.propose_batch(&mut state, term);
+        }
+    }
+
+    /// Proposes the next batch if it is full, however many are in flight. The front end limits their bytes.
+    pub(crate) fn propose_if_full(&self, state: &mut RaftState) {
+        let term = state.term();
+        let is_full = |leading: &mut LeaderState| {
+            leading.next_batch.size() >= FULL_BATCH_BYTES && leading.successor.is_none()
+        };
+        if state.leader_state(term).is_some_and(is_full)
+            && !self.is_backlogged()
+            && let Some(this) = self.this.upgrade()
+        {
+            this.propose_batch(state, term);
         }
     }
 

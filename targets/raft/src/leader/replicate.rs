@@ -2,7 +2,8 @@
 //!
 //! New entries are sent to a peer without waiting, up to a window of unacknowledged messages. Beyond that nothing is queued
 //! for it: when it answers, the missing entries are read from the log. A message that fails closes the window until the next reply.
-//! Otherwise the leader would collect the whole backlog of a dead peer again for every batch.
+//! Otherwise the leader would collect the whole backlog of a dead peer again for every batch. Entries are sent again only after
+//! their connection has broken or the peer has reported a gap, so never while a copy is on its way.
 //!
 //! The window decides only when entries are sent. What a peer counts for in a quorum follows from its replies alone, so no state
 //! of the window can lose a write. Nor can it stay closed, because heartbeats bypass it and name the last entry that was sent. The
@@ -135,7 +136,7 @@ impl Raft {
             previous_term,
             commit,
             round,
-            lease: self.lease_to_ask_of(peer),
+            lease: self.lease_to_ask(),
         };
         let mut body = Vec::with_capacity(batches.len() + 2);
         body.push(request.encode());
@@ -143,7 +144,7 @@ impl Raft {
         let call = self.rpc.call(peer, APPEND, body);
         if call.error().is_some() {
             self.env.mark("refused sends");
-            progress.on_failure();
+            progress.on_refusal();
             return SendOutcome::No;
         }
         progress.sent_round = round;
@@ -203,7 +204,7 @@ impl Raft {
         progress.last_reply = arrived;
         if reply.round >= progress.acked_round {
             progress.acked_round = reply.round;
-            progress.promise = reply.promise.filter(|_| !self.mutates(Mutation::OwnLease));
+            progress.promise = (!self.mutates(Mutation::OwnLease)).then_some(reply.promise);
         }
         progress.full = reply.full;
         let go_on = progress.on_reply(sent, reply.held);
@@ -221,8 +222,12 @@ impl Raft {
         if *successor == Some(peer) || member_change.is_some() {
             self.work.set(());
         }
-        let full = |(id, peer): &(&ReplicaId, &Progress)| peer.full && group.contains_key(id);
-        *is_majority_full = 2 * peers.iter().filter(full).count() >= group.len();
+        // A full disk takes a few more entries. Beyond them no batch would be committed, and reads would wait behind it.
+        let voters = || group.keys().filter_map(|id| peers.get(id));
+        let is_silent =
+            |peer: &Progress| arrived.since(peer.last_reply) >= self.timing.election_timeout.end;
+        let unable = voters().filter(|peer| peer.full || is_silent(peer));
+        *is_majority_full = voters().any(|peer| peer.full) && 2 * unable.count() >= group.len();
         #[cfg(feature = "mutations")]
         if self.mutates(Mutation::CommitOldTerm) {
             self.commit_whatever_a_majority_holds(&mut state);

@@ -168,10 +168,7 @@ impl Raft {
         };
         if let Some(to) = leading.successor {
             leading.lease_given_up = true;
-            let message = TimeoutNow {
-                term,
-                slow_leaders: 0,
-            };
+            let message = TimeoutNow { term };
             let _no_answer = self.rpc.call(to, TIMEOUT_NOW, vec![message.encode()]);
         }
     }

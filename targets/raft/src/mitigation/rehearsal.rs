@@ -108,17 +108,6 @@ impl Raft {
         });
     }
 
-    /// Answers a leader of version 0.4.0 or earlier, which compares single round trips.
-    pub(crate) fn on_measure(self: &Rc<Self>, leader: ReplicaId, respond: Responder) {
-        let this = Rc::clone(self);
-        self.env.spawn(async move {
-            let began = this.env.now();
-            let probed = this.probe(leader, 0).await;
-            let took = probed.map_or(Duration::MAX, |()| this.env.now().since(began));
-            respond.send(vec![micros(took).encode()]);
-        });
-    }
-
     async fn rehearse(&self, leader: ReplicaId, task: Task) -> Option<Report> {
         // The delay is a median of samples, like the leader's own. Otherwise one slow flush would spoil the comparison.
         let (start, mut samples) = (Reading::now(&self.env), Vec::new());

@@ -12,19 +12,19 @@ mod batch;
 mod log;
 mod record;
 mod recovered;
-mod snapshot;
-mod wal;
+pub(crate) mod snapshot;
+pub(crate) mod wal;
 
 use std::io;
 
 pub use batch::{Batch, BatchBuilder};
 pub use kv::wal::{Damage, DamageKind};
 pub use log::{Log, LogSlice};
+pub(crate) use record::PREFIX;
 pub use record::{HardState, LogStart, Record, Summary};
 pub use recovered::Recovered;
 pub use snapshot::{Chunk, SnapshotMeta, SnapshotReader, SnapshotWriter, Snapshots};
-pub(crate) use wal::read_log;
-pub use wal::{DiskSpace, Extent, Lsn, Piece, SEGMENT_BYTES, Wal, WalOptions};
+pub use wal::{DiskSpace, Extent, LogPlace, Lsn, Piece, SEGMENT_BYTES, Wal, WalOptions};
 
 /// Adds advice for the operator to an error that reports a damaged log.
 pub(crate) fn explain(error: io::Error) -> io::Error {

@@ -10,7 +10,7 @@ use super::batch::Batch;
 use crate::types::{LogIndex, ReplicaId, Term};
 
 /// The size of the length and the checksum that precede each record.
-pub(super) const PREFIX: usize = 8;
+pub(crate) const PREFIX: usize = 8;
 pub(super) const KIND_ENTRIES: u8 = 1;
 const KIND_HARD_STATE: u8 = 2;
 const KIND_START: u8 = 3;
@@ -31,8 +31,7 @@ pub enum Record {
     Entries(Batch),
     /// The term and vote from here on.
     HardState(HardState),
-    /// The term and vote, with all else that a log must remember when its earlier segments are gone. Versions up to 0.5.0 read
-    /// it as a [`Record::HardState`], and ignore the rest.
+    /// The term and vote, with all else that a log must remember when its earlier segments are gone.
     Summary(Summary),
     /// A reset of the log, which discards all previously appended entries.
     Start(LogStart),
@@ -76,7 +75,7 @@ impl HardState {
 
 impl Summary {
     /// Encodes the summary as a record.
-    pub(super) fn encode(&self) -> Bytes {
+    pub(crate) fn encode(&self) -> Bytes {
         let rest = [&self.last.0.to_le_bytes(), &self.manifest[..]].concat();
         self.hard_state.encode_before(&rest)
     }

@@ -61,12 +61,12 @@ impl Recovered {
 
     /// Aligns the log with the snapshot, if there is one. Entries that contradict the snapshot were never committed: the
     /// snapshot came from a leader, and the replica stopped before it could log that. The log then starts afresh, and the
-    /// caller must record that.
+    /// caller must record that. The snapshot must be known to be this log's own.
     ///
     /// # Errors
     ///
     /// Fails if there is a gap between the snapshot and the log.
-    pub(super) fn continue_from(
+    pub(crate) fn continue_from(
         &mut self,
         snapshot: LogStart,
     ) -> Result<LogContinuation, DamageKind> {
@@ -93,7 +93,7 @@ impl Recovered {
 
 /// How a log continues a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum LogContinuation {
+pub(crate) enum LogContinuation {
     /// The recovered entries are kept.
     Retained,
     /// The recovered entries are discarded, and the log restarts after the snapshot.

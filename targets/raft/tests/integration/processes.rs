@@ -12,7 +12,6 @@ pub(crate) mod group;
 mod identity;
 mod repair;
 mod slow;
-mod upgrade;
 
 use std::time::Duration;
 
@@ -146,6 +145,15 @@ fn clients_get_what_redis_would_give() {
     assert_eq!(client.ask(&["PING"]).unwrap(), "PONG");
     assert_eq!(client.ask(&["QUIT"]).unwrap(), "OK");
     assert_eq!(client.reply(), None);
+}
+
+#[test]
+fn long_pipelines_and_long_values_are_served() {
+    // The kernel counts no written bytes for a folder in memory.
+    let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let mut group = Group::start(folder, 3, &group::PATIENT);
+    let leader = group.leader();
+    testkit::process::expect_large_requests_served(&mut group, leader);
 }
 
 #[test]

@@ -12,6 +12,7 @@
 mod alerts;
 mod cluster;
 mod confirmations;
+mod conversion;
 mod directories;
 mod durable;
 mod faults;
@@ -28,6 +29,7 @@ mod mitigation;
 mod mutations;
 mod observer;
 mod operator;
+mod overload;
 mod planted;
 mod rebuild;
 mod scenarios;

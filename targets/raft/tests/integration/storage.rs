@@ -13,6 +13,5 @@
 mod damage;
 mod lives;
 mod model;
-mod released;
 mod snapshots;
 mod space;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::fmt::Display;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -102,11 +102,6 @@ impl Group {
 
     /// Starts a replica with options of its own.
     pub fn start_with(&mut self, id: usize, options: &str) {
-        self.start_program(id, &std::env::current_exe().unwrap(), options);
-    }
-
-    /// Starts a replica from any program that reads the same environment variable, such as one of a release.
-    pub fn start_program(&mut self, id: usize, program: &Path, options: &str) {
         let mut spec = format!("{id} {} {options}", self.data(id).display());
         let errors = fs::File::options()
             .create(true)
@@ -115,7 +110,7 @@ impl Group {
         for MemberEndpoints { peer, client } in &self.members {
             spec.push_str(&[" ", peer, ",", client].concat());
         }
-        let child = Command::new(program)
+        let child = Command::new(std::env::current_exe().unwrap())
             .args([
                 "processes::replica_process",
                 "--exact",

@@ -1,6 +1,6 @@
 //! Simulated clients: each has one request at a time, and records its outcome.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
@@ -19,6 +19,9 @@ use super::request::exchange;
 /// outcome.
 pub type History = Rc<RefCell<BTreeMap<u64, Operation>>>;
 
+/// How many bytes of large values one client writes. Further values are small, which keeps a run short.
+const LARGE_BYTES: usize = 4 << 20;
+
 /// The settings of the simulated clients.
 #[derive(Clone, Copy, Debug)]
 pub struct ClientOptions {
@@ -28,6 +31,8 @@ pub struct ClientOptions {
     pub think: Duration,
     /// The share of the requests that are writes.
     pub writes: f64,
+    /// Every other value is padded with leading zeros to this many bytes, until the client has written 4 MiB of them.
+    pub value_bytes: usize,
     /// The outcome of a request is unknown after this long without an answer.
     pub timeout: Duration,
     /// Whether half of the clients write in sessions.
@@ -59,6 +64,7 @@ pub struct Client {
     ids: Vec<NodeId>,
     env: Env,
     rng: Rng,
+    large_bytes_left: Cell<usize>,
 }
 
 /// How a request ended.
@@ -90,6 +96,14 @@ struct PendingOperation {
     invoked: TrialTime,
     key: u64,
     value: u64,
+    bytes: usize,
+}
+
+impl PendingOperation {
+    fn padded_value(&self) -> String {
+        let digits = self.value.to_string();
+        "0".repeat(self.bytes.saturating_sub(digits.len())) + &digits
+    }
 }
 
 impl Client {
@@ -108,6 +122,7 @@ impl Client {
             ids: cluster.ids.clone(),
             env: cluster.sim.env(),
             rng: cluster.sim.rng(),
+            large_bytes_left: Cell::new(LARGE_BYTES),
         }
     }
 
@@ -204,11 +219,16 @@ impl Client {
         let position = self.next_position();
         let unknown = Operation::unknown_write(self.number, key, value);
         self.record(position, unknown, invoked);
+        let left = self.large_bytes_left.get();
+        let is_large = value.is_multiple_of(2) && self.options.value_bytes <= left;
+        let bytes = self.options.value_bytes * usize::from(is_large);
+        self.large_bytes_left.set(left - bytes);
         PendingOperation {
             position,
             invoked,
             key,
             value,
+            bytes,
         }
     }
 
@@ -230,8 +250,8 @@ impl Client {
     /// have taken effect.
     async fn send_pending(&self, stream: &Stream, session: &mut SimSession) -> SimOutcome {
         let pending = session.pending.expect("the caller has set it");
-        let [seq, key, value] =
-            [session.seq, pending.key, pending.value].map(|number| number.to_string());
+        let [seq, key] = [session.seq, pending.key].map(|number| number.to_string());
+        let value = pending.padded_value();
         let words = ["DF.DO", &seq, &seq, "SET", &key, &value];
         let answer = self.request(stream, &words).await;
         if matches!(answer, SimOutcome::Ok) {
@@ -259,11 +279,10 @@ impl Client {
             return answer;
         };
         // The write is recorded now, because the client may be gone before the answer comes.
-        let PendingOperation {
-            position, invoked, ..
-        } = self.begin(key, value);
+        let pending = self.begin(key, value);
+        let (position, invoked) = (pending.position, pending.invoked);
         let answer = self
-            .request(stream, &["SET", &name, &value.to_string()])
+            .request(stream, &["SET", &name, &pending.padded_value()])
             .await;
         match answer {
             SimOutcome::Ok => {

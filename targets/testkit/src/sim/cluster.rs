@@ -36,6 +36,11 @@ pub trait Setup: Clone + 'static {
         0
     }
 
+    /// The limits of each replica's front end.
+    fn limits(&self) -> ClientLimits {
+        ClientLimits::default()
+    }
+
     /// Starts a replica on the disk that it had before.
     fn start(
         &self,
@@ -132,8 +137,7 @@ impl<S: Setup> SimCluster<S> {
             running.borrow_mut().insert(id, Rc::clone(&replica));
             started.borrow_mut().push((id, Rc::downgrade(&replica)));
             let served = Rc::<S::Replica>::clone(&replica);
-            let limits = ClientLimits::default();
-            let serving = serve_clients(&env, served, id, &members, None, limits);
+            let serving = serve_clients(&env, served, id, &members, None, setup.limits());
             serving.await.unwrap();
             ended(&*S::failed(&replica).await);
             running.borrow_mut().remove(&id);

@@ -13,6 +13,7 @@ mod rebuild;
 mod request;
 mod seeds;
 pub mod sessions;
+mod traffic;
 
 pub use client::{Client, ClientOptions, History, SimOutcome, value_of};
 pub use cluster::{Setup, SimCluster, client_address, peer_address};
@@ -21,6 +22,7 @@ pub use faults::{FaultOptions, Moments, OwnFault, RandomFaults};
 pub use life::{Counts, Life};
 pub use marks::marks_in;
 pub use mistakes::{CarelessSetup, MISTAKES};
-pub use rebuild::{check_rebuild, salvage, stored_number};
+pub use rebuild::{Rebuilds, salvage, stored_number};
 pub use request::{ask, exchange};
 pub use seeds::{check_seeds, first_violation, outcome};
+pub use traffic::Traffic;

@@ -255,7 +255,6 @@ impl PendingResources {
                 Some(DiskDelay::Layer(_)) | None => disk_dir(dir),
             },
             canaries: Vec::new(),
-            gauge: crate::agent::gauge::Gauge::default(),
             memory_size: self.prepare.machine.memory.map(|size| size.0),
             observer: None,
             latency,

@@ -194,8 +194,6 @@ pub enum AgentRequest {
         every: Span,
         /// Whether the node also runs its canary, which measures the speed of its disk and CPU.
         canary: bool,
-        /// Whether the node runs its gauge, which times a fixed piece of work on its CPUs.
-        gauge: bool,
         /// The settings for observing the node's member, if it should be observed.
         observe: Option<super::Observe>,
     },

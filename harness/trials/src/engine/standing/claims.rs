@@ -14,14 +14,8 @@ pub(super) struct ComparedCells {
     pub(super) is_decided: bool,
 }
 
-/// Returns disjoint sets of compared cells. Cells with paired windows are left out, because they add windows instead of
-/// trials.
+/// Returns disjoint sets of compared cells.
 pub(super) fn compared_cells(analysis: &Analysis, experiment: &Experiment) -> Vec<ComparedCells> {
-    let by_trials = experiment
-        .cells
-        .iter()
-        .filter(|cell| experiment.adds_trials(cell).is_some());
-    let by_trials = BTreeSet::from_iter(by_trials.map(|cell| &cell.id));
     // A failure that may be chance leaves its figure open, so its cells are measured further.
     let counted = experiment.spec.figures.iter().flat_map(|figure| {
         let mut all = figure.comparisons(&analysis.cells);
@@ -36,7 +30,7 @@ pub(super) fn compared_cells(analysis: &Analysis, experiment: &Experiment) -> Ve
     });
     let mut sets = Vec::<ComparedCells>::new();
     for (is_decided, cells) in counted {
-        let own = BTreeSet::from_iter(cells.into_iter().filter(|id| by_trials.contains(id)));
+        let own = BTreeSet::from_iter(cells);
         if own.is_empty() {
             continue;
         }

@@ -21,7 +21,6 @@ const LEVELS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█
 pub(super) struct Dashboard {
     seconds: VecDeque<Second>,
     nodes: BTreeMap<NodeName, NodeRow>,
-    estimate: Option<String>,
 }
 
 /// The clients' results for one second.
@@ -52,7 +51,6 @@ impl Dashboard {
 
     pub(super) fn update(&mut self, update: &TrialUpdate<'_>) {
         match update {
-            TrialUpdate::Estimate(words) => self.estimate = Some((*words).to_owned()),
             TrialUpdate::Roles(roles) => roles
                 .iter()
                 .for_each(|(node, role)| self.row(node).role = *role),
@@ -138,7 +136,6 @@ impl Dashboard {
                 lines.push(wrapped(&text, COLUMNS).trim_end().to_owned());
             }
         }
-        lines.extend(self.estimate.clone());
         lines.join("\n") + "\n"
     }
 

@@ -255,21 +255,13 @@ impl ClusterExecutor<'_, '_> {
                 self.bring_up(&planned.cell).await?;
             }
             let session = &mut *self.session;
-            let mut cells = session.experiment.cells.iter();
-            if planned.id.number == session.experiment.spec.trials.get() + 1
-                && cells.any(|cell| cell.id == planned.id.cell && cell.measure.is_some())
-            {
-                self.progress.say(
-                    "continuing with plain trials, because the windows have left the question open",
-                );
-            }
             let dir = session.results()?;
             let own = group[index..]
                 .iter()
                 .filter(|trial| !session.impossible.contains_key(&trial.id.cell));
             let measured = Vec::from_iter(own.chain(session.in_turn(later)));
             self.progress.trial(done + index, planned, false, &measured);
-            let cell = session.with_time_share(&dir, &planned.loaded_cell(), &measured)?;
+            let cell = planned.loaded_cell();
             let afterwards = if index + 1 == group.len() {
                 at_end
             } else {

@@ -78,7 +78,7 @@ impl RunSession<'_> {
             plan.trials.len(),
             count,
             total,
-            longest.or(plan.longest_with_windows()),
+            longest,
             LikelyTime::of(self.experiment).filter(|_| self.custom.is_none()),
         );
         if !plan.searches.is_empty() {

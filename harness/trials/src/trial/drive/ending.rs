@@ -6,7 +6,7 @@ use std::time::Duration;
 use clusters::NodeEvent;
 use clusters::agent::clock;
 use futures_util::future::join_all;
-use results::{EventKind, PhaseSpan, SampleScope, TrialEvent};
+use results::{EventKind, SampleScope, TrialEvent};
 use tokio::time::{Instant, sleep, timeout};
 use vocab::ids::{NodeName, Role};
 use vocab::units::Span;
@@ -27,10 +27,6 @@ const RESTART_POLL_INTERVAL: Duration = Duration::from_millis(200);
 impl RunningTrial<'_> {
     /// Records the end of the load, with the warnings and exits that only show now.
     pub(super) async fn record_end(&mut self) -> Result<(), TrialError> {
-        if self.trial.cell.phases.paired.is_some() {
-            let spans = PhaseSpan::in_turn(self.phases.lengths.clone());
-            self.observer.recorder.files().phases(spans)?;
-        }
         self.record_queued_fault_events()?;
         let observer = &mut self.observer;
         observer.event_now(event(EventKind::LoadEnded))?;

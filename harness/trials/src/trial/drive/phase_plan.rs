@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use vocab::ids::Phase;
-use vocab::time::TrialTime;
 use vocab::units::Span;
 
 use crate::trial::error::TrialError;
@@ -13,7 +12,7 @@ const DONE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The phases of a trial, and how many have begun.
 pub(super) struct PhasePlan {
-    pub(super) lengths: Vec<(Phase, Span)>,
+    lengths: Vec<(Phase, Span)>,
     begun: usize,
 }
 
@@ -47,15 +46,5 @@ impl PhasePlan {
 
     pub(super) fn current(&self) -> Option<Phase> {
         self.lengths[..self.begun].last().map(|(phase, _)| *phase)
-    }
-
-    pub(super) fn end_fault_phase(&mut self, at: TrialTime) {
-        let mut left = Duration::from_nanos(at.nanos().max(0) as u64);
-        for (phase, length) in &mut self.lengths {
-            if *phase == Phase::Fault {
-                *length = left.into();
-            }
-            left = left.saturating_sub(length.duration());
-        }
     }
 }

@@ -1,6 +1,6 @@
 //! Sets the faults of a trial going.
 
-use std::cell::{OnceCell, RefCell};
+use std::cell::OnceCell;
 
 use faults::spec::{FaultSpec, Reaction};
 use futures_util::future::LocalBoxFuture;
@@ -8,20 +8,17 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, TryFutureExt};
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
-use vocab::ids::Phase;
 use vocab::time::Monotonic;
 
 use crate::trial::attempt::Trial;
 use crate::trial::deploy::Deployment;
 use crate::trial::error::TrialError;
-use crate::trial::fault::{ActiveFaults, FaultEvent, FaultRunner, MemberRoles, SwitchedFault};
-use crate::trial::windows::{self, Conductor, Cue, WindowMeter};
+use crate::trial::fault::{ActiveFaults, FaultEvent, FaultRunner, MemberRoles};
 
 /// What the faults share with each other and with the trial's loop.
 pub(super) struct FaultSchedule {
     /// The start of the load.
     pub(super) zero: Instant,
-    pub(super) meter: RefCell<WindowMeter>,
     pub(super) member_roles: watch::Receiver<MemberRoles>,
     /// The faults, with one entry for each turn of those that move from member to member.
     turns: Vec<FaultSpec>,
@@ -31,7 +28,6 @@ pub(super) struct FaultSchedule {
 pub(super) struct RunningFaults<'a> {
     pub(super) tasks: FuturesUnordered<LocalBoxFuture<'a, Result<(), TrialError>>>,
     pub(super) events: mpsc::UnboundedReceiver<FaultEvent>,
-    pub(super) cues: mpsc::UnboundedReceiver<Cue>,
     /// When the first fault was ordered.
     pub(super) first_order: &'a OnceCell<Monotonic>,
 }
@@ -48,7 +44,6 @@ impl FaultSchedule {
         }));
         FaultSchedule {
             zero,
-            meter: RefCell::new(windows::meter(trial.cell)),
             member_roles,
             turns,
         }
@@ -87,43 +82,14 @@ impl FaultSchedule {
                 .iter()
                 .any(|fault| fault.allow.contains(&Reaction::Exit)),
         });
-        let (cue_sender, cues) = mpsc::unbounded_channel();
-        let tasks = run_faults(trial, runners.collect(), self.zero, &self.meter, cue_sender);
+        let tasks = runners.map(|runner| {
+            let failed = runner.failed();
+            runner.run().map_err(failed).boxed_local()
+        });
         RunningFaults {
-            tasks,
+            tasks: tasks.collect(),
             events,
-            cues,
             first_order,
         }
     }
-}
-
-/// Runs each fault by its own schedule, but those of a paired phase together, window by window.
-fn run_faults<'a>(
-    trial: &Trial<'a>,
-    runners: Vec<FaultRunner<'a>>,
-    zero: Instant,
-    meter: &'a RefCell<WindowMeter>,
-    cues: mpsc::UnboundedSender<Cue>,
-) -> FuturesUnordered<LocalBoxFuture<'a, Result<(), TrialError>>> {
-    let paired = trial.cell.phases.paired.as_ref();
-    let is_switched =
-        |runner: &FaultRunner<'_>| paired.is_some() && runner.spec.during == Phase::Fault;
-    let (switched, others): (Vec<_>, Vec<_>) = runners.into_iter().partition(is_switched);
-    let conductor = paired.map(|paired| Conductor {
-        cell: trial.cell,
-        paired,
-        zero,
-        seed: trial.seed,
-        faults: switched.into_iter().map(SwitchedFault::new).collect(),
-        meter,
-        cues,
-    });
-    let others = others.into_iter().map(|runner| {
-        let failed = runner.failed();
-        runner.run().map_err(failed).boxed_local()
-    });
-    others
-        .chain(conductor.map(|conductor| conductor.run().boxed_local()))
-        .collect()
 }

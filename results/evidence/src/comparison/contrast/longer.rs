@@ -3,45 +3,17 @@
 use std::ops::Range;
 
 use vocab::ids::Phase;
-use vocab::numbers::MedianRange;
 use vocab::units::Span;
 
 use super::Contrast;
 use crate::metric::Metric;
 use crate::ratio::{Ratio, SINGLE_TRIAL_ERROR_FACTOR};
 use crate::rule::Rule;
-use crate::scale::{NEGLIGIBLE_FACTOR, NOTICEABLE_SPEED};
+use crate::scale::NOTICEABLE_SPEED;
 use crate::timeline::{TimeSlot, seconds, served, typical};
 use crate::trial::TrialAnalysis;
 
 impl Contrast<'_> {
-    /// A system that is still improving as the controls end may go on improving in a trial that is longer than they are.
-    pub(super) fn further_drift(&self, trial: &TrialAnalysis) -> f64 {
-        let length = |trial: &TrialAnalysis| {
-            let phases = [Phase::Baseline, Phase::Fault].into_iter();
-            phases
-                .map(|phase| seconds(&trial.timeline.total.during(phase)))
-                .sum::<f64>()
-        };
-        let improves = || {
-            let at_end = self
-                .cell
-                .controls
-                .iter()
-                .filter_map(|control| self.worsening(control, 0..3));
-            MedianRange::of(at_end)
-                .is_some_and(|at_end| at_end.median * NEGLIGIBLE_FACTOR.sqrt() < 1.0)
-        };
-        let goes_on = Rule::WarmingUp.applies()
-            && self.outlasts_controls(trial)
-            && self.metric.harm(self.drift()) * NEGLIGIBLE_FACTOR.powi(2) < 1.0
-            && improves();
-        let control = self.cell.controls.first().filter(|_| goes_on);
-        control.map_or(1.0, |control| {
-            self.drift().powf(length(trial) / length(control) - 1.0)
-        })
-    }
-
     /// Returns the range from a ratio to that of a trial whose fault had another length. `value` gives the ratio of a single trial.
     pub(crate) fn if_fault_lasts(
         &self,
@@ -53,7 +25,7 @@ impl Contrast<'_> {
             .shortest_fault()
             .filter(|_| self.phase == Phase::Fault)?;
         let mut trials = self.cell.valid_trials();
-        let worst = match trials.find(|trial| trial.plain_length() > Some(shortest)) {
+        let worst = match trials.find(|trial| trial.planned_fault_length() > Some(shortest)) {
             Some(longer) => self.of_longer(longer, shortest, ratio, value),
             None => self
                 .unrepeated_harm(shortest)
@@ -74,7 +46,10 @@ impl Contrast<'_> {
             .metric
             .worse(value(longer).unwrap_or(ratio.estimate), ratio.estimate);
         // One trial is a poor measure of harm that the shorter faults have not shown, so its growth counts on top.
-        let growth = self.worsening(longer, 0..1);
+        let growth = self.harm_between(
+            &self.thirds(longer, Phase::Fault, 0..1),
+            &self.thirds(longer, Phase::Fault, 2..3),
+        );
         let growth =
             growth.filter(|growth| growth * NOTICEABLE_SPEED > 1.0 && Rule::LateHarm.applies());
         if has_outage_after(longer, shortest) && Rule::LateOutage.applies() {
@@ -88,24 +63,23 @@ impl Contrast<'_> {
     /// Such harm may have lasted, and may hit only some starts.
     fn unrepeated_harm(&self, shortest: Span) -> Option<f64> {
         let harm = |trial, slots: &[&TimeSlot]| {
-            self.harm_between(&self.slots(trial, Phase::Baseline), slots)
+            self.harm_between(&self.thirds(trial, Phase::Baseline, 0..3), slots)
         };
         let replaced = self.cell.trials.iter().filter(|trial| {
-            trial.is_valid() && trial.plain_length().is_some_and(|length| length < shortest)
+            trial.is_valid()
+                && trial
+                    .planned_fault_length()
+                    .is_some_and(|length| length < shortest)
         });
-        let at_end = replaced.filter_map(|trial| harm(trial, &self.thirds(trial, 2..3)));
+        let at_end =
+            replaced.filter_map(|trial| harm(trial, &self.thirds(trial, Phase::Fault, 2..3)));
         let worst = at_end.reduce(f64::max)?;
         let is_repeated = self.cell.valid_trials().any(|trial| {
-            let slots = self.slots(trial, Phase::Fault);
+            let slots = self.thirds(trial, Phase::Fault, 0..3);
             let mut harms = slots.chunks(1).filter_map(|slot| harm(trial, slot));
             harms.any(|harm| harm * SINGLE_TRIAL_ERROR_FACTOR >= worst)
         });
         (!is_repeated).then(|| self.metric.harm(worst))
-    }
-
-    /// Returns the factor by which the last third of a fault was worse than some of its `thirds`.
-    fn worsening(&self, trial: &TrialAnalysis, thirds: Range<usize>) -> Option<f64> {
-        self.harm_between(&self.thirds(trial, thirds), &self.thirds(trial, 2..3))
     }
 
     /// Returns the factor by which some slots were worse than earlier ones. The tail of a second is too noisy, because a few
@@ -116,16 +90,23 @@ impl Contrast<'_> {
             Metric::Throughput => Some(served(slots) / seconds(slots)),
             _ => typical(slots, &Metric::P50),
         };
-        let change = level(to)? / (level(from)? * self.conversion(from, to));
+        let change = level(to)? / level(from)?;
         Some(self.metric.harm(change)).filter(|change| !change.is_nan())
     }
 
-    /// Returns the slots that count in some thirds of a fault.
-    fn thirds<'t>(&self, trial: &'t TrialAnalysis, thirds: Range<usize>) -> Vec<&'t TimeSlot> {
+    /// Returns the quiet slots that count in some thirds of a phase.
+    fn thirds<'t>(
+        &self,
+        trial: &'t TrialAnalysis,
+        phase: Phase,
+        thirds: Range<usize>,
+    ) -> Vec<&'t TimeSlot> {
         let series = trial.timeline.of(self.ops);
-        let all = series.map_or_else(Vec::new, |series| series.during(Phase::Fault));
+        let all = series.map_or_else(Vec::new, |series| series.during(phase));
         let part = all[all.len() * thirds.start / 3..all.len() * thirds.end / 3].iter();
-        part.copied().filter(|slot| self.counts(slot)).collect()
+        part.copied()
+            .filter(|slot| slot.left_out.is_none())
+            .collect()
     }
 }
 

@@ -8,17 +8,22 @@ use crate::bound::BoundVerdict::{self, Inside, Outside, Undecided};
 const NEVER: f64 = f64::INFINITY;
 
 fn of(ratios: &[f64]) -> Option<Ratio> {
-    Ratio::of_ratios(ratios, &[], Looks::Once)
+    at_looks(ratios, Looks::Once)
 }
 
-/// Draws the ratio of a trial. The median of each kind is 1.
+fn at_looks(ratios: &[f64], looks: Looks) -> Option<Ratio> {
+    let pairs = Vec::from_iter(ratios.iter().map(|ratio| [*ratio, 1.0]));
+    Ratio::of_pairs(&pairs, &Metric::Throughput, looks)
+}
+
+/// Draws the ratio of a trial. The geometric mean of each kind is 1.
 type Noise = fn(&mut StdRng) -> f64;
 
 fn normal(random: &mut StdRng, deviation: f64) -> f64 {
     (deviation * random.sample::<f64, _>(StandardNormal)).exp()
 }
 
-const NOISES: [(&str, Noise); 6] = [
+const NOISES: [(&str, Noise); 5] = [
     ("a quiet machine", |random| normal(random, 0.02)),
     ("a shared machine", |random| normal(random, 0.125)),
     ("a restless p99", |random| normal(random, 0.3)),
@@ -28,11 +33,6 @@ const NOISES: [(&str, Noise); 6] = [
     ("a job that halves a fifth of the phases", |random| {
         let [value, baseline] = [(); 2].map(|()| if random.random_bool(0.2) { 0.5 } else { 1.0 });
         normal(random, 0.05) * value / baseline
-    }),
-    ("an outage in a tenth of the trials", |random| {
-        // Five ninths of the others lie above 1.
-        let others = normal(random, 0.1) * 0.01397_f64.exp();
-        if random.random_bool(0.1) { 0.0 } else { others }
     }),
 ];
 
@@ -74,7 +74,7 @@ fn the_intervals_of_all_looks_cover_together() {
         let (mut wrong, rounds) = (0, ROUNDS as f64);
         let covered = how_often(|| {
             let values = draw(&mut random, noise, 10);
-            let all = [3, 5, 10].map(|count| Ratio::of_ratios(&values[..count], &[], looks));
+            let all = [3, 5, 10].map(|count| at_looks(&values[..count], looks));
             let mut verdicts = all.iter().map(|ratio| Bound::AtLeast(1.0).judge(*ratio));
             wrong += u32::from(verdicts.find(|verdict| *verdict != Undecided) == Some(Outside));
             all.into_iter().all(covers)
@@ -102,23 +102,51 @@ fn few_trials_are_rarely_wrong_even_if_the_truth_is_on_the_bound() {
 }
 
 #[test]
-fn controls_are_divided_out_and_widen_the_interval() {
-    let show = |controls: &[f64]| {
-        let ratios = [0.99, 1.0, 1.01, 1.02, 0.98];
-        Ratio::of_ratios(&ratios, controls, Looks::Once)
-            .unwrap()
-            .show(2)
+fn a_ratio_is_the_quotient_of_two_geometric_means_with_the_interval_of_the_textbook() {
+    let pairs = [[100.0 / 1.1, 200.0], [400.0, 800.0], [27.5, 50.0]];
+    let ratio = Ratio::of_pairs(&pairs, &Metric::P99, Looks::Once).unwrap();
+    assert_eq!(format!("{:.3?}", ratio.values), "[100.000, 200.000]");
+    // The ends are 0.5 × exp(± 4.303 × ln 1.1 / √3).
+    assert_eq!(ratio.show(3), "0.500x [0.395, 0.634]");
+}
+
+#[test]
+fn a_trial_that_was_not_served_enters_no_mean() {
+    let ratio = |values: [f64; 5]| {
+        let pairs = values.map(|value| [value, if value > 0.0 { 100.0 } else { 400.0 }]);
+        let ratio = Ratio::of_pairs(&pairs, &Metric::Throughput, Looks::Once).unwrap();
+        (
+            ratio.values,
+            ratio.unserved,
+            Bound::AtLeast(0.9).judge(Some(ratio)),
+        )
     };
-    assert_eq!(show(&[]), "1.00x [0.98, 1.02]");
-    assert_eq!(show(&[1.2, 1.25, 1.3]), "0.80x [0.76, 0.85]");
+    assert_eq!(
+        ratio([100.0, 100.0, 100.0, 100.0, 0.0]),
+        ([100.0; 2], 1, Undecided)
+    );
+    assert_eq!(
+        ratio([50.0, 50.0, 50.0, 0.0, 0.0]),
+        ([50.0, 100.0], 2, Outside)
+    );
+    assert_eq!(
+        ratio([100.0, 100.0, 0.0, 0.0, 0.0]),
+        ([0.0, 400.0], 3, Outside)
+    );
+}
+
+#[test]
+fn errors_are_a_pooled_share() {
+    let share = Ratio::of_failures(&[(10, 0), (0, 990)], Looks::Once).unwrap();
+    assert_eq!(share.estimate, 0.01);
 }
 
 #[test]
 fn an_interval_of_two_trials_ends_near_them_but_has_some_width() {
-    assert_eq!(of(&[0.9, 1.1]).unwrap().show(2), "1.00x [0.58, 1.71]");
+    assert_eq!(of(&[0.9, 1.1]).unwrap().show(2), "0.99x [0.58, 1.71]");
     assert_eq!(of(&[1.0; 2]).unwrap().show(3), "1.000x [0.957, 1.045]");
     assert_eq!(of(&[0.9]).unwrap().show(2), "0.90x");
-    assert_eq!(of(&[0.0, 1.0]).unwrap().show(2), "0.50x [0.00, 1.55]");
+    assert_eq!(of(&[0.0, 1.0]).unwrap().show(2), "1.00x [0.00, 1.55]");
     assert_eq!(of(&[NEVER; 2]).unwrap().show(2), "not served");
     assert_eq!(of(&[]), None);
 }
@@ -169,7 +197,11 @@ fn judged(metric: &Metric, trials: &[(f64, [f64; 2])]) -> BoundVerdict {
         values: [ratio, 1.0],
         noise,
     };
-    let ratio = Ratio::of_trials(trials.iter().map(pair).map(Some), &[], metric, Looks::Once);
+    let ratio = Ratio::of_trials(
+        &Vec::from_iter(trials.iter().map(pair).map(Some)),
+        metric,
+        Looks::Once,
+    );
     Bound::no_worse(metric, None).judge(ratio)
 }
 
@@ -244,12 +276,7 @@ fn a_trial_without_a_baseline_prevents_a_pass_but_not_a_failure() {
             })
         };
         let trials = [values, values, [0.0, 0.0]].map(pair);
-        Bound::AtLeast(0.9).judge(Ratio::of_trials(
-            trials,
-            &[],
-            &Metric::Throughput,
-            Looks::Once,
-        ))
+        Bound::AtLeast(0.9).judge(Ratio::of_trials(&trials, &Metric::Throughput, Looks::Once))
     };
     let verdicts = [[1.0, 1.0], [0.1, 1.0], [0.0, 0.0]].map(judge);
     assert_eq!(verdicts, [Undecided, Outside, Undecided]);

@@ -4,11 +4,10 @@ use evidence::Comparison;
 use records::Ops;
 use vocab::ids::Phase;
 
-use super::grade::grade;
-use super::{ClaimComparison, ClaimJudge, ClaimVerdict, caveat};
-use crate::bound::Bound;
+use super::{ClaimComparison, ClaimJudge, ClaimSpec, ClaimVerdict, caveat};
+use crate::bound::{Bound, BoundVerdict};
 use crate::figure::subject::Subject;
-use crate::judge::{Reason, judge};
+use crate::judge::{Judgement, Reason, judge};
 use crate::outcome::{ComparisonOutcome, FailureComparison};
 
 impl ClaimJudge<'_> {
@@ -90,8 +89,7 @@ impl ClaimJudge<'_> {
         let hidden = failed
             .or_else(|| caveat::hidden_harm(claim, evidence))
             .filter(|_| promise.is_some());
-        let (low, high) = claim.published_range();
-        let (verdict, remark) = grade(claim, &judgement);
+        let (verdict, remark) = (judgement.verdict.into(), remark(claim, &judgement));
         // Pauses can hide a loss and invent a gain. A loss that breaks a promise in spite of them still counts, unless it
         // may be the gain of the cell that it is compared with.
         let is_loss = promise.is_some()
@@ -105,14 +103,35 @@ impl ClaimJudge<'_> {
         };
         ClaimComparison {
             ratio,
-            found: format!("{}{remark}{caveats}", measured.show(2)),
+            found: format!(
+                "{}{}{remark}{caveats}",
+                measured.show(2),
+                measured.left_out_suffix()
+            ),
             has_caveat: !caveats.is_empty(),
             verdict,
             reason: paused.or(judgement.reason),
-            bounds: Some([Bound::AtLeast(low), Bound::AtMost(high)]),
+            bounds: Some(claim.bounds()),
             ..comparison
         }
         .with_caveat(hidden)
+    }
+}
+
+/// Returns the remark that follows the ratio, because a claim can also fail in the system's favour.
+fn remark(claim: &ClaimSpec, judgement: &Judgement) -> String {
+    let better_than = if claim.of.more_is_better() {
+        Bound::AtLeast
+    } else {
+        Bound::AtMost
+    };
+    let (promise, harm) = claim.sides();
+    let beyond_harm = harm.map(|harm| better_than(harm.ratio()).judge(judgement.ratio));
+    let is_better = promise.is_none() || beyond_harm == Some(BoundVerdict::Inside);
+    if judgement.verdict == BoundVerdict::Outside && is_better {
+        ", so the system does better than the claim says".to_owned()
+    } else {
+        judgement.remark()
     }
 }
 

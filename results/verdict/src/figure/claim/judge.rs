@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use evidence::{Comparison, Selection};
 use records::ResultsError;
 
-use super::grade::is_between;
 use super::{ClaimComparison, ClaimResult, ClaimSpec, ClaimVerdict, Observation, caveat};
-use crate::bound::BoundVerdict;
+use crate::bound::{Bound, BoundVerdict};
 use crate::figure::subject::Subject;
 use crate::figure::{labels, proofs, waits};
 
@@ -112,14 +111,11 @@ impl<'a> ClaimJudge<'a> {
                 .ratio
                 .map_or(f64::MAX, |ratio| sign * ratio.estimate)
         };
-        // Prefer an undecided comparison to an impossible one, and the published bound to the wider margin.
+        // Prefer an undecided comparison to an impossible one.
         let rank = |comparison: &ClaimComparison| {
             (
                 comparison.verdict.agreement(),
-                matches!(
-                    comparison.verdict,
-                    ClaimVerdict::Impossible | ClaimVerdict::WithinMargin
-                ),
+                comparison.verdict == ClaimVerdict::Impossible,
             )
         };
         let has_failure = all.iter().any(|found| found.verdict == ClaimVerdict::Fails);
@@ -158,7 +154,7 @@ impl<'a> ClaimJudge<'a> {
         comparison
     }
 
-    pub(super) fn of_cell(&self, subject: &Subject<'_>) -> Result<ClaimComparison, ResultsError> {
+    fn of_cell(&self, subject: &Subject<'_>) -> Result<ClaimComparison, ResultsError> {
         let open = self.open(&[subject]);
         let valid = subject.valid_trials().count();
         let (verdict, found) = match self.claim.shows {
@@ -205,7 +201,12 @@ impl<'a> ClaimJudge<'a> {
             && subject.starvation().is_none()
             && let Some((mean, deviation)) =
                 published.zip(row.and_then(|row| row.ratio_deviation(metric)))
-            && is_between(comparison.ratio, (mean - deviation, mean + deviation))
+            && [
+                Bound::AtLeast(mean - deviation),
+                Bound::AtMost(mean + deviation),
+            ]
+            .iter()
+            .all(|bound| bound.judge(comparison.ratio) == BoundVerdict::Inside)
         {
             comparison.found = format!(
                 "{}, which agrees with the published {mean:.3}x ± {deviation:.3} but is too close to the bound",

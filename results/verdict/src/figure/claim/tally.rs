@@ -53,13 +53,9 @@ impl Sum for ClaimTally {
 
 impl fmt::Display for ClaimTally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [margin, skipped, contradicted] = [
-            ClaimVerdict::WithinMargin,
-            ClaimVerdict::Impossible,
-            ClaimVerdict::Fails,
-        ]
-        .map(|verdict| self.count(|[_, counted]| counted == verdict));
-        let confirmed = self.count(|[own, _]| own <= ClaimVerdict::WithinMargin);
+        let [skipped, contradicted] = [ClaimVerdict::Impossible, ClaimVerdict::Fails]
+            .map(|verdict| self.count(|[_, counted]| counted == verdict));
+        let confirmed = self.count(|[own, _]| own <= ClaimVerdict::Holds);
         let possible = self.0.len() - skipped;
         let mut parts = vec![match possible {
             0 => "nothing could be compared".to_owned(),
@@ -67,7 +63,6 @@ impl fmt::Display for ClaimTally {
             _ => format!("{confirmed} of {possible} comparisons confirmed"),
         }];
         let part = |count: usize, words| (count > 0).then(|| format!("{count} {words}"));
-        parts.extend(part(margin, "of them only within the wider margin"));
         let failures = [
             part(contradicted, "contradicted"),
             part(
@@ -112,7 +107,7 @@ mod tests {
             found: String::new(),
             published: None,
             verdict,
-            bounds: Some([Bound::AtLeast(0.9), Bound::AtMost(f64::INFINITY)]),
+            bounds: Some(vec![Bound::AtLeast(0.9)]),
             has_caveat: false,
         };
         let tally = ClaimTally::of(&[ClaimResult {
@@ -138,11 +133,8 @@ mod tests {
 
     #[test]
     fn what_cannot_run_hides_no_other_verdict() {
-        use ClaimVerdict::{Holds, Impossible, Undecided, WithinMargin};
-        assert_eq!(
-            tally(&[(1, WithinMargin), (1, Impossible)], 1.0).0,
-            WithinMargin
-        );
+        use ClaimVerdict::{Holds, Impossible, Undecided};
+        assert_eq!(tally(&[(1, Holds), (1, Impossible)], 1.0).0, Holds);
         assert_eq!(
             tally(&[(15, Holds), (5, Undecided), (1, Impossible)], 1.0).1,
             "15 of 20 comparisons confirmed, none contradicted, 1 skipped"

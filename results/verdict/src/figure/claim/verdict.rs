@@ -17,13 +17,11 @@ string_enum! {
         Measured = "not judged",
         /// The whole interval keeps the published bound.
         Holds = "holds",
-        /// The whole interval keeps a more lenient bound, but not the published one.
-        WithinMargin = "holds within the wider margin",
         /// The cluster lacks a program or a fault that it needs.
         Impossible = "cannot run here",
         /// The interval lies across the bound, or there is none.
         Undecided = "undecided",
-        /// The whole interval misses the published bound and does not keep the accepted one, or the system crashed.
+        /// The whole interval misses the published bound, or the system crashed.
         Fails = "does not hold",
     }
 }
@@ -39,7 +37,7 @@ impl ClaimVerdict {
     /// Converts the verdict to whether the figure agrees with the published shape.
     pub fn agreement(self) -> BoundVerdict {
         match self {
-            ClaimVerdict::Holds | ClaimVerdict::WithinMargin => BoundVerdict::Inside,
+            ClaimVerdict::Holds => BoundVerdict::Inside,
             ClaimVerdict::Measured | ClaimVerdict::Impossible | ClaimVerdict::Undecided => {
                 BoundVerdict::Undecided
             }
@@ -80,18 +78,25 @@ pub struct ClaimComparison {
     /// The verdict of this comparison.
     pub verdict: ClaimVerdict,
     /// The published bounds, if nothing but the ratio has decided the verdict.
-    pub(super) bounds: Option<[Bound; 2]>,
+    pub(super) bounds: Option<Vec<Bound>>,
     /// Whether `found` names a harm that the verdict does not show.
     pub has_caveat: bool,
 }
 
 impl ClaimComparison {
+    /// Whether this compares a cell with its baseline, and drift could decide the verdict.
+    pub fn needs_controls(&self) -> bool {
+        let mut bounds = self.bounds.iter().flatten();
+        let ratio = self.ratio.filter(|_| self.cells.len() == 1);
+        ratio.is_some_and(|ratio| bounds.any(|bound| bound.needs_controls(&ratio)))
+    }
+
     /// Returns the verdict as it counts for a figure with `count` comparisons, one of which may well fail by chance.
     pub fn verdict_among(&self, count: usize) -> ClaimVerdict {
         let is_broken = |bound: &Bound| {
             bound.judge(self.ratio.map(|ratio| ratio.among(count))) == BoundVerdict::Outside
         };
-        match (self.verdict, self.bounds) {
+        match (self.verdict, &self.bounds) {
             (ClaimVerdict::Fails, Some(bounds)) if !bounds.iter().any(is_broken) => {
                 ClaimVerdict::Undecided
             }
@@ -175,10 +180,8 @@ impl ClaimResult {
             return "The experiment has no cells for this comparison.".to_owned();
         };
         let (case, found, count) = (&worst.case, &worst.found, all.len());
-        let alike = all.filter(|comparison| match worst.verdict {
-            ClaimVerdict::WithinMargin => comparison.verdict == worst.verdict,
-            _ => comparison.verdict.agreement() == worst.verdict.agreement(),
-        });
+        let alike =
+            all.filter(|comparison| comparison.verdict.agreement() == worst.verdict.agreement());
         let lead = match (count, worst.ratio) {
             (1, _) => return format!("Found: {found}."),
             (_, Some(_)) => "The least favourable",
@@ -190,7 +193,6 @@ impl ClaimResult {
                 return format!("Of {count} cases, the most notable is {case}: {found}.");
             }
             ClaimVerdict::Holds => "holds",
-            ClaimVerdict::WithinMargin => "needs the margin",
             ClaimVerdict::Impossible => "cannot run",
             ClaimVerdict::Undecided => "is undecided",
             ClaimVerdict::Fails => "fails",
@@ -218,19 +220,9 @@ impl ClaimResult {
         self.worst().map(ClaimComparison::cpu).unwrap_or_default()
     }
 
-    /// Returns the verdict, with the wider margin if the claim needs that.
-    pub fn verdict_in_words(&self) -> String {
-        match (self.verdict(), self.claim.accept) {
-            (verdict @ ClaimVerdict::WithinMargin, Some(margin)) => {
-                format!("{verdict} of {margin}")
-            }
-            (verdict, _) => verdict.to_string(),
-        }
-    }
-
     /// Describes the claim and its verdict.
     pub fn sentences(&self) -> String {
-        let (statement, verdict) = (self.statement(), self.verdict_in_words());
+        let (statement, verdict) = (self.statement(), self.verdict());
         format!("{statement}: {verdict}. {}", self.grounds())
     }
 

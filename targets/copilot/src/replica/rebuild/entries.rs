@@ -1,43 +1,50 @@
-//! Settles and orders the entries that no old replica has executed.
+//! Orders the entries that no old replica has executed.
 //!
-//! # With a majority
+//! Decisions are logged late, so the last acknowledged writes are often only votes. And a backup looks like a replica that has
+//! stopped, so the absence of a vote proves nothing. An entry without a known decision therefore gets the choice with the latest
+//! ballot that any log holds. An entry of which no log knows is a gap, and is passed over.
 //!
-//! The logs of a majority are the reports of a recovery whose promises can never be broken, because their replicas have stopped. So
-//! [`choose`] repeats every choice that was committed, and its choices do not conflict. An acknowledged write was executed after a
-//! committed beginning of both logs, which therefore comes first here too, in the same order.
+//! # The order, if the last directories of a majority are among the logs
 //!
-//! A choice [in doubt](doubt) needs no validation. If it was committed, it conflicts with no other choice, by the arguments in
-//! `core/validate.rs`. If it was not, it was never executed, so it may as well be executed after all entries that it conflicts with.
+//! One of those logs has voted for or accepted each committed choice, and no later ballot has another one. So each committed entry
+//! gets its own choice. The other entries do no harm, unless one goes before an entry that was executed before it was proposed.
+//! That entry cannot depend on it, so either it depends on that entry, or the two conflict.
 //!
-//! # Without one
+//! In a conflict, the entry with the greater [`Support`] goes first, and that is the committed one:
 //!
-//! Every decision that any log holds is kept. Decisions are logged late, so the last acknowledged writes are often only votes. The
-//! latest vote or acceptance is therefore taken for the decision, and gives way in a conflict like a choice in doubt. An entry of
-//! which no log knows is passed over. The order is certain only up to the first such guess or gap.
+//! - An accepted choice never conflicts with a committed one.
+//! - No replica agrees to both proposals. With the default fast quorum, the logs have `f` voters for the committed one besides its
+//!   pilot, or else the pilot's decision (`pilot.rs`). That leaves fewer than `f` for the other.
+//! - With three of five, each may have one voter. The logs then include the pilot of the other one, which would have logged a decision.
+//!
+//! With fewer logs, nothing may tell which of two entries came first, or whether a command was also in a gap.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use crate::batch::Batch;
-use crate::core::{
-    Acceptor, Choice, Entry, Index, PerPilot, PilotRole, PrepareReport, ReplicaId, choose, doubt,
-};
+use crate::core::{Acceptor, Choice, Entry, Index, PerPilot, PilotRole, View, Vote};
 
-/// What is known about the decision on an entry.
-enum Outcome {
-    Certain(Choice),
-    Likely(Choice),
-    Unknown,
+/// How much speaks for a choice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Support {
+    Proposed {
+        /// The members besides its pilot that have agreed to it.
+        voters: usize,
+        /// Whether a log of its pilot holds it without a decision, or `None` if there is no such log.
+        is_open_at_pilot: Reverse<Option<bool>>,
+    },
+    Accepted,
+    Decided,
 }
 
-impl Outcome {
-    /// The dependency and the commands, unless the entry has none.
-    fn content(&self) -> Option<(Index, &Batch)> {
-        let (Self::Certain(choice) | Self::Likely(choice)) = self else {
-            return None;
-        };
-        Some((choice.dep, &choice.value.as_ref()?.batch))
-    }
+/// The likeliest choice for an entry, or `None` for a gap.
+type Outcome = Option<(Choice, Support)>;
+
+/// The dependency, the support and the commands, unless the entry has none.
+fn content(outcome: &Outcome) -> Option<(Index, Support, &Batch)> {
+    let (choice, support) = outcome.as_ref()?;
+    Some((choice.dep, *support, &choice.value.as_ref()?.batch))
 }
 
 /// The end of both logs.
@@ -46,35 +53,23 @@ pub(super) struct Rest {
     greatest_dep: Index,
     /// The entries after the executed ones, up to the last one with commands.
     outcomes: PerPilot<Vec<Outcome>>,
-    has_majority: bool,
 }
 
 impl Rest {
-    /// Combines all logs. `majority` has those whose votes count, if they are enough.
-    pub(super) fn new(all: &[&Acceptor], majority: Option<&[&Acceptor]>) -> Self {
-        let greatest = |of: &dyn Fn(&Acceptor) -> Index| {
-            all.iter().map(|core| of(core)).max().unwrap_or_default()
-        };
+    pub(super) fn new(logs: &[Acceptor]) -> Self {
+        let greatest =
+            |of: &dyn Fn(&Acceptor) -> Index| logs.iter().map(of).max().unwrap_or_default();
         let executed = PerPilot::new(|role| greatest(&|core| core.log(role).executed()));
         let outcomes = PerPilot::new(|role| {
-            let settle = |index| match (
-                all.iter().find_map(|core| core.decision(role, index)),
-                majority,
-            ) {
-                (Some(commit), _) => Outcome::Certain(commit.choice.clone()),
-                (None, Some(majority)) => recover(majority, role, index),
-                (None, None) => guess(all, role, index),
-            };
-            let last = greatest(&|core| core.log(role).last());
-            let mut outcomes = Vec::from_iter(executed[role].until(last).map(settle));
-            while outcomes.pop_if(|last| last.content().is_none()).is_some() {}
+            let indexes = executed[role].until(greatest(&|core| core.log(role).last()));
+            let mut outcomes = Vec::from_iter(indexes.map(|index| likeliest(logs, role, index)));
+            while outcomes.pop_if(|last| content(last).is_none()).is_some() {}
             outcomes
         });
         Self {
             executed,
             greatest_dep: greatest(&Acceptor::greatest_dep),
             outcomes,
-            has_majority: majority.is_some(),
         }
     }
 
@@ -89,149 +84,143 @@ impl Rest {
         let all = PilotRole::BOTH
             .into_iter()
             .flat_map(|role| &self.outcomes[role]);
-        all.filter(|outcome| matches!(outcome, Outcome::Unknown))
-            .count() as u64
+        all.filter(|outcome| outcome.is_none()).count() as u64
     }
 
-    /// Returns the batches whose order is certain, and those that follow. This is the closed form of `core/order.rs`.
-    pub(super) fn in_order(&self) -> (Vec<&Batch>, Vec<&Batch>) {
-        let (mut certain, mut uncertain, mut is_certain) = (Vec::new(), Vec::new(), true);
-        let (mut done, mut greatest_dep) = (self.executed.clone(), self.greatest_dep);
-        let mut rest = PerPilot::new(|role| self.outcomes[role].iter().peekable());
+    /// Returns the batches in the order of `core/order.rs`.
+    pub(super) fn in_order(&self) -> Vec<&Batch> {
+        let (mut batches, mut done) = (Vec::new(), self.executed.clone());
+        let mut rest = PerPilot::new(|role| self.outcomes[role].iter().map(content).peekable());
         loop {
-            let [pilots, copilots] = PilotRole::BOTH.map(|role| rest[role].peek().copied());
-            let pilot_is_first =
-                match (pilots.map(Outcome::content), copilots.map(Outcome::content)) {
-                    (None, None) => return (certain, uncertain),
-                    (Some(None), _) | (_, None) => true,
-                    (None, _) | (_, Some(None)) => false,
-                    (Some(Some((pilots_dep, _))), Some(Some((copilots_dep, _)))) => {
-                        let gives_way = pilots_dep <= done[PilotRole::Copilot]
-                            && matches!(copilots, Some(Outcome::Likely(_)));
-                        done[PilotRole::Pilot] < greatest_dep.max(copilots_dep) || gives_way
+            let role = match PilotRole::BOTH.map(|role| rest[role].peek().copied()) {
+                [None, None] => return batches,
+                [Some(None), _] | [_, None] => PilotRole::Pilot,
+                [None, _] | [_, Some(None)] => PilotRole::Copilot,
+                [
+                    Some(Some((dep, support, _))),
+                    Some(Some((other_dep, other_support, _))),
+                ] => {
+                    let is_awaited = done[PilotRole::Pilot] < self.greatest_dep.max(other_dep);
+                    if is_awaited || (dep <= done[PilotRole::Copilot] && support > other_support) {
+                        PilotRole::Pilot
+                    } else {
+                        PilotRole::Copilot
                     }
-                };
-            let role = if pilot_is_first {
-                PilotRole::Pilot
-            } else {
-                PilotRole::Copilot
+                }
             };
-            let outcome = rest[role].next().expect("it was looked at");
+            batches.extend(rest[role].next().flatten().map(|(.., batch)| batch));
             done[role] = done[role].next();
-            is_certain &= self.has_majority || matches!(outcome, Outcome::Certain(_));
-            let Some((dep, batch)) = outcome.content() else {
-                continue;
-            };
-            // An entry may also depend on one that lies beyond the end of the other log.
-            is_certain &= self.has_majority
-                || dep <= done[role.other()]
-                || rest[role.other()].peek().is_some();
-            if role == PilotRole::Copilot {
-                greatest_dep = greatest_dep.max(dep);
-            }
-            if is_certain {
-                &mut certain
-            } else {
-                &mut uncertain
-            }
-            .push(batch);
         }
     }
 }
 
-fn recover(majority: &[&Acceptor], role: PilotRole, index: Index) -> Outcome {
-    // Two copies of one directory make one report, with whatever is later in either.
-    let mut reports = BTreeMap::<ReplicaId, PrepareReport>::new();
-    for core in majority {
-        let report = reports.entry(core.me()).or_default();
-        let Entry { vote, accepted, .. } = core.log(role).get(index).cloned().unwrap_or_default();
-        let votes = report.vote.take().into_iter().chain(vote);
-        report.vote = votes
-            .filter(|vote| !vote.is_placeholder())
-            .max_by_key(|vote| vote.value.origin);
-        report.accepted = report
-            .accepted
-            .take()
+/// Returns every batch that a log holds and has not executed, whatever has become of its entry.
+pub(super) fn unexecuted(core: &Acceptor) -> impl Iterator<Item = &Batch> {
+    let entries = PilotRole::BOTH.into_iter().flat_map(|role| {
+        let log = core.log(role);
+        log.executed()
+            .until(log.last())
+            .filter_map(|index| log.get(index))
+    });
+    entries.flat_map(|entry| {
+        let accepted = entry.accepted.iter().map(|(_, choice)| choice);
+        let choices = accepted.chain(entry.commit.iter().map(|commit| &commit.choice));
+        let chosen = choices.filter_map(|choice| choice.value.as_ref());
+        let values = real_vote(entry)
+            .map(|vote| &vote.value)
             .into_iter()
-            .chain(accepted)
-            .max_by_key(|(ballot, _)| *ballot);
-    }
-    let (quorums, reports) = (majority[0].quorums(), Vec::from_iter(reports));
-    match doubt(quorums, &reports) {
-        Some(doubt) => Outcome::Likely(doubt.proposal),
-        None => Outcome::Certain(choose(quorums, &reports)),
-    }
+            .chain(chosen);
+        values.map(|value| &value.batch)
+    })
 }
 
-fn guess(all: &[&Acceptor], role: PilotRole, index: Index) -> Outcome {
-    let entries = || all.iter().filter_map(|core| core.log(role).get(index));
-    let votes = entries()
-        .filter_map(|entry| entry.vote.as_ref())
-        .filter(|vote| !vote.is_placeholder());
-    // The dependency that a replica has answered covers the conflicts that it knew.
-    let voted = votes.map(|vote| {
-        (
-            vote.ballot(),
-            false,
-            Choice {
-                dep: vote.dep,
-                ..vote.proposal()
-            },
-        )
-    });
+fn real_vote(entry: &Entry) -> Option<&Vote> {
+    entry.vote.as_ref().filter(|vote| !vote.is_placeholder())
+}
+
+fn likeliest(logs: &[Acceptor], role: PilotRole, index: Index) -> Outcome {
+    if let Some(commit) = logs.iter().find_map(|core| core.decision(role, index)) {
+        return Some((commit.choice.clone(), Support::Decided));
+    }
+    // A later view that begins at or before this index shows that nothing of an earlier one was committed here.
+    let is_dropped = |view: View| {
+        let mut known = logs.iter().map(|core| core.view_state(role).current);
+        known.any(|later| later.number > 0 && later > view && later.start <= index)
+    };
+    let entries = || logs.iter().filter_map(|core| core.log(role).get(index));
+    let votes = entries().filter_map(real_vote);
+    let voted = votes.map(|vote| (vote.ballot(), false, vote.proposal()));
     let accepted = entries().filter_map(|entry| entry.accepted.clone());
-    let choices = voted.chain(accepted.map(|(ballot, choice)| (ballot, true, choice)));
-    let latest = choices
-        .max_by_key(|(ballot, is_accepted, choice)| (*ballot, *is_accepted, Reverse(choice.dep)));
-    latest.map_or(Outcome::Unknown, |(.., choice)| Outcome::Likely(choice))
+    let (ballot, is_accepted, choice) = voted
+        .chain(accepted.map(|(ballot, choice)| (ballot, true, choice)))
+        .max_by_key(|(ballot, is_accepted, _)| (*ballot, *is_accepted))
+        .filter(|(ballot, ..)| !is_dropped(ballot.view))?;
+    if is_accepted {
+        return Some((choice, Support::Accepted));
+    }
+    let agrees = |core: &Acceptor| {
+        let vote = core.log(role).get(index).and_then(real_vote);
+        vote.is_some_and(|vote| vote.ballot() == ballot && vote.is_ok())
+    };
+    let (at_pilot, others): (Vec<_>, _) =
+        logs.iter().partition(|core| core.me() == ballot.view.pilot);
+    let voters = others.into_iter().filter(|core| agrees(core));
+    let support = Support::Proposed {
+        voters: BTreeSet::from_iter(voters.map(Acceptor::me)).len(),
+        is_open_at_pilot: Reverse(at_pilot.into_iter().map(agrees).max()),
+    };
+    Some((choice, support))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::batch::{BatchBuilder, BatchCommand, ClientId};
-    use crate::core::{Value, ViewState};
+    use crate::core::{ReplicaId, Value, ViewState};
 
-    /// A choice with one command of this sender, and no dependency.
-    fn choice(sender: u64) -> Choice {
-        let mut builder = BatchBuilder::default();
-        builder.push(BatchCommand {
-            client: ClientId(sender),
-            seq: 0,
-            acked: 0,
-            op: &[],
-        });
-        let (origin, batch) = (
-            ViewState::first(ReplicaId(1)).current,
-            builder.take(usize::MAX),
-        );
-        Choice {
-            value: Some(Value { origin, batch }),
-            dep: Index::ZERO,
-        }
+    /// Both pilots propose at once, and these members agree to them. Returns the pilots in the order of their entries.
+    fn order(size: u32, agreeing: &[(u32, PilotRole)]) -> Vec<u64> {
+        let members = Vec::from_iter((1..=size).map(ReplicaId));
+        let log = |(id, role): &(u32, PilotRole)| {
+            let (pilot, mut batch) = (members[*role as usize], BatchBuilder::default());
+            batch.push(BatchCommand {
+                client: ClientId(pilot.0.into()),
+                seq: 0,
+                acked: 0,
+                op: &[],
+            });
+            let (origin, batch) = (ViewState::first(pilot).current, batch.take(usize::MAX));
+            let mut core = Acceptor::new(ReplicaId(*id), &members, false);
+            core.fast_accept(
+                *role,
+                Index(1),
+                Value { origin, batch },
+                Index::ZERO,
+                origin,
+            )
+            .unwrap();
+            core
+        };
+        let rest = Rest::new(&Vec::from_iter(agreeing.iter().map(log)));
+        let commands = rest.in_order().into_iter().flat_map(Batch::commands);
+        commands.map(|command| command.client.0).collect()
     }
 
     #[test]
-    fn a_choice_in_doubt_comes_after_a_certain_one_that_conflicts_with_it() {
-        for doubtful in PilotRole::BOTH {
-            let outcome = |role| {
-                if role == doubtful {
-                    Outcome::Likely(choice(2))
-                } else {
-                    Outcome::Certain(choice(1))
-                }
-            };
-            let rest = Rest {
-                executed: PerPilot::default(),
-                greatest_dep: Index::ZERO,
-                outcomes: PerPilot::new(|role| vec![outcome(role)]),
-                has_majority: true,
-            };
-            let commands = rest.in_order().0.into_iter().flat_map(Batch::commands);
-            assert_eq!(
-                Vec::from_iter(commands.map(|command| command.client.0)),
-                [1, 2]
-            );
-        }
+    fn of_two_conflicting_proposals_the_one_that_may_be_committed_comes_first() {
+        use PilotRole::{Copilot, Pilot};
+        assert_eq!(order(3, &[(2, Copilot), (3, Pilot)]), [1, 2]);
+        assert_eq!(order(3, &[(1, Pilot), (3, Copilot)]), [2, 1]);
+        assert_eq!(order(5, &[(2, Copilot), (3, Copilot), (4, Pilot)]), [1, 2]);
+        assert_eq!(order(5, &[(1, Pilot), (3, Pilot), (4, Copilot)]), [2, 1]);
+        // Copies of a directory are one voter.
+        let copies = [
+            (3, Copilot),
+            (3, Copilot),
+            (3, Copilot),
+            (4, Pilot),
+            (5, Pilot),
+        ];
+        assert_eq!(order(5, &copies), [1, 2]);
     }
 }

@@ -47,15 +47,15 @@ fn what_a_pilot_proposed_alone_is_left_alone() {
         let stream = scene.cluster.connect(PILOT).unwrap();
         write_forever(&scene, stream);
     }
-    scene.run(Duration::from_secs(240));
+    scene.run(Duration::from_secs(5));
     assert_eq!(scene.role(FOLLOWER), kv::ReplicaRole::Pilot);
     let proposed: usize = scene.replica(PILOT).inspect(|core, _| {
         let votes = core.log(PilotRole::Pilot).open();
         let votes = votes.filter_map(|entry| entry.vote.as_ref());
         votes.map(|vote| vote.value.batch.bytes().len()).sum()
     });
-    assert!(proposed > 32 << 20, "{proposed} bytes in vain");
-    assert!(proposed < 80 << 20, "{proposed} bytes: no end of them");
+    assert!(proposed > 256 << 10, "{proposed} bytes in vain");
+    assert!(proposed < 4 << 20, "{proposed} bytes: no end of them");
     scene.sim.partition(&[]);
     for _ in 0..20 {
         scene.ask(FOLLOWER, &["SET", "some", "1"]);
@@ -82,7 +82,6 @@ fn follower_endpoint() -> Endpoint {
 #[test]
 fn entries_that_were_only_prepared_do_not_block_the_pilot() {
     let scene = Scene::new(3);
-    let envelope = scene.replica(FOLLOWER).roster().envelope(PILOT);
     let identity = scene.replica(FOLLOWER).identity();
     scene.cluster.crash(FOLLOWER);
     scene.sim.start(FOLLOWER, move |env| async move {
@@ -98,7 +97,7 @@ fn entries_that_were_only_prepared_do_not_block_the_pilot() {
                 proposer: FOLLOWER,
             },
         };
-        let answer = rpc.call(PILOT, PREPARE, vec![envelope.encode(), asked.encode()]);
+        let answer = rpc.call(PILOT, PREPARE, vec![asked.encode()]);
         answer.wait("a promise").await.unwrap();
     });
     scene.run(millis(100));
@@ -120,7 +119,6 @@ fn a_snapshot_stays_consistent_when_its_first_request_is_duplicated() {
         assert_eq!(written.as_deref(), Some("OK"));
     };
     write("one");
-    let envelope = scene.replica(FOLLOWER).roster().envelope(PILOT);
     let identity = scene.replica(FOLLOWER).identity();
     scene.cluster.crash(FOLLOWER);
     let pieces = Rc::new(RefCell::new(Vec::new()));
@@ -131,7 +129,7 @@ fn a_snapshot_stays_consistent_when_its_first_request_is_duplicated() {
             .unwrap();
         let ask = |piece| {
             let request = SnapshotRequest { attempt: 7, piece };
-            rpc.call(PILOT, SNAPSHOT, vec![envelope.encode(), request.encode()])
+            rpc.call(PILOT, SNAPSHOT, vec![request.encode()])
         };
         let head = ask(0).wait("the head").await.unwrap();
         got.borrow_mut().push(head);

@@ -24,6 +24,8 @@ pub(crate) type Cluster = testkit::sim::SimCluster<Setup>;
 pub(crate) enum Memory {
     /// Replicas retain the default amount.
     Long,
+    /// Replicas retain the default amount, and the log file is never compacted.
+    Uncompacted,
     /// Replicas retain so little that a lagging one needs a snapshot, and the log file is compacted often.
     Short,
 }
@@ -101,6 +103,10 @@ impl testkit::sim::Setup for Setup {
             // With this limit, files are extended in small steps.
             Memory::Long => Config {
                 log_bytes: 4 << 20,
+                ..config
+            },
+            Memory::Uncompacted => Config {
+                log_bytes: 1 << 40,
                 ..config
             },
             Memory::Short => Config {

@@ -11,6 +11,9 @@ use kv::wal::FIRST;
 
 use super::model::Model;
 
+/// A frame of a checkpoint that is shorter than this is its last.
+const CHECKPOINT_FRAME: usize = 1 << 20;
+
 /// The flushed part of one replica's log.
 pub(crate) struct DurableLog {
     pub(crate) model: Model,
@@ -18,6 +21,8 @@ pub(crate) struct DurableLog {
     /// Identifies the file that is being read.
     salt: u64,
     next: u64,
+    /// Whether the next frame may continue a checkpoint.
+    is_in_checkpoint: bool,
 }
 
 impl DurableLog {
@@ -27,6 +32,7 @@ impl DurableLog {
             roster: None,
             salt: 0,
             next: FIRST,
+            is_in_checkpoint: false,
         }
     }
 
@@ -57,18 +63,25 @@ impl DurableLog {
         });
     }
 
+    /// How many bytes of the file are used.
+    pub(crate) const fn length(&self) -> u64 {
+        self.next
+    }
+
     /// Identifies the log. It outlasts a compaction, but not the loss of the disk.
     pub(crate) fn incarnation(&self) -> Option<u64> {
         self.roster.as_ref().map(|roster| roster.own.id)
     }
 
     fn replay(&mut self, mut body: Bytes) {
-        // A simulated checkpoint fits into one frame. Its records are not in the order in which they were made.
-        let mut is_checkpoint = false;
+        // The records of a checkpoint are not in the order in which they were made, and none is about a view.
+        let (mut is_checkpoint, is_full) = (self.is_in_checkpoint, body.len() >= CHECKPOINT_FRAME);
         while let Some(mut part) = <Bytes as Wire>::take(&mut body) {
             match part.get_u8() {
                 1 => {
-                    let record = Record::decode(part).unwrap();
+                    let record = self.model.complete(Record::decode(part).unwrap());
+                    is_checkpoint &=
+                        !matches!(record, Record::ViewPromised(..) | Record::ViewEntered(..));
                     if !is_checkpoint {
                         self.model.check(&record);
                     }
@@ -83,6 +96,7 @@ impl DurableLog {
                 _store => {}
             }
         }
+        self.is_in_checkpoint = is_checkpoint && is_full;
     }
 }
 
@@ -92,7 +106,7 @@ pub(crate) fn header(mut bytes: Bytes) -> (PerPilot<ViewState>, PerPilot<Index>)
 }
 
 /// Returns the body of the frame at `place` and the position of the next frame, or `None` unless the frame is intact.
-fn frame(file: &[u8], salt: u64, place: u64) -> Option<(Bytes, u64)> {
+pub(crate) fn frame(file: &[u8], salt: u64, place: u64) -> Option<(Bytes, u64)> {
     let bytes = file.get(place as usize..)?;
     let Content::Records { length, digest } = Head::decode(bytes, salt, place)?.content else {
         return None;

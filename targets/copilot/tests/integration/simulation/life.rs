@@ -12,7 +12,7 @@ use depfast_copilot::{Durability, Mutation, Timing};
 use testkit::sim::pipelines::pipeline_forever;
 use testkit::sim::sessions::{self, read_counter};
 use testkit::sim::{
-    Client, ClientOptions, Counts, History, Life, RandomFaults, check_rebuild, pick,
+    Client, ClientOptions, Counts, History, Life, RandomFaults, Rebuilds, Traffic, pick,
 };
 
 use super::cluster::{
@@ -58,9 +58,21 @@ fn setup(rng: &mut Rng) -> Setup {
     }
 }
 
-fn sizes(rng: &mut Rng) -> Sizes {
+/// Draws the sizes of messages from `rng`, and the limits of overload from `load`.
+fn sizes(rng: &mut Rng, load: &mut Rng) -> Sizes {
     let usual = Sizes::default();
+    let mut rarely = |usual, tiny| {
+        if load.chance(0.15) {
+            pick(load, &[1, tiny])
+        } else {
+            usual
+        }
+    };
     Sizes {
+        window_bytes: rarely(usual.window_bytes, 300),
+        queued_bytes: rarely(usual.queued_bytes, 300),
+        gap_bytes: rarely(usual.gap_bytes, 8 << 10),
+        small_bytes: pick(load, &[usual.small_bytes, usual.small_bytes, 0]),
         sessions: pick(rng, &[usual.sessions, 1, 2, 3]),
         batch_bytes: pick(rng, &[usual.batch_bytes, usual.batch_bytes, 200, 1]),
         group_bytes: pick(rng, &[usual.group_bytes, 1]),
@@ -82,14 +94,16 @@ pub(crate) fn live_with(seed: u64, adjust: impl FnOnce(Setup) -> Setup) -> Resul
     let setup = adjust(Setup {
         log_memory: pick(limits, &[LOG_MEMORY, LOG_MEMORY, LOG_MEMORY, 512, 0]),
         disk_backlog: pick(limits, &[DISK_BACKLOG, DISK_BACKLOG, DISK_BACKLOG, 2 << 10]),
-        sizes: sizes(limits),
+        sizes: sizes(limits, &mut Rng::new(seed.rotate_left(32))),
         ..setup(rng)
     });
+    let traffic = Traffic::draw(seed);
     let options = ClientOptions {
         keys: KEYS,
         // Some bugs show only in a quiet group, where no later request masks them.
         think: Duration::from_millis(pick(rng, &[12, 12, 60, 400, 800])),
         writes: 0.6,
+        value_bytes: traffic.value_bytes,
         // Longer than it takes to replace a pilot.
         timeout: setup.timing.suspicion * 2,
         sessions: false,
@@ -104,6 +118,7 @@ pub(crate) fn live_with(seed: u64, adjust: impl FnOnce(Setup) -> Setup) -> Resul
     let mut invariants = Invariants::default();
     sim.run_for(Duration::from_millis(10));
 
+    traffic.limit_links(&cluster);
     // The clients and the faults run on this node, which is crashed when it is time to heal.
     let world = depfast::NodeId(1000);
     // A session has two connections.
@@ -146,20 +161,16 @@ pub(crate) fn live_with(seed: u64, adjust: impl FnOnce(Setup) -> Setup) -> Resul
         }
         RandomFaults::run(known, env, faults, counts).await;
     });
-    let (mut backlogged, mut full_logs, mut rebuilds) = (0, 0, 0);
+    let (mut backlogged, mut full_logs, mut rebuilds) = (0, 0, Rebuilds::default());
     let end = sim.now() + FAULT_DURATION;
     while sim.now() < end {
         sim.run_for(SLICE);
         messages.borrow_mut().check_replicas(&cluster);
         invariants.check(&cluster)?;
         if rng.chance(REBUILDS) {
-            rebuilds += u64::from(check_rebuild::<OldLogs>(
-                &sim,
-                &cluster.ids,
-                &history,
-                KEYS,
-                rng,
-            )?);
+            let is_whole = cluster.setup.lost_disks.is_empty();
+            let dispensable = if is_whole { cluster.ids.len() / 2 } else { 0 };
+            rebuilds.check::<OldLogs>(&sim, (&cluster.ids, dispensable), &history, KEYS, rng)?;
         }
         for (_, replica) in cluster.running() {
             backlogged += u64::from(replica.backlog() > cluster.setup.disk_backlog);
@@ -210,6 +221,7 @@ pub(crate) fn live_with(seed: u64, adjust: impl FnOnce(Setup) -> Setup) -> Resul
     invariants.check_all(&cluster)?;
 
     let mut life = Life::of(&sim, &history, KEYS)?;
+    traffic.count(&mut life);
     let counter = counter.get().ok_or("the counter could not be read")?;
     let counted = sessions::check(&sessions, counter)?;
     life.counts.append(&mut happened.borrow_mut());
@@ -222,7 +234,7 @@ pub(crate) fn live_with(seed: u64, adjust: impl FnOnce(Setup) -> Setup) -> Resul
         ("compactions", invariants.compactions()),
         ("decisions unknown to a majority", invariants.recoverable()),
         ("eliminated entries", invariants.eliminated()),
-        ("rebuilds from a majority", rebuilds),
+        ("rebuilds from a majority", rebuilds.count),
         ("backlogged disks", backlogged),
         ("logs at their byte limit", full_logs),
         ("closed sessions", counted.closures),

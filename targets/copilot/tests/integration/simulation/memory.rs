@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use depfast::sim::DiskSpeed;
 use depfast_copilot::core::{Entry, PilotRole};
+use depfast_copilot::message::SUBMIT;
 use depfast_copilot::{Copilot, Durability, ReplicaId};
 use testkit::sim::ask;
 
@@ -97,19 +98,63 @@ fn commands_for_silent_pilots_are_bounded_by_bytes() {
     let scene = Scene::new(3);
     scene.sim.partition(&[FOLLOWER]);
     let mebibyte = Rc::new("x".repeat(1 << 20));
-    let refused = Rc::new(Cell::new(0));
-    for _ in 0..130 {
+    let (answered, submitted) = (Rc::new(Cell::new(0)), Rc::new(Cell::new(0)));
+    let counted = Rc::clone(&submitted);
+    scene.sim.on_send(move |message| {
+        counted.set(counted.get() + message.body.len() * usize::from(message.method == SUBMIT));
+    });
+    for _ in 0..10 {
         let stream = scene.cluster.connect(FOLLOWER).unwrap();
-        let (value, refused) = (Rc::clone(&mebibyte), Rc::clone(&refused));
+        let (value, answered) = (Rc::clone(&mebibyte), Rc::clone(&answered));
         scene.sim.env().spawn(async move {
-            let answer = ask(&stream, &["SET", "k", &value]).await.unwrap();
-            assert!(answer.contains("TRYAGAIN"), "{answer}");
-            refused.set(refused.get() + 1);
+            assert_eq!(ask(&stream, &["SET", "k", &value]).await.unwrap(), "OK");
+            answered.set(answered.get() + 1);
         });
-        scene.sim.run_for(millis(1));
     }
-    scene.sim.run_until(millis(1000), || refused.get() == 2);
-    assert_eq!(refused.get(), 2);
+    scene.sim.run_for(millis(3000));
+    let to_each_pilot = submitted.get() / 2;
+    assert!(
+        (2 << 20..=4 << 20).contains(&to_each_pilot),
+        "{to_each_pilot} bytes"
+    );
+    scene.sim.restore();
+    assert!(scene.sim.run_until(millis(3000), || answered.get() == 10));
+}
+
+#[test]
+fn entries_behind_a_gap_are_bounded_by_bytes() {
+    let mut setup = Setup::new(3, Durability::Fsync, Memory::Long);
+    setup.sizes.gap_bytes = LIMIT;
+    let scene = Scene::seeded(42, setup);
+    scene.sim.partition(&[FOLLOWER]);
+    write_all(&scene);
+    // The follower hears the pilots again, but cannot ask for what it has missed.
+    scene.sim.restore();
+    for pilot in [PILOT, COPILOT] {
+        scene.sim.cut(FOLLOWER, pilot);
+    }
+    for key in 0..WRITES {
+        scene
+            .ask(COPILOT, &["SET", &key.to_string(), &value(key)])
+            .unwrap();
+        scene.sim.run_for(millis(20));
+    }
+    let kept: usize = scene.replica(FOLLOWER).inspect(|core, _| {
+        let entries = PilotRole::BOTH
+            .into_iter()
+            .flat_map(|role| core.log(role).open());
+        entries.map(Entry::bytes).sum()
+    });
+    assert!(kept < 2 * LIMIT, "the follower keeps {kept} bytes");
+    // The group now needs the follower's votes.
+    scene.sim.restore();
+    scene.cluster.crash(PILOT);
+    assert_eq!(
+        scene.ask(COPILOT, &["SET", "k", "v"]).as_deref(),
+        Some("OK")
+    );
+    scene.cluster.start_missing();
+    expect_caught_up(&scene, FOLLOWER);
 }
 
 #[test]

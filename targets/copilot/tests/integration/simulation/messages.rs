@@ -13,11 +13,10 @@ use depfast_copilot::core::{
     Rejection, View,
 };
 use depfast_copilot::message::{
-    ACCEPT, Accept, DECIDED, Decided, FAST_ACCEPT, FastAccept, LEARN, Learn, PREPARE, Prepare,
-    SNAPSHOT, SUBMIT, SnapshotPiece, SnapshotRequest, THREE_OF_FIVE, VALIDATE, VIEW, Validate,
-    ViewRequest,
+    ACCEPT, Accept, BRIEF_ACCEPT, BriefAccept, DECIDED, Decided, FAST_ACCEPT, FastAccept, LEARN,
+    Learn, PREPARE, Prepare, RECALL, SNAPSHOT, SUBMIT, SnapshotPiece, SnapshotRequest, VALIDATE,
+    VIEW, Validate, ViewRequest,
 };
-use depfast_copilot::roster::Envelope;
 use depfast_copilot::{Durability, FastQuorum, ReplicaId};
 
 use super::cluster::Cluster;
@@ -107,8 +106,7 @@ impl MessageRules {
     }
 
     /// Checks that no crash can undo the commands that a group reports as executed.
-    fn check_submission(&mut self, from: ReplicaId, mut body: Bytes) {
-        Envelope::take(&mut body).unwrap();
+    fn check_submission(&mut self, from: ReplicaId, body: Bytes) {
         for group in Batch::checked(body)
             .unwrap()
             .groups()
@@ -147,13 +145,22 @@ impl MessageRules {
     }
 
     fn check(&mut self, message: &SentMessage) {
-        let (from, method) = (message.from, message.method & !THREE_OF_FIVE);
+        let (from, method) = (message.from, message.method);
         if method == SUBMIT {
             return self.check_submission(from, message.body.clone());
         }
         if !matches!(
             method,
-            FAST_ACCEPT | ACCEPT | PREPARE | VALIDATE | DECIDED | LEARN | VIEW | SNAPSHOT
+            FAST_ACCEPT
+                | ACCEPT
+                | BRIEF_ACCEPT
+                | PREPARE
+                | VALIDATE
+                | DECIDED
+                | LEARN
+                | RECALL
+                | VIEW
+                | SNAPSHOT
         ) {
             return;
         }
@@ -169,8 +176,7 @@ impl MessageRules {
         if self.lost_disks.is_lost(from) {
             return;
         }
-        let mut body = message.body.clone();
-        Envelope::take(&mut body).unwrap();
+        let body = message.body.clone();
         // The other copies of a broadcast say nothing new.
         let previous = self.requests.get(&(from, message.call.saturating_sub(1)));
         let is_copy = previous == Some(&body);
@@ -178,7 +184,7 @@ impl MessageRules {
         match method {
             _ if is_copy => {}
             FAST_ACCEPT => self.check_proposal(from, Wire::decode(body).unwrap()),
-            ACCEPT => self.check_accept(from, &Wire::decode(body).unwrap()),
+            ACCEPT | BRIEF_ACCEPT => self.check_accept(from, &self.whole_accept(method, body)),
             DECIDED => self.check_decided(from, Wire::decode(body).unwrap()),
             _ => {}
         }
@@ -236,6 +242,22 @@ impl MessageRules {
             earlier.is_none_or(|earlier| earlier == choice),
             "{place:?} is proposed twice in {view}"
         );
+    }
+
+    /// Reads a request to accept. A brief one stands for the batch that was proposed in its view.
+    fn whole_accept(&self, method: u8, body: Bytes) -> Accept {
+        if method == ACCEPT {
+            return Wire::decode(body).unwrap();
+        }
+        let brief = BriefAccept::decode(body).unwrap();
+        let attempts = &self.evidence.attempts[&(brief.role, brief.index)];
+        let proposal = attempts[&Ballot::initial(brief.choice.origin)]
+            .proposal
+            .clone();
+        brief.with(Choice {
+            dep: brief.choice.dep,
+            ..proposal.unwrap()
+        })
     }
 
     fn check_accept(&mut self, from: ReplicaId, request: &Accept) {
@@ -306,7 +328,7 @@ impl MessageRules {
     /// Returns `None` if the request was refused.
     fn check_answer(&mut self, answer: &SentMessage, request: Bytes) -> Option<()> {
         let (id, body) = (answer.from, answer.body.clone());
-        match answer.method & !THREE_OF_FIVE {
+        match answer.method {
             FAST_ACCEPT => {
                 let FastAccept {
                     role,
@@ -337,14 +359,15 @@ impl MessageRules {
                     self.check_seen(id, (role.other(), dep), dep_view);
                 }
             }
-            ACCEPT => {
+            BRIEF_ACCEPT if body.is_empty() => {}
+            method @ (ACCEPT | BRIEF_ACCEPT) => {
                 let Accept {
                     role,
                     index,
                     ballot,
                     choice,
                     dep_view,
-                } = Wire::decode(request).unwrap();
+                } = self.whole_accept(method, request);
                 let place = (role, index);
                 let reply: AcceptReply = self.granted(answer, place, ballot.view)?;
                 assert!(
@@ -385,6 +408,18 @@ impl MessageRules {
                     .or_default()
                     .entry(id)
                     .or_insert(view.start);
+            }
+            RECALL => {
+                for decided in Vec::<Decided>::decode(body).unwrap() {
+                    // The replica that has decided has answered for the rest.
+                    self.check_decided(
+                        id,
+                        Decided {
+                            dep_seen: None,
+                            ..decided
+                        },
+                    );
+                }
             }
             LEARN => {
                 let Learn { role, from } = Wire::decode(request).unwrap();

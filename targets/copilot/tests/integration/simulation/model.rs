@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 
 use depfast_copilot::ReplicaId;
 use depfast_copilot::core::{
-    Acceptor, Ballot, Choice, Entry, Index, PerPilot, PilotRole, PrepareReport, Record, View,
-    ViewState, Vote,
+    Acceptor, Ballot, BriefChoice, Choice, Commit, Entry, Index, PerPilot, PilotRole,
+    PrepareReport, Record, View, ViewState, Vote,
 };
 
 use super::scene::{COPILOT, PILOT};
@@ -123,6 +123,36 @@ impl Model {
         self.logs = PerPilot::new(|role| ModelLog::new(views[role], executed[role]));
     }
 
+    /// Puts its batch into a brief record. The file must hold that batch already.
+    pub(crate) fn complete(&self, record: Record) -> Record {
+        let choice = |role: PilotRole, index: Index, BriefChoice { origin, dep }| {
+            let Entry { vote, accepted, .. } = self.logs[role]
+                .entries
+                .get(&index)
+                .cloned()
+                .unwrap_or_default();
+            let mut held = (vote.map(|vote| vote.value).into_iter())
+                .chain(accepted.and_then(|(_, choice)| choice.value));
+            let value = held.find(|value| value.origin == origin);
+            assert!(
+                value.is_some(),
+                "durability: the file of {} lacks the batch of {record:?}",
+                self.id
+            );
+            Choice { value, dep }
+        };
+        match record {
+            Record::BrieflyAccepted(role, index, ballot, brief) => {
+                Record::Accepted(role, index, ballot, choice(role, index, brief))
+            }
+            Record::BrieflyCommitted(role, index, brief, dep_seen) => {
+                let choice = choice(role, index, brief);
+                Record::Committed(role, index, Commit { choice, dep_seen })
+            }
+            whole => whole,
+        }
+    }
+
     /// Checks that the replica may make this change now, and notes what it must answer.
     pub(crate) fn check(&mut self, record: &Record) {
         let id = self.id;
@@ -164,6 +194,9 @@ impl Model {
                 );
             }
             Record::Committed(..) | Record::ProposedUpTo(..) => {}
+            Record::BrieflyAccepted(..) | Record::BrieflyCommitted(..) => {
+                unreachable!("it was completed")
+            }
         }
     }
 
@@ -209,6 +242,9 @@ impl Model {
             Record::Committed(role, index, commit) => self.entry(role, index).commit = Some(commit),
             Record::Fenced(role, index, dep) => self.entry(role, index).fence = Some(dep),
             Record::ProposedUpTo(..) => {}
+            Record::BrieflyAccepted(..) | Record::BrieflyCommitted(..) => {
+                unreachable!("it was completed")
+            }
             Record::ViewPromised(role, number, pilot) => {
                 self.logs[role].end_view();
                 self.logs[role].views.promised = (number, pilot);

@@ -31,7 +31,13 @@ impl Program {
         keeps_longest_log: false,
     };
 
-    fn config(&self, line: CommandLine) -> Config {
+    /// Compacts its log after a few writes.
+    pub(crate) const COMPACTING: Self = Self {
+        log_bytes: 4 << 10,
+        ..Self::USUAL
+    };
+
+    pub(crate) fn config(&self, line: CommandLine) -> Config {
         Config {
             replace: line.is_newcomer,
             durability: line.settings.durability,

@@ -15,7 +15,7 @@ const SEEDS: u64 = 100_000;
 /// A long search starts where it is known to succeed. If a change gives that seed another meaning, the search simply goes on.
 fn first_seed(mutation: Mutation) -> u64 {
     match mutation {
-        Mutation::CountPlaceholders => 5021,
+        Mutation::CountPlaceholders => 9343,
         _ => 0,
     }
 }

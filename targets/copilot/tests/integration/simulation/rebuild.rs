@@ -91,11 +91,7 @@ fn a_log_without_its_owner_file_still_knows_its_members() {
     let script = three(1);
     script.remove(1, |name| name == "copilot.owner");
     script.start(1, &[1, 2, 3, 4, 5]);
-    assert!(
-        script
-            .stop_message(1)
-            .contains("has worked with the members 1, 2, 3")
-    );
+    assert!(script.stop_message(1).contains("names the members 1, 2, 3"));
     script.run(1, script.line(4, &[2, 3, 4]));
     assert!(script.stop_message(1).contains("belongs to replica 1"));
     script.start(1, &THREE);
@@ -134,4 +130,80 @@ fn a_replacement_says_whom_it_waits_for() {
             .any(|(_, text)| text.contains("and member 2 has not")),
         "{warnings:?}"
     );
+}
+
+#[test]
+fn a_backup_beside_a_survivor_with_a_gap_costs_no_write() {
+    let script = three(1);
+    script.sim.copy_files(NodeId(1), NodeId(9), |_| true);
+    script.kill(&[3]);
+    script.write(&[1], 100..110);
+    script.start(3, &THREE);
+    script.sim.run_for(millis(10));
+    script.sim.cut(NodeId(3), NodeId(1));
+    script.sim.cut(NodeId(3), NodeId(2));
+    let stream = script.sim.connect(&client_address(NodeId(1))).unwrap();
+    stream.try_write(&b"INCR n\r\n".repeat(150)).unwrap();
+    script.sim.run_for(millis(300));
+    assert_eq!(script.ask(1, "GET n"), "150");
+    for from in [&[3][..], &[3, 9], &[9, 3]] {
+        let salvage = script.rebuild(from, &[]);
+        assert!(salvage.gaps > 0, "{from:?}");
+        assert_eq!(stored_number(&salvage.store, "n"), Some(150), "{from:?}");
+    }
+}
+
+#[test]
+fn backups_of_a_majority_do_not_hide_the_votes_of_a_survivor() {
+    for survivor in THREE {
+        let script = three(1);
+        let others = THREE.into_iter().filter(|id| *id != survivor);
+        for (id, backup) in others.zip([8, 9]) {
+            script.sim.copy_files(NodeId(id), NodeId(backup), |_| true);
+        }
+        assert_eq!(script.ask(survivor, "SET last 1"), "OK");
+        script.sim.run_for(millis(2));
+        script.kill(&THREE);
+        for from in [&[survivor][..], &[8, 9, survivor]] {
+            let store = &script.rebuild(from, &[]).store;
+            assert_eq!(stored_number(store, "last"), Some(1), "{from:?}");
+        }
+    }
+}
+
+#[test]
+fn a_proposal_that_the_group_has_dropped_undoes_no_write_or_deletion() {
+    let script = three(1);
+    script.sim.partition(&[NodeId(1)]);
+    let stream = script.sim.connect(&client_address(NodeId(1))).unwrap();
+    stream.try_write(b"MSET 100 1 other 1\r\n").unwrap();
+    script.sim.run_for(millis(50));
+    script.kill(&[1]);
+    script.write(&[2], 100..101);
+    script.ask(2, "SET other 2");
+    assert_eq!(script.ask(2, "DEL other"), "1");
+    script.sim.run_for(millis(2000));
+    let values = |from: &[u32]| {
+        let store = &script.rebuild(from, &[]).store;
+        ["100", "other"].map(|key| stored_number(store, key))
+    };
+    assert_eq!(values(&[1]), [Some(1), Some(1)]);
+    assert_eq!(values(&[1, 2]), [Some(100), None]);
+    assert_eq!(script.rebuild(&[1, 2], &[]).dropped, 1);
+}
+
+#[test]
+fn a_log_of_another_group_is_refused() {
+    let script = three(1);
+    script.kill(&THREE);
+    script.sim.copy_files(NodeId(1), NodeId(9), |_| true);
+    script.rebuild(&[1], &THREE);
+    script.start_all(&THREE);
+    script.write(&THREE, 100..110);
+    script
+        .sim
+        .copy_files(NodeId(9), NodeId(1), |name| name == "copilot.log");
+    script.start(1, &THREE);
+    let said = script.stop_message(1);
+    assert!(said.contains("does not belong to the same log"), "{said}");
 }

@@ -50,6 +50,11 @@ impl LostDisks {
         Ok(next == Stage::Replaced)
     }
 
+    /// Whether every member still has its first disk.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.borrow().is_empty()
+    }
+
     /// Whether a member has lost its disk and was not started as a replacement yet.
     pub(crate) fn is_lost(&self, id: ReplicaId) -> bool {
         self.0

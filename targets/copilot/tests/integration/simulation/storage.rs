@@ -199,18 +199,19 @@ fn full_disks_refuse_writes_until_there_is_space() {
             scene.sim.set_disk_fault(*id, fault);
         }
     };
-    scene.load(FOLLOWER, 4);
+    // A member whose disk is full refuses its own clients, so each member has some.
+    scene.cluster.ids.iter().for_each(|id| scene.load(*id, 2));
     scene.run(millis(50));
     set_all(DiskFault::Full);
     scene.run(millis(2000));
-    let refusal = scene.ask(FOLLOWER, &["SET", "k", "v"]).unwrap();
-    assert!(refusal.starts_with("-MISCONF"), "{refusal}");
-    assert!(
-        scene
-            .ask(FOLLOWER, &["INFO"])
-            .unwrap()
-            .contains("disk_full:1")
-    );
+    // The group stops when two logs have used up their room, which may leave some to the third.
+    let is_full = |id: &&_| scene.ask(**id, &["INFO"]).unwrap().contains("disk_full:1");
+    let full = Vec::from_iter(scene.cluster.ids.iter().filter(is_full));
+    assert!(full.len() >= 2, "{full:?}");
+    for id in full {
+        let refusal = scene.ask(*id, &["SET", "k", "v"]).unwrap();
+        assert!(refusal.starts_with("-MISCONF"), "{refusal}");
+    }
     set_all(DiskFault::None);
     scene.run(millis(300));
     assert_eq!(scene.ask(FOLLOWER, &["SET", "k", "v"]).unwrap(), "OK");

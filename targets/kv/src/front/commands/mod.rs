@@ -62,24 +62,45 @@ pub(super) fn serve(connection: &Rc<Connection>, request: &Request<'_>) -> After
         0 => b"",
         first => args[first],
     });
-    let replica = &connection.front().replica;
+    let submit = |command, ticket| submit(connection, command, request.length(), ticket);
     match spec.run {
         Handler::Local(run) => run(connection, args, ticket),
-        Handler::Data(parse) => match parse(args) {
-            Ok(Op::Ask(query)) => replica.read(query, ticket),
-            Ok(op) => replica.write(Command::plain(op), ticket),
-            Err(text) => ticket.fail(&text),
-        },
-        Handler::InSession(parse) => match parse(connection, args) {
-            Ok(command) => replica.write(command, ticket),
-            Err(text) => ticket.fail(&text),
-        },
+        Handler::Data(parse) => submit(parse(args).map(Command::plain), ticket),
+        Handler::InSession(parse) => submit(parse(connection, args), ticket),
         Handler::Quit => {
             ticket.ok();
             return AfterRequest::Close;
         }
     }
     AfterRequest::Continue
+}
+
+/// Passes a command to the replica, if the request of `length` bytes was one.
+fn submit(
+    connection: &Connection,
+    command: Result<Command<'_>, String>,
+    length: usize,
+    mut ticket: Ticket,
+) {
+    let command = match command {
+        Ok(command) => command,
+        Err(text) => return ticket.fail(&text),
+    };
+    connection.charge(&mut ticket, length, command.op.returned_keys());
+    let replica = &connection.front().replica;
+    match command {
+        Command {
+            stamp: None,
+            op: Op::Ask(query),
+        } => replica.read(query, ticket),
+        command => replica.write(command, ticket),
+    }
+}
+
+/// Whether a request goes into the replica's backlog. Others, such as `INFO`, are answered even if that is full.
+pub(super) fn needs_replica(request: &Request<'_>) -> bool {
+    table::find(request.arg(0))
+        .is_some_and(|spec| matches!(spec.run, Handler::Data(_) | Handler::InSession(_)))
 }
 
 /// Whether a request is stamped with the session of its connection.

@@ -1,5 +1,5 @@
 //! The format of a snapshot file. It consists of records like those of the log: first the metadata, then the chunks, then an
-//! end marker.
+//! end marker. The last record names the log beside which the file was written. It is the only one that a receiver does not share.
 //!
 //! Every record contains its own offset, so a missing or misplaced record is detected.
 
@@ -7,32 +7,38 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 use super::SnapshotMeta;
 use crate::storage::record::{PREFIX, seal, unseal};
+use crate::storage::{LogPlace, Lsn};
 use crate::types::{LogIndex, Term};
 
 const MAGIC: &[u8; 8] = b"DFSNAP\x00\x01";
 const KIND_META: u8 = 16;
 const KIND_CHUNK: u8 = 17;
 const KIND_END: u8 = 18;
+const KIND_PLACE: u8 = 19;
 /// The length of a record's header: prefix, kind and offset.
-pub(super) const HEAD: usize = PREFIX + 1 + 8;
+pub(crate) const HEAD: usize = PREFIX + 1 + 8;
+/// The length of the last record.
+pub(super) const PLACE_BYTES: u64 = HEAD as u64 + 16;
 
 /// A record of a snapshot file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum SnapshotRecord {
+pub(crate) enum SnapshotRecord {
     Meta(SnapshotMeta),
     Chunk(Bytes),
     End,
+    Place(LogPlace),
 }
 
 impl SnapshotRecord {
     /// Encodes the record, with its header, for the offset `place`.
-    pub(super) fn encode(&self, place: u64) -> Bytes {
+    pub(crate) fn encode(&self, place: u64) -> Bytes {
         let mut bytes = BytesMut::new();
         bytes.put_bytes(0, PREFIX);
         bytes.put_u8(match self {
             Self::Meta(_) => KIND_META,
             Self::Chunk(_) => KIND_CHUNK,
             Self::End => KIND_END,
+            Self::Place(_) => KIND_PLACE,
         });
         bytes.put_u64_le(place);
         match self {
@@ -44,9 +50,18 @@ impl SnapshotRecord {
             }
             Self::Chunk(chunk) => bytes.put_slice(chunk),
             Self::End => {}
+            Self::Place(named) => {
+                bytes.put_u64_le(named.log);
+                bytes.put_u64_le(named.durable.0);
+            }
         }
         seal(&mut bytes);
         bytes.freeze()
+    }
+
+    /// Whether `bytes` begin with the header of a record for the offset `place`.
+    pub(super) fn is_at(bytes: &[u8], place: u64) -> bool {
+        bytes.get(PREFIX + 1..HEAD) == Some(&place.to_le_bytes())
     }
 
     /// Decodes a complete record. Returns `None` if it is damaged or belongs at another offset.
@@ -69,6 +84,10 @@ impl SnapshotRecord {
             }
             KIND_CHUNK => Some(Self::Chunk(body)),
             KIND_END => Some(Self::End),
+            KIND_PLACE => Some(Self::Place(LogPlace {
+                log: body.try_get_u64_le().ok()?,
+                durable: Lsn(body.try_get_u64_le().ok()?),
+            })),
             _ => None,
         }
     }
@@ -90,6 +109,10 @@ mod tests {
             SnapshotRecord::Meta(meta),
             SnapshotRecord::Chunk(chunk),
             SnapshotRecord::End,
+            SnapshotRecord::Place(LogPlace {
+                log: 3,
+                durable: Lsn(9),
+            }),
         ] {
             let bytes = record.encode(100);
             assert_eq!(SnapshotRecord::decode(&bytes, 100), Some(record));

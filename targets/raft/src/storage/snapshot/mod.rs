@@ -16,6 +16,7 @@ use std::rc::Rc;
 use bytes::Bytes;
 use depfast::{Disk, Env, File};
 
+pub(crate) use format::{HEAD as RECORD_HEAD, SnapshotRecord};
 pub use reader::{Chunk, SnapshotReader};
 pub use writer::SnapshotWriter;
 
@@ -23,7 +24,7 @@ use super::record::LogStart;
 use crate::config::Durability;
 use crate::types::{LogIndex, Term};
 
-const NAME: &str = "snapshot";
+pub(crate) const NAME: &str = "snapshot";
 /// The file name suffix of unfinished snapshots.
 const UNFINISHED: &str = ".unfinished";
 

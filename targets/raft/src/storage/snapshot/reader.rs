@@ -5,9 +5,9 @@ use std::io;
 use bytes::Bytes;
 use depfast::Disk;
 
-use super::format::{HEAD, SnapshotRecord};
+use super::format::{HEAD, PLACE_BYTES, SnapshotRecord};
 use super::{Current, NAME, SnapshotLocation, SnapshotMeta};
-use crate::storage::record;
+use crate::storage::{DamageKind, LogPlace, record};
 
 /// The size of the first read of a record, which is enough for most chunks.
 const INITIAL_READ_BYTES: usize = 64 << 10;
@@ -39,6 +39,24 @@ impl SnapshotReader {
         &self.0.meta
     }
 
+    /// The log beside which the snapshot was written.
+    ///
+    /// # Errors
+    ///
+    /// Fails on a disk error, or if the snapshot does not end by naming one.
+    pub async fn place(&self) -> io::Result<LogPlace> {
+        let offset = self.0.length.saturating_sub(PLACE_BYTES);
+        match read(&self.0.content, offset).await {
+            Ok((SnapshotRecord::Place(place), _)) => Ok(place),
+            Err(error) if error.kind() != io::ErrorKind::InvalidData => Err(error),
+            _ => Err(DamageKind::Changed {
+                file: NAME.into(),
+                offset,
+            }
+            .into()),
+        }
+    }
+
     /// Returns the offset of the first chunk.
     pub const fn first(&self) -> u64 {
         self.0.first_chunk
@@ -57,7 +75,7 @@ impl SnapshotReader {
                 next: offset + length,
             })),
             SnapshotRecord::End => Ok(None),
-            SnapshotRecord::Meta(_) => Err(damaged(offset)),
+            SnapshotRecord::Meta(_) | SnapshotRecord::Place(_) => Err(damaged(offset)),
         }
     }
 }
@@ -80,7 +98,8 @@ async fn read(content: &SnapshotLocation, offset: u64) -> io::Result<(SnapshotRe
                 .await?;
             let length = record::length(&bytes).filter(|length| *length >= HEAD);
             let length = length.ok_or_else(|| damaged(offset))?;
-            if length > INITIAL_READ_BYTES {
+            // Bytes that are no header must not decide how much memory is taken.
+            if length > INITIAL_READ_BYTES && SnapshotRecord::is_at(&bytes, offset) {
                 bytes = file.read(offset, length).wait("read snapshot").await?;
             }
             bytes.slice(..length.min(bytes.len()))

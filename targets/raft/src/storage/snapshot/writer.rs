@@ -8,6 +8,7 @@ use depfast::disk::Flush;
 
 use super::format::SnapshotRecord;
 use super::{Current, NAME, SnapshotLocation, SnapshotMeta, Snapshots};
+use crate::storage::LogPlace;
 
 /// The number of bytes written between flushes, which limits how long they can delay the log's own flushes.
 const BYTES_PER_FLUSH: u64 = 1 << 20;
@@ -68,14 +69,15 @@ impl SnapshotWriter {
         self.put(&SnapshotRecord::Chunk(chunk), flush).await
     }
 
-    /// Makes the snapshot durable. It replaces the current snapshot unless that is at least as recent.
+    /// Makes the snapshot durable, as a part of the log at `place`. It replaces the current snapshot unless that is at least as recent.
     ///
     /// # Errors
     ///
     /// Fails on a disk error. If the error satisfies [`is_full`](crate::storage::is_full), the previous snapshot is
     /// certain to still be the current one.
-    pub async fn finish(mut self) -> io::Result<()> {
-        self.put(&SnapshotRecord::End, Flush::Data).await?;
+    pub async fn finish(mut self, place: LogPlace) -> io::Result<()> {
+        self.put(&SnapshotRecord::End, Flush::No).await?;
+        self.put(&SnapshotRecord::Place(place), Flush::Data).await?;
         let index = self.meta().index;
         if self.snapshots.finished.get() >= index {
             return Ok(());

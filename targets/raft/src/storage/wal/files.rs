@@ -23,6 +23,8 @@ const MAX_OPEN_READERS: usize = 4;
 pub(super) struct Files {
     env: Env,
     disk: Disk,
+    /// The number that names this log in all its files.
+    pub(super) log: u64,
     pub(super) segment_bytes: u64,
     /// The oldest segment on disk.
     oldest: Cell<u64>,
@@ -46,6 +48,7 @@ impl Files {
     /// segment.
     pub(super) async fn open(
         env: &Env,
+        log: u64,
         segment_bytes: u64,
         found: Option<(u64, Segment)>,
     ) -> io::Result<(Self, Segment)> {
@@ -54,6 +57,7 @@ impl Files {
         let files = Self {
             env: env.clone(),
             disk: env.disk(),
+            log,
             segment_bytes,
             oldest: Cell::new(oldest),
             released: Cell::new(oldest),
@@ -116,8 +120,8 @@ impl Files {
             initialized = length.min(initialized);
         }
         let salt = self.env.random_u64();
-        let length = self.segment_bytes;
-        let header = write_header(number, SegmentHeader { salt, length });
+        let (log, length) = (self.log, self.segment_bytes);
+        let header = write_header(number, SegmentHeader { log, salt, length });
         file.write(0, vec![header], Flush::Data)
             .wait("begin segment")
             .await?;

@@ -18,8 +18,8 @@ mod files;
 mod flush;
 mod maintenance;
 mod read;
-mod recovery;
-mod segment;
+pub(crate) mod recovery;
+pub(crate) mod segment;
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -34,20 +34,19 @@ use depfast::{Env, Instant, ValueEvent};
 use kv::wal::{FIRST, FrameBuilder, Sidecar, WalProgress};
 
 pub use read::{Extent, Piece};
-pub(crate) use recovery::read_log;
-pub use segment::Lsn;
+pub use segment::{LogPlace, Lsn};
 
 use super::batch::Batch;
 use super::explain;
 use super::log::Log;
 use super::record::{HardState, LogStart, PREFIX, Summary};
 use super::recovered::{LogContinuation, Recovered};
-use super::snapshot::SnapshotMeta;
+use super::snapshot::{SnapshotMeta, SnapshotReader};
 use crate::config::Durability;
 use crate::types::LogIndex;
 use files::Files;
-use recovery::{END, recover};
-use segment::LastFrame;
+use recovery::{END, Evidence, recover};
+use segment::{LastFrame, read_header};
 
 /// A reasonable [`WalOptions::segment_bytes`]: new segments are rarely needed, and two of them fit on a small disk.
 pub const SEGMENT_BYTES: u64 = 16 << 20;
@@ -113,35 +112,32 @@ impl Wal {
     pub async fn open(
         env: &Env,
         options: &WalOptions,
-        snapshot: Option<&SnapshotMeta>,
+        snapshot: Option<&SnapshotReader>,
     ) -> io::Result<(Rc<Self>, Recovered)> {
-        let snapshot = snapshot.map(SnapshotMeta::log_start);
         let mut recovered = Recovered::default();
         let (mut files, mut active) = (None, None);
         let (mut last, mut proven) = (LastFrame::default(), Lsn::default());
         let mut noted_end = Sidecar::in_memory(env);
         if options.durability == Durability::Fsync {
             noted_end = Sidecar::open(env, END).await?;
-            let found = recover(
-                &env.disk(),
-                options.log_memory,
-                snapshot,
-                Lsn(noted_end.get()),
-            )
-            .await;
+            let evidence = Evidence::of(snapshot, noted_end.get()).await;
+            let evidence = evidence.map_err(explain)?;
+            let found = recover(&env.disk(), options.log_memory, &evidence, read_header).await;
             let found = found.map_err(explain)?;
             recovered = found.recovered;
             for file in found.unused {
                 env.disk().remove(&file).wait("remove segment").await?;
             }
-            let (opened, segment) = Files::open(env, options.segment_bytes, found.segments).await?;
+            let log = found.log.unwrap_or_else(|| env.random_u64() | 1);
+            let (opened, segment) =
+                Files::open(env, log, options.segment_bytes, found.segments).await?;
             last = segment.last;
             if found.is_proven {
                 proven = last.end;
             }
             (files, active) = (Some(opened), Some(segment));
         }
-        let snapshot = snapshot.unwrap_or_default();
+        let snapshot = snapshot.map_or_else(LogStart::default, |reader| reader.meta().log_start());
         let logged_last = recovered.log.last();
         let continued = recovered.continue_from(snapshot);
         let continued = continued.map_err(|damage| explain(damage.into()))?;
@@ -178,12 +174,18 @@ impl Wal {
             env.spawn(async move { prover.prove_forever(proven, || prover.prove()).await });
             let noter = Rc::clone(&wal);
             env.spawn(async move {
-                noter
-                    .note_end_forever(&noted_end, || noter.durable().get().0)
-                    .await;
+                noter.note_end_forever(&noted_end, || noter.place()).await;
             });
         }
         Ok((wal, recovered))
+    }
+
+    /// Names this log and its durable end, for a file that is written now.
+    pub fn place(&self) -> LogPlace {
+        LogPlace {
+            log: self.files.as_ref().map_or(0, |files| files.log),
+            durable: self.durable().get(),
+        }
     }
 
     /// Appends a batch; it is durable when [`durable`](WalProgress::durable) reaches the returned position.

@@ -5,64 +5,84 @@ use std::io;
 use bytes::Bytes;
 use depfast::disk::frame::{Content, HEAD};
 use depfast::{Disk, File};
-use kv::wal::{DamageKind, FIRST, FrameReader, Sidecar};
+use kv::wal::{DamageKind, FIRST, FrameReader};
 
-use super::segment::{HEADER, LastFrame, Lsn, Segment, SegmentHeader, name, number, read_header};
+use super::segment::{LastFrame, LogPlace, Lsn, Segment, SegmentHeader, name, number};
 use crate::storage::record::PREFIX;
-use crate::storage::{LogStart, Record, Recovered};
+use crate::storage::snapshot::NAME as SNAPSHOT;
+use crate::storage::{Record, Recovered, SnapshotReader};
 
 /// The temporary name of a segment that is being created.
 pub(super) const UNFINISHED: &str = "segment.unfinished";
 /// The file that notes how far the log is durable.
-pub(super) const END: &str = "raft.end";
+pub(crate) const END: &str = "raft.end";
 
-pub(super) struct ScannedSegments {
-    pub(super) recovered: Recovered,
+/// Finds the header in the first page of the segment with this number.
+pub(crate) type ReadHeader = fn(&[u8], u64) -> Option<SegmentHeader>;
+
+/// What the other files of a directory say about its log.
+#[derive(Default)]
+pub(crate) struct Evidence {
+    /// Whether there is a snapshot, so that the first segments may have been removed.
+    pub(crate) has_snapshot: bool,
+    /// The files that name a log, each with the number of that log.
+    pub(crate) named: Vec<(String, u64)>,
+    /// How far the log is known to have been durable.
+    pub(crate) durable: Lsn,
+}
+
+impl Evidence {
+    /// Collects what the snapshot and the file [`END`] say. The default stands for a missing file.
+    pub(crate) async fn of(snapshot: Option<&SnapshotReader>, noted: LogPlace) -> io::Result<Self> {
+        let mut places = Vec::from_iter((noted != LogPlace::default()).then_some((END, noted)));
+        if let Some(snapshot) = snapshot {
+            places.insert(0, (SNAPSHOT, snapshot.place().await?));
+        }
+        let durable = places.iter().map(|(_, place)| place.durable).max();
+        Ok(Self {
+            has_snapshot: snapshot.is_some(),
+            named: Vec::from_iter(
+                places
+                    .iter()
+                    .map(|(file, place)| ((*file).into(), place.log)),
+            ),
+            durable: durable.unwrap_or_default(),
+        })
+    }
+}
+
+pub(crate) struct ScannedSegments {
+    pub(crate) recovered: Recovered,
+    /// The number that names the log, or `None` if there are no segments yet.
+    pub(crate) log: Option<u64>,
     /// The number of the oldest segment and the segment to append to, or `None` if there are no segments yet.
-    pub(super) segments: Option<(u64, Segment)>,
+    pub(crate) segments: Option<(u64, Segment)>,
     /// Whether the last frame needs no proof.
-    pub(super) is_proven: bool,
+    pub(crate) is_proven: bool,
     /// The files that must be removed before the log goes on, in this order.
-    pub(super) unused: Vec<String>,
+    pub(crate) unused: Vec<String>,
 }
 
-/// Reads a whole log into memory, and changes nothing. Also returns whether it is known to have been longer, as a copy that was
-/// made while its replica ran often is.
-pub(crate) async fn read_log(
-    disk: &Disk,
-    snapshot: Option<LogStart>,
-) -> io::Result<(Recovered, bool)> {
-    let noted = Lsn(Sidecar::read(disk, END).await?.unwrap_or_default());
-    let mut found = recover(disk, usize::MAX, snapshot, Lsn::default()).await?;
-    found
-        .recovered
-        .continue_from(snapshot.unwrap_or_default())?;
-    let is_cut_short = found
-        .segments
-        .is_none_or(|(_, active)| active.last.end < noted);
-    Ok((found.recovered, is_cut_short))
-}
-
-/// Reads all segments, and changes none. The log may begin after a snapshot, if there is one.
-/// It is known to have been durable up to `durable`.
-pub(super) async fn recover(
+/// Reads all segments, and changes none. They must agree with the evidence and with each other.
+pub(crate) async fn recover(
     disk: &Disk,
     log_memory: usize,
-    snapshot: Option<LogStart>,
-    durable: Lsn,
+    evidence: &Evidence,
+    read_header: ReadHeader,
 ) -> io::Result<ScannedSegments> {
+    let durable = evidence.durable;
     let mut unused = disk.list().wait("list log").await?;
     let numbers = Vec::from_iter(unused.iter().filter_map(|file| number(file)));
     unused.retain(|file| file == UNFINISHED);
-    let oldest = match (numbers.first(), snapshot) {
-        (Some(oldest), Some(_)) => *oldest,
-        (Some(1), None) => 1,
-        (None, None) if durable == Lsn::default() => 1,
+    let oldest = match (numbers.first(), evidence.has_snapshot) {
+        (Some(oldest), true) => *oldest,
+        (Some(1), false) => 1,
+        (None, false) if durable == Lsn::default() => 1,
         // Without a snapshot nothing was ever removed; with one there is at least a segment.
-        (Some(_), None) => return Err(DamageKind::NoBeginning { segment: name(1) }.into()),
+        (Some(_), false) => return Err(DamageKind::NoBeginning { segment: name(1) }.into()),
         (None, _) => return Err(missing(durable.segment().max(1)).into()),
     };
-    let mut scan = Scan::new(oldest, log_memory);
+    let mut scan = Scan::new(oldest, log_memory, evidence.named.clone());
     let mut active = None;
     for (number, expected) in numbers.iter().zip(oldest..) {
         if *number != expected {
@@ -70,7 +90,7 @@ pub(super) async fn recover(
         }
         // Opening flushes the data that a killed process left unflushed, because the recovered state relies on it.
         let file = disk.open(&name(*number)).wait("open log").await?;
-        let segment = scan.segment(*number, file).await?;
+        let segment = scan.segment(*number, file, read_header).await?;
         if active.is_none() || scan.is_last_frame_in(*number) {
             active = Some(segment);
         }
@@ -91,6 +111,7 @@ pub(super) async fn recover(
     }
     Ok(ScannedSegments {
         recovered: scan.recovered,
+        log: scan.named.first().map(|(_, log)| *log),
         segments: active.map(|active| (oldest, active)),
         is_proven: scan.is_proven,
         unused,
@@ -111,6 +132,8 @@ fn changed(place: Lsn) -> DamageKind {
 struct Scan {
     recovered: Recovered,
     log_memory: usize,
+    /// The files so far, each with the log that it names.
+    named: Vec<(String, u64)>,
     /// The position of the last frame. It is zero before the log's first frame, and `None` if the frame was in a
     /// removed segment.
     last: Option<Lsn>,
@@ -123,10 +146,11 @@ struct Scan {
 }
 
 impl Scan {
-    fn new(oldest: u64, log_memory: usize) -> Self {
+    fn new(oldest: u64, log_memory: usize, named: Vec<(String, u64)>) -> Self {
         Self {
             recovered: Recovered::default(),
             log_memory,
+            named,
             last: (oldest == 1).then_some(Lsn::default()),
             end: Lsn::new(oldest, FIRST),
             is_proven: true,
@@ -135,13 +159,23 @@ impl Scan {
     }
 
     /// Replays a segment, and returns it ready for appending.
-    async fn segment(&mut self, number: u64, file: File) -> io::Result<Segment> {
+    async fn segment(
+        &mut self,
+        number: u64,
+        file: File,
+        read_header: ReadHeader,
+    ) -> io::Result<Segment> {
         let mut reader = FrameReader::new(file, Lsn::new(number, 0).0);
         let (file, found) = (name(number), reader.length());
-        let Some(header) = read_header(reader.ahead(HEADER).await?, number) else {
+        let Some(header) = read_header(reader.ahead(FIRST as usize).await?, number) else {
             return Err(DamageKind::Header { file }.into());
         };
-        let SegmentHeader { salt, length } = header;
+        let SegmentHeader { log, salt, length } = header;
+        if let Some((stranger, _)) = self.named.iter().find(|(_, named)| *named != log) {
+            let (file, other) = (stranger.clone(), file);
+            return Err(DamageKind::Foreign { file, other }.into());
+        }
+        self.named.push((file.clone(), log));
         if found < length {
             let cut = DamageKind::Cut {
                 file,

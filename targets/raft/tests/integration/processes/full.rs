@@ -2,64 +2,15 @@
 
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write};
-use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::path::Path;
 
-use nix::mount::{MntFlags, MsFlags, mount, umount2};
-use nix::sched::{CloneFlags, unshare};
-use testkit::process::{Group, pause};
+use testkit::process::{Group, SmallDisk, pause, pipeline};
 
+use super::group::PATIENT;
 use super::{QUICK, ask_leader, expect_all, write};
 
-const DISK_BYTES: u64 = 24 << 20;
 /// The limit on retries, which is far more than any step needs.
 const ATTEMPTS: usize = 1200;
-
-/// A file system on a small disk. Only this thread and its child processes see it, and both the disk and the file
-/// system disappear with them.
-struct SmallDisk {
-    place: PathBuf,
-}
-
-impl Drop for SmallDisk {
-    fn drop(&mut self) {
-        // The directory cannot be removed while it is mounted.
-        let _gone = umount2(&self.place, MntFlags::MNT_DETACH);
-    }
-}
-
-/// Makes the disk in `directory`.
-fn mount_small(directory: &Path) -> Result<SmallDisk, String> {
-    let (image, place) = (directory.join("disk"), directory.join("mounted"));
-    fs::create_dir(&place).unwrap();
-    let done = |output: std::io::Result<Output>| match output {
-        Ok(output) if output.status.success() => Ok(()),
-        Ok(output) => Err(String::from_utf8_lossy(&output.stderr).into_owned()),
-        Err(error) => Err(error.to_string()),
-    };
-    let private = || {
-        unshare(CloneFlags::CLONE_NEWNS)?;
-        let none = None::<&str>;
-        mount(none, "/", none, MsFlags::MS_REC | MsFlags::MS_PRIVATE, none)
-    };
-    private().map_err(|error| error.to_string())?;
-    File::create(&image)
-        .and_then(|file| file.set_len(DISK_BYTES))
-        .unwrap();
-    done(
-        Command::new("mkfs.ext4")
-            .args(["-q", "-m", "0"])
-            .arg(&image)
-            .output(),
-    )?;
-    done(
-        Command::new("mount")
-            .args(["-o", "loop"])
-            .args([&image, &place])
-            .output(),
-    )?;
-    Ok(SmallDisk { place })
-}
 
 /// Fills the file system, and returns how much was written.
 fn fill_disk(path: &Path) -> usize {
@@ -106,13 +57,8 @@ fn reports_full_disk(group: &Group) -> Vec<bool> {
 
 #[test]
 fn a_group_whose_disk_is_full_refuses_writes_and_forgets_none() {
-    let outside = tempfile::tempdir().unwrap();
-    let small = match mount_small(outside.path()) {
-        Ok(small) => small,
-        Err(why) => {
-            println!("skipped: mounting a small file system needs root and mkfs.ext4 ({why})");
-            return;
-        }
+    let Some(small) = SmallDisk::mount(24 << 20) else {
+        return;
     };
     let directory = tempfile::tempdir_in(&small.place).unwrap();
     let other = small.place.join("somebody else's");
@@ -154,4 +100,28 @@ fn a_group_whose_disk_is_full_refuses_writes_and_forgets_none() {
     assert!(room_everywhere, "and everybody says so");
     write(&group, full..full + 100);
     expect_all(&group, 0..full + 100);
+}
+
+#[test]
+fn reads_are_served_after_a_pipeline_of_long_values_has_filled_the_disks() {
+    let Some(small) = SmallDisk::mount(200 << 20) else {
+        return;
+    };
+    let group = Group::start(tempfile::tempdir_in(&small.place).unwrap(), 3, &PATIENT);
+    write(&group, 0..1);
+    let value = "x".repeat(1_000_000);
+    let keys = Vec::from_iter((0..100).map(|key| format!("long{key}")));
+    let sets = Vec::from_iter(keys.iter().map(|key| vec!["SET", key, &value]));
+    let replies = pipeline(&mut group.connect_to_leader(), &sets);
+    assert!(replies.iter().any(|reply| reply.starts_with("-MISCONF")));
+    let mut client = None;
+    for (key, reply) in keys.iter().zip(replies) {
+        let length = ask_leader(&group, &mut client, &["STRLEN", key]);
+        match reply.split(' ').next().unwrap() {
+            "OK" => assert_eq!(length, "1000000"),
+            "-MISCONF" => assert_eq!(length, "0"),
+            _ => panic!("{reply}"),
+        }
+    }
+    expect_all(&group, 0..1);
 }

@@ -27,6 +27,9 @@ pub(crate) const STEADY: Options = Options {
 /// The options of a replica that waits to be added to a group.
 pub(crate) const JOINS: &str = "joins";
 
+/// The settings of the product, with the election timeout of [`STEADY`].
+pub(crate) const PATIENT: &str = "patient";
+
 /// Formats the options for a replica's process to parse.
 impl fmt::Display for Options {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -44,6 +47,12 @@ pub(crate) fn become_replica_if_asked() {
     testkit::process::become_replica_if_asked(|id, mut members, data_dir, options| {
         if options == DEFAULTS {
             return serve(Config::new(id, members, data_dir));
+        }
+        if options == PATIENT {
+            return serve(Config {
+                timing: Timing::new(STEADY.election_timeout, Timing::default().heartbeat),
+                ..Config::new(id, members, data_dir)
+            });
         }
         if options == JOINS {
             members.retain(|member, _| *member == id);

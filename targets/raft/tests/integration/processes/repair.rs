@@ -14,14 +14,14 @@ use testkit::process::{Group, pause};
 
 use super::{QUICK, expect_all, write};
 
-/// Starts three replicas, and waits until each has a snapshot and an identity. Also returns the parent of their directories.
+/// Starts three replicas, and waits until each has a snapshot and an owner file. Also returns the parent of their directories.
 fn established_group() -> (Group, PathBuf) {
     let directory = tempfile::tempdir().unwrap();
     let root = directory.path().to_owned();
     let group = Group::start(directory, 3, &QUICK);
     write(&group, 0..10);
     let has_files = |id| {
-        ["snapshot", "raft.identity", "raft.owner"]
+        ["snapshot", "raft.owner"]
             .iter()
             .all(|file| root.join(format!("{id}/{file}")).exists())
     };

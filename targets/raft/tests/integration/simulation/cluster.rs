@@ -8,12 +8,10 @@ use std::time::Duration;
 
 use depfast::handshake::Check;
 use depfast::{Env, Rng};
-use depfast_raft::config::{
-    BATCH_REQUESTS, DISK_BACKLOG, LOG_MEMORY, MESSAGE_BYTES, QUEUE_BYTES, SNAPSHOT_BYTES,
-};
+use depfast_raft::config::{DISK_BACKLOG, LOG_MEMORY, MESSAGE_BYTES, QUEUE_BYTES, SNAPSHOT_BYTES};
 use depfast_raft::{Config, MemberEndpoints, Mutation, Raft, Reads, ReplicaId, Term, Timing};
 use kv::store::MAX_SESSIONS;
-use kv::{Replica, ReplicaRole};
+use kv::{ClientLimits, Replica, ReplicaRole};
 use testkit::sim::{ClientOptions, ask, client_address, peer_address, pick};
 
 use super::groups::members_of;
@@ -27,10 +25,11 @@ pub(crate) const CLIENTS: ClientOptions = ClientOptions {
     keys: 3,
     think: Duration::from_millis(8),
     writes: 0.6,
+    value_bytes: 0,
     // Longer than an election, so that a client sees leaders change.
     timeout: Duration::from_millis(700),
     sessions: true,
-    refusals: &["TRYAGAIN", "MISCONF"],
+    refusals: &["MISCONF"],
 };
 
 /// How the replicas of a group are set up.
@@ -43,7 +42,7 @@ pub(crate) struct Setup {
     pub(crate) snapshot_bytes: u64,
     pub(crate) segment_bytes: u64,
     pub(crate) queue_bytes: usize,
-    pub(crate) batch_requests: usize,
+    pub(crate) backlog_requests: usize,
     pub(crate) max_sessions: usize,
     pub(crate) default_timeout: Option<Duration>,
     pub(crate) election_timeout: Duration,
@@ -68,7 +67,7 @@ impl Setup {
             // Segments are small, so that there are many.
             segment_bytes: 16 << 10,
             queue_bytes: QUEUE_BYTES,
-            batch_requests: BATCH_REQUESTS,
+            backlog_requests: ClientLimits::default().backlog_requests,
             max_sessions: MAX_SESSIONS,
             default_timeout: None,
             election_timeout: ELECTION_TIMEOUT,
@@ -91,7 +90,7 @@ impl Setup {
             log_memory: pick(rng, &[0, 0, 0, 256, 8 << 10, 1 << 20]),
             segment_bytes: pick(rng, &[5 << 10, 16 << 10]),
             queue_bytes: pick(rng, &[256, QUEUE_BYTES]),
-            batch_requests: pick(rng, &[1, BATCH_REQUESTS, BATCH_REQUESTS]),
+            backlog_requests: pick(rng, &[2, 1 << 15, 1 << 15]),
             election_timeout: ELECTION_TIMEOUT,
             election_spread: ELECTION_TIMEOUT / pick(rng, &[1, 1, 10]),
             message_bytes: pick(rng, &[MESSAGE_BYTES, 1]),
@@ -118,6 +117,13 @@ impl testkit::sim::Setup for Setup {
         self.size
     }
 
+    fn limits(&self) -> ClientLimits {
+        ClientLimits {
+            backlog_requests: self.backlog_requests,
+            ..ClientLimits::default()
+        }
+    }
+
     fn spares(&self) -> u32 {
         self.spares
     }
@@ -142,7 +148,6 @@ impl testkit::sim::Setup for Setup {
             snapshot_bytes: self.snapshot_bytes,
             segment_bytes: self.segment_bytes,
             queue_bytes: self.queue_bytes,
-            batch_requests: self.batch_requests,
             max_sessions: self.max_sessions,
             reads: self.reads,
             mutation: self.mutation,

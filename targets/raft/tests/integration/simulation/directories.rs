@@ -26,41 +26,55 @@ fn lead(script: &Script<Program>, id: u32, machines: &[u32]) {
 }
 
 #[test]
-fn a_founder_without_its_owner_file_does_not_lead_alone() {
+fn a_founder_refuses_other_members_with_or_without_its_owner_file() {
     let script = three();
-    script.sim.partition(&[NodeId(2)]);
-    script.start(2, &[2]);
-    assert!(
-        script
-            .stop_message(2)
-            .contains("remove the file `raft.owner`")
-    );
-    script.remove(2, |name| name == "raft.owner");
-    script.run(2, script.line(4, &[4]));
-    assert!(script.stop_message(2).contains("belongs to replica 2"));
-    script.start(2, &[2]);
-    script.sim.run_for(3 * SECOND);
-    assert!(script.ask(2, "SET alone v").starts_with("-CLUSTERDOWN"));
-    script.sim.restore();
+    for _ in 0..2 {
+        for members in [&[2][..], &[1, 2], &[1, 2, 3, 4]] {
+            script.start(2, members);
+            let said = script.stop_message(2);
+            assert!(
+                said.contains("the members 1, 2, 3") && !said.contains("remove"),
+                "{said}"
+            );
+        }
+        script.run(2, script.line(4, &[4]));
+        assert!(script.stop_message(2).contains("belongs to replica 2"));
+        script.remove(2, |name| name == "raft.owner");
+    }
+    script.join(2, 2);
+    assert!(script.stop_message(2).contains("belongs to a founder"));
+    script.start(2, &THREE);
     script.kill(&[3]);
     assert_eq!(script.missing(&[1, 2], 0..100), 0);
 }
 
-/// A replica that ignores its manifest stands for one with a log of version 0.5.0.
 #[test]
-fn an_earlier_log_without_its_owner_file_needs_the_peers_that_it_has_met() {
+fn a_command_stays_valid_when_the_members_change() {
     let mut script = three();
-    script.program.mutation = Some(Mutation::IgnoreManifest);
-    script.remove(2, |name| name == "raft.owner");
-    script.start(2, &[2]);
+    script.program.snapshot_bytes = 256;
+    script.join(4, 4);
+    assert_eq!(script.add(1, 4, 4), "OK");
+    let four = [1, 2, 3, 4];
+    script.start(2, &four);
+    script.join(5, 5);
+    assert_eq!(script.add(1, 5, 5), "OK");
+    script.write(&[1], 100..400);
+    for (members, is_accepted) in [
+        (&four[..], true),
+        (&[1, 2, 3, 4, 5], true),
+        (&THREE, true),
+        (&[1, 2, 3, 4, 5, 6], false),
+        (&four, false),
+    ] {
+        script.start(2, members);
+        let said = script.stop_message(2);
+        assert_eq!(said.is_empty(), is_accepted, "{members:?}: {said}");
+    }
     assert!(
         script
             .stop_message(2)
-            .contains("has worked with the members 1, 3")
+            .contains("the members 1, 2, 3, 4, 5,")
     );
-    script.start(2, &THREE);
-    script.kill(&[3]);
-    assert_eq!(script.missing(&[1, 2], 0..100), 0);
 }
 
 #[test]
@@ -78,18 +92,38 @@ fn an_older_log_is_refused_although_it_was_never_idle() {
     assert!(script.stop_message(2).contains("the log is damaged"));
 }
 
+/// Returns a group like [`three`] whose members take snapshots often.
+pub(crate) fn three_with_snapshots() -> Script<Program> {
+    let mut program = Program::USUAL;
+    program.snapshot_bytes = 2 << 10;
+    let script = Script::founded(1, program, &THREE, |_| {});
+    script.write(&THREE, 0..100);
+    script
+}
+
 #[test]
-fn the_identity_file_of_another_log_is_refused() {
-    let script = three();
+fn each_file_of_another_member_is_refused() {
+    for file in ["snapshot", "raft.end", "0000000001.log", "0000000002.log"] {
+        let script = three_with_snapshots();
+        script
+            .sim
+            .copy_files(NodeId(3), NodeId(2), |name| name == file);
+        script.start(2, &THREE);
+        let said = script.stop_message(2);
+        assert!(said.contains(file) && said.contains("were mixed"), "{said}");
+    }
+}
+
+#[test]
+fn a_snapshot_reveals_an_earlier_log() {
+    let script = three_with_snapshots();
+    script.sim.copy_files(NodeId(2), NodeId(9), |_| true);
+    script.write(&THREE, 100..300);
     script
         .sim
-        .copy_files(NodeId(3), NodeId(2), |name| name == "raft.identity");
+        .copy_files(NodeId(9), NodeId(2), |name| name != "snapshot");
     script.start(2, &THREE);
-    assert!(script.stop_message(2).contains("belongs to another log"));
-    script.remove(2, |name| name == "raft.identity");
-    script.start(2, &THREE);
-    script.kill(&[3]);
-    assert_eq!(script.missing(&[1, 2], 0..100), 0);
+    assert!(script.stop_message(2).contains("the log is damaged"));
 }
 
 #[test]

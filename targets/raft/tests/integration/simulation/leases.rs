@@ -72,20 +72,3 @@ fn a_replica_says_how_long_it_keeps_an_earlier_promise() {
     script.start_all(&THREE);
     assert_eq!(script.sim.warnings(), warnings);
 }
-
-/// A replica that ignores its manifest stands for version 0.5.0, which knows only the file.
-#[test]
-fn a_promise_survives_in_the_log_and_in_its_file_alone() {
-    for ignores_log in [false, true] {
-        let mut script = with_long_leases(Program::USUAL, &THREE);
-        let follower = script.leader(&THREE) % 3 + 1;
-        if ignores_log {
-            script.program.mutation = Some(Mutation::IgnoreManifest);
-        } else {
-            script.remove(follower, |name| name == "raft.promise");
-        }
-        script.start(follower, &THREE);
-        let warnings = script.sim.warnings();
-        assert!(warnings[0].1.contains("the next 3.0 s"), "{warnings:?}");
-    }
-}

@@ -13,7 +13,7 @@ use kv::store::MAX_SESSIONS;
 use testkit::sim::pipelines::pipeline_forever;
 use testkit::sim::sessions;
 use testkit::sim::{
-    Client, ClientOptions, Counts, History, Life, RandomFaults, check_rebuild, pick,
+    Client, ClientOptions, Counts, History, Life, RandomFaults, Rebuilds, Traffic, pick,
 };
 
 use super::cluster::{CLIENTS, Cluster, Setup, is_healed};
@@ -31,7 +31,7 @@ pub(crate) fn live(seed: u64, setup: &Setup, disks_lie: bool) -> Result<Life, St
     sim.skip_check(setup.skipped_check);
     let cluster = Cluster::start(&sim, setup.clone());
     let started = cluster.started();
-    let life = live_in(&sim, &cluster, disks_lie)?;
+    let life = live_in(&sim, &cluster, Traffic::draw(seed), disks_lie)?;
     drop((cluster, sim));
     match &outlived(&started.borrow())[..] {
         [] => Ok(life),
@@ -64,13 +64,19 @@ fn read_at_deposed_leaders(cluster: &Cluster, env: &Env, history: &History) {
     }
 }
 
-fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String> {
+fn live_in(
+    sim: &Sim,
+    cluster: &Cluster,
+    traffic: Traffic,
+    disks_lie: bool,
+) -> Result<Life, String> {
     let history = History::default();
     // The clocks are set before anything runs, because a clock that jumps would break a lease.
     faults::skew_clocks(cluster);
     let mut observer = Observer::new(cluster);
     observer.run_for(Duration::from_millis(500))?;
 
+    traffic.limit_links(cluster);
     // The clients and the faults run on this node, which is crashed when it is time to heal.
     let world = depfast::NodeId(1000);
     let rng = &mut sim.rng();
@@ -80,6 +86,7 @@ fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String
     let usual = ClientOptions {
         think,
         sessions: keeps_sessions,
+        value_bytes: traffic.value_bytes,
         ..CLIENTS
     };
     let sessions = sessions::sessions(pick(rng, &[0, 0, 0, 1, 2]));
@@ -109,18 +116,20 @@ fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String
         }
         RandomFaults::run(group, env, options, counts).await;
     });
-    let (mut backlogged, mut rebuilds) = (0, 0);
+    let (mut backlogged, mut rebuilds) = (0, Rebuilds::default());
     let end = sim.now() + FAULT_DURATION;
     while sim.now() < end {
         observer.run_for(SLICE)?;
         if !disks_lie && rng.chance(REBUILDS) {
-            rebuilds += u64::from(check_rebuild::<OldLogs>(
-                sim,
-                &cluster.ids,
-                &history,
-                CLIENTS.keys,
-                rng,
-            )?);
+            // With a spare, the members change.
+            let is_fixed = cluster.setup.spares == 0;
+            let dispensable = if is_fixed {
+                (cluster.ids.len() - 1) / 2
+            } else {
+                0
+            };
+            let nodes = (&cluster.ids[..], dispensable);
+            rebuilds.check::<OldLogs>(sim, nodes, &history, CLIENTS.keys, rng)?;
         }
         for (_, replica) in cluster.running() {
             backlogged += u64::from(replica.backlog() > cluster.setup.disk_backlog);
@@ -131,6 +140,7 @@ fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String
     let counter = read_everything(cluster, &mut observer, &history)?;
 
     let mut life = Life::of(sim, &history, CLIENTS.keys)?;
+    traffic.count(&mut life);
     if cluster.setup.reads == Reads::Quorum {
         observer.check_reads(&life);
     }
@@ -147,7 +157,7 @@ fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String
     life.count("committed entries", invariants.committed() as u64);
     let changes = invariants.leaders().saturating_sub(1);
     life.count("leader changes", changes as u64);
-    life.count("rebuilds from a majority", rebuilds);
+    life.count("rebuilds from a majority", rebuilds.count);
     life.count("backlogged disks", backlogged);
     life.count("installed snapshots", invariants.installed());
     Ok(life)

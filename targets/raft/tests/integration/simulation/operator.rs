@@ -13,7 +13,7 @@ use depfast_raft::config::MESSAGE_BYTES;
 use depfast_raft::{Config, LogIndex, Mutation, Raft, Reads, Timing, rebuild, run};
 use kv::rebuild::Logs;
 use kv::{Command, Store};
-use testkit::sim::operator::{CommandLine, Operated, REBUILDS, STEPS, copy_of, operate};
+use testkit::sim::operator::{COPIES, CommandLine, Operated, REBUILDS, STEPS, copy_of, operate};
 use testkit::sim::{Life, check_seeds, first_violation, pick};
 
 /// How many seeds run by default.
@@ -22,7 +22,7 @@ const SEEDS: u64 = 400;
 #[derive(Clone)]
 pub(crate) struct Program {
     message_bytes: usize,
-    snapshot_bytes: u64,
+    pub(crate) snapshot_bytes: u64,
     pub(crate) mutation: Option<Mutation>,
     keeps_longest_log: bool,
 }
@@ -35,7 +35,7 @@ impl Program {
         keeps_longest_log: false,
     };
 
-    fn config(&self, line: CommandLine) -> Config {
+    pub(crate) fn config(&self, line: CommandLine) -> Config {
         Config {
             joins: line.is_newcomer,
             durability: line.settings.durability,
@@ -126,7 +126,7 @@ fn live(seed: u64, flaw: Option<Flaw>) -> Result<Life, String> {
 fn no_operator_loses_a_write() {
     let total = check_seeds(SEEDS, |seed| live(seed, None));
     if total["seeds"] >= SEEDS {
-        for name in STEPS.into_iter().chain(REBUILDS).chain([
+        for name in STEPS.into_iter().chain(REBUILDS).chain(COPIES).chain([
             "completed changes",
             "refused directories",
             "accepted directories",
@@ -150,7 +150,7 @@ mod planted {
 
     #[test]
     fn replaying_old_members_at_a_learner() {
-        expect_found(Flaw::Protocol(Mutation::ReplayOldMembers), 213);
+        expect_found(Flaw::Protocol(Mutation::ReplayOldMembers), 961);
     }
 
     #[test]
@@ -160,7 +160,7 @@ mod planted {
 
     #[test]
     fn a_lease_of_the_leaders_own_timeout() {
-        expect_found(Flaw::Protocol(Mutation::OwnLease), 713);
+        expect_found(Flaw::Protocol(Mutation::OwnLease), 1614);
     }
 
     #[test]
@@ -170,12 +170,12 @@ mod planted {
 
     #[test]
     fn a_lease_of_former_voters() {
-        expect_found(Flaw::Protocol(Mutation::LeaseOfFormerVoters), 1260);
+        expect_found(Flaw::Protocol(Mutation::LeaseOfFormerVoters), 2193);
     }
 
     #[test]
-    fn trusting_the_files_beside_the_log() {
-        expect_found(Flaw::Protocol(Mutation::IgnoreManifest), 0);
+    fn ignoring_the_members_in_the_command() {
+        expect_found(Flaw::Protocol(Mutation::IgnoreCommand), 0);
     }
 
     #[test]

@@ -15,10 +15,10 @@ const SEEDS: u64 = 20_000;
 /// A long search starts where it is known to succeed. If a change gives that seed another meaning, the search simply goes on.
 fn first_seed(mutation: Mutation) -> u64 {
     match mutation {
-        Mutation::RepeatVote => 2250,
-        Mutation::TermBehindSnapshot => 1765,
-        Mutation::CompactBeforeInstall => 349,
-        Mutation::LeaveEarly => 884,
+        Mutation::RepeatVote => 3455,
+        Mutation::TermBehindSnapshot => 1975,
+        Mutation::CompactBeforeInstall => 525,
+        Mutation::LeaveEarly => 1804,
         _ => 0,
     }
 }

@@ -3,8 +3,6 @@
 use std::time::Duration;
 
 use depfast::NodeId;
-use depfast_raft::Mutation;
-use kv::rebuild::Uncounted;
 use testkit::sim::client_address;
 use testkit::sim::operator::Script;
 
@@ -29,33 +27,29 @@ fn a_deposed_leader_with_a_longer_log_is_passed_over() {
     script.kill(&five);
     assert!(script.rebuild(&[deposed], &[]).entries > script.rebuild(&others[..1], &[]).entries);
     for from in [[deposed, others[0]], [others[0], deposed]] {
-        let salvage = script.rebuild(&from, &[]);
-        assert_eq!((salvage.store.len(), salvage.is_complete()), (100, false));
+        assert_eq!(script.rebuild(&from, &[]).store.len(), 100);
     }
-    assert!(
-        script
-            .rebuild(&[others[0], deposed, others[1]], &THREE)
-            .is_complete()
-    );
+    script.rebuild(&[others[0], deposed, others[1]], &THREE);
     script.sim.restore();
     script.start_all(&THREE);
     assert_eq!(script.missing(&THREE, 0..100), 0);
 }
 
 #[test]
-fn a_copy_of_a_member_does_not_make_a_majority() {
+fn a_copy_that_lacks_its_end_is_used_and_named() {
     let script = three();
     script.sim.copy_files(NodeId(1), NodeId(9), |_| true);
-    assert!(!script.rebuild(&[1, 9], &[]).is_complete());
-    assert!(script.rebuild(&[2, 9], &[]).is_complete());
     // A copy that is made while the replica runs may note a later end than its log has.
     script.write(&THREE, 100..110);
     script
         .sim
         .copy_files(NodeId(1), NodeId(9), |name| name == "raft.end");
     let salvage = script.rebuild(&[2, 9], &[]);
-    assert_eq!((salvage.store.len(), salvage.is_complete()), (110, false));
-    assert_eq!(salvage.uncounted, [(1, Uncounted::CutShort)]);
+    assert_eq!(
+        (salvage.store.len(), &salvage.cut_short[..]),
+        (110, &[1][..])
+    );
+    assert_eq!(script.rebuild(&[9], &[]).store.len(), 100);
 }
 
 #[test]
@@ -94,30 +88,23 @@ fn a_rebuilt_directory_without_its_snapshot_is_refused() {
     }
 }
 
-/// A replica that ignores its manifest stands for one with a log of version 0.4.0.
 #[test]
-fn an_old_member_without_its_identity_file_does_not_displace_its_namesake() {
-    for mutation in [None, Some(Mutation::IgnoreManifest)] {
-        let mut script = three();
-        for _ in 0..3 {
-            assert_eq!(script.ask(script.leader(&THREE), "DF.TRANSFER"), "OK");
-            script.sim.run_for(SECOND);
-        }
-        script.kill(&THREE);
-        script
-            .sim
-            .copy_files(NodeId(1), NodeId(9), |name| name != "raft.identity");
-        script.rebuild(&[1], &THREE);
-        script.start_all(&THREE);
-        script.write(&THREE, 100..120);
-        script.kill(&THREE);
-        script.sim.swap_files(NodeId(1), NodeId(9));
-        script.program.mutation = mutation;
-        script.start(1, &THREE);
-        script.program.mutation = None;
-        script.start(2, &THREE);
-        script.sim.run_for(3 * SECOND);
-        script.start(3, &THREE);
-        assert_eq!(script.missing(&THREE, 0..120), 0, "{mutation:?}");
+fn an_old_member_does_not_displace_its_namesake() {
+    let script = three();
+    for _ in 0..3 {
+        assert_eq!(script.ask(script.leader(&THREE), "DF.TRANSFER"), "OK");
+        script.sim.run_for(SECOND);
     }
+    script.kill(&THREE);
+    script.sim.copy_files(NodeId(1), NodeId(9), |_| true);
+    script.rebuild(&[1], &THREE);
+    script.start_all(&THREE);
+    script.write(&THREE, 100..120);
+    script.kill(&THREE);
+    script.sim.swap_files(NodeId(1), NodeId(9));
+    script.start(1, &THREE);
+    script.start(2, &THREE);
+    script.sim.run_for(3 * SECOND);
+    script.start(3, &THREE);
+    assert_eq!(script.missing(&THREE, 0..120), 0);
 }

@@ -18,6 +18,8 @@ use super::model::{StoredLog, batch};
 
 /// Where the frames of a segment begin.
 const FIRST: u64 = 4096;
+/// The length of a segment's header.
+const HEADER: u64 = 40;
 /// The length of a frame header, and the alignment of frames.
 const HEAD: u64 = 32;
 const ALIGNMENT: u64 = 8;
@@ -72,7 +74,7 @@ fn write(directory: &Path, shape: Shape) -> Vec<u64> {
         env.within("a minute", Duration::from_secs(60), proof)
             .await
             .expect("in time");
-        while Sidecar::read(&env.disk(), "raft.end").await.unwrap() < Some(wal.end().0) {
+        while Sidecar::read(&env.disk(), "raft.end").await.unwrap() != Some(wal.place()) {
             env.timeout("noted end", Duration::from_millis(20)).await;
         }
         // The seal of a full segment and the next segment are written in the background.
@@ -208,7 +210,7 @@ fn every_flipped_bit_is_refused_or_harmless() {
     for segment in 1..=scene.active() {
         let ends = scene.ends_in(segment);
         let last = ends.clone().next_back().unwrap();
-        let header = 0..HEAD;
+        let header = 0..HEADER;
         for offset in header.chain(FIRST..last) {
             let found = scene.flip(segment, offset);
             if offset < FIRST {
@@ -267,12 +269,12 @@ fn a_missing_or_shortened_segment_is_refused() {
             },
         };
         assert_eq!(missing, Err(expected), "{segment}");
-        for length in (0..HEAD)
+        for length in (0..HEADER)
             .chain([FIRST - 1])
             .chain(FIRST..scene.shape.segment_bytes)
         {
             let file = file(segment);
-            let expected = if length < HEAD {
+            let expected = if length < HEADER {
                 DamageKind::Header { file }
             } else {
                 let (found, length) = (length, scene.shape.segment_bytes);

@@ -72,7 +72,7 @@ impl Life {
             log_memory: usize::MAX,
             segment_bytes: SEGMENT,
         };
-        let opened = Wal::open(&env, &options, latest.as_ref()).await;
+        let opened = Wal::open(&env, &options, snapshots.reader().as_ref()).await;
         let rotten = std::mem::take(&mut known.borrow_mut().rotten);
         let (wal, recovered) = match opened {
             Ok(opened) => opened,
@@ -215,7 +215,7 @@ impl Life {
         let mut writer = self.snapshots.begin(meta.clone()).await.unwrap();
         writer.write(Bytes::from(vec![1; 300])).await.unwrap();
         self.known.borrow_mut().coming = Some(meta.clone());
-        writer.finish().await.unwrap();
+        writer.finish(self.wal.place()).await.unwrap();
         self.known.borrow_mut().snapshot = Some(meta.clone());
         meta
     }

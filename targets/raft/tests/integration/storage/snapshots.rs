@@ -8,10 +8,14 @@ use std::time::Duration;
 use bytes::Bytes;
 use depfast::sim::{DiskFault, Sim};
 use depfast::{Env, NodeId, real};
-use depfast_raft::storage::{SnapshotMeta, SnapshotReader, Snapshots, is_full};
+use depfast_raft::storage::{LogPlace, Lsn, SnapshotMeta, SnapshotReader, Snapshots, is_full};
 use depfast_raft::{Durability, LogIndex, Term};
 
 const NODE: NodeId = NodeId(1);
+const PLACE: LogPlace = LogPlace {
+    log: 7,
+    durable: Lsn(9),
+};
 
 fn meta(index: u64) -> SnapshotMeta {
     SnapshotMeta {
@@ -34,7 +38,7 @@ async fn write(snapshots: &Rc<Snapshots>, index: u64) -> io::Result<()> {
     for chunk in chunks(index) {
         writer.write(chunk).await?;
     }
-    writer.finish().await
+    writer.finish(PLACE).await
 }
 
 async fn read(reader: &SnapshotReader) -> Vec<Bytes> {
@@ -97,7 +101,7 @@ fn a_receiver_needs_the_chunks_at_the_same_offsets() {
             writer.write(chunk.bytes).await.unwrap();
             assert_eq!(writer.offset(), chunk.next);
         }
-        writer.finish().await.unwrap();
+        writer.finish(PLACE).await.unwrap();
         assert_eq!(read(&receiver.reader().unwrap()).await, chunks(10));
     })
     .unwrap();
@@ -195,6 +199,7 @@ fn damage_is_reported_with_its_location() {
         3000,
         good.len() - 1,
         good.len() - 10,
+        good.len() - 40,
     ] {
         let mut bad = good.clone();
         bad[position] ^= 1;
@@ -206,14 +211,11 @@ fn damage_is_reported_with_its_location() {
             while let Some(chunk) = reader.chunk_at(offset).await? {
                 offset = chunk.next;
             }
-            io::Result::Ok(())
+            reader.place().await
         });
         let error = error.unwrap().expect_err("damage");
         assert_eq!(error.kind(), io::ErrorKind::InvalidData, "byte {position}");
-        assert!(
-            error
-                .to_string()
-                .contains("file `snapshot` is damaged at byte ")
-        );
+        let said = error.to_string();
+        assert!(said.contains("file `snapshot` is damaged") && said.contains(" at byte "));
     }
 }

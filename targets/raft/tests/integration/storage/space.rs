@@ -38,8 +38,9 @@ impl Storage {
             log_memory: usize::MAX,
             segment_bytes: SEGMENT,
         };
-        let latest = snapshots.latest();
-        let (wal, recovered) = Wal::open(env, &options, latest.as_ref()).await.unwrap();
+        let (wal, recovered) = Wal::open(env, &options, snapshots.reader().as_ref())
+            .await
+            .unwrap();
         Self {
             wal,
             state: StoredLog::of(&recovered),
@@ -68,7 +69,7 @@ impl Storage {
             configuration: Bytes::new(),
         };
         let writer = self.snapshots.begin(meta.clone()).await.unwrap();
-        writer.finish().await.unwrap();
+        writer.finish(self.wal.place()).await.unwrap();
         self.wal.compact(&mut self.log, meta.index);
     }
 }

@@ -19,6 +19,11 @@ const WRITES_PER_KEY: u64 = 4;
 /// The errors which promise that a command had no effect.
 const REFUSALS: [&str; 4] = ["-MOVED", "-CLUSTERDOWN", "-TRYAGAIN", "-MISCONF"];
 
+/// The key that only the write of this value sets. It shows that the write has taken effect, even if it was overwritten.
+pub(super) fn trace_of(value: u64) -> String {
+    format!("w{value}")
+}
+
 #[derive(Default)]
 pub(super) struct Recorder {
     /// The writes that were refused are `None`.
@@ -146,7 +151,8 @@ impl<S: Operated> Site<S> {
         let (key, position) = (value / WRITES_PER_KEY, history.operations.borrow().len());
         let unknown = Operation::unknown_write(machine.0, key, value).took(invoked, invoked);
         history.operations.borrow_mut().push(Some(unknown));
-        let words = ["SET", &key.to_string(), &value.to_string()];
+        let (text, trace) = (value.to_string(), trace_of(value));
+        let words = ["MSET", &key.to_string(), &text, &trace, &text];
         let reply = self.ask(stream, &words).await.unwrap_or_default();
         let recorded = &mut history.operations.borrow_mut()[position];
         if reply == "OK" {

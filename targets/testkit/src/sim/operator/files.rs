@@ -16,6 +16,7 @@ impl<S: Operated> Site<S> {
     pub(super) fn maybe_back_up(&self) {
         for machine in machines().filter(|machine| self.sim.is_up(*machine) && self.chance(0.3)) {
             let copy = self.copy(machine);
+            self.archive(machine, copy);
             self.backups
                 .borrow_mut()
                 .entry(machine)

@@ -9,6 +9,7 @@
 //! second replica is given `--durability memory`, because those could form a group that loses a log in every restart.
 
 mod clients;
+mod copies;
 mod faults;
 mod files;
 mod rebuild;
@@ -32,6 +33,7 @@ use kv::{Durability, MemberEndpoints, Store};
 
 use super::{Life, outcome};
 use crate::{expect_linearizable, number};
+pub use copies::COPIES;
 pub use script::Script;
 use site::Site;
 pub use steps::STEPS;
@@ -157,6 +159,7 @@ impl<S: Operated> Site<S> {
             }
         }
         self.take_steps().await;
-        self.expect_everything().await
+        self.expect_everything().await?;
+        self.misuse_copies().await
     }
 }

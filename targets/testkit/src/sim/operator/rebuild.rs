@@ -30,7 +30,9 @@ impl<S: Operated> Site<S> {
             this.sleep(election).await;
             machines().for_each(|machine| this.rush(machine));
             let moment = this.rng().duration(&(Duration::ZERO..rush));
-            this.sleep(moment).await;
+            this.sleep(moment / 2).await;
+            this.maybe_back_up();
+            this.sleep(moment / 2).await;
             if this.chance(0.5) {
                 this.strike().await;
             } else if let Some(machine) = this.machine_of(this.any_member()) {

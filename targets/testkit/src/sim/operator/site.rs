@@ -10,6 +10,7 @@ use depfast::{Env, NodeId, Rng, Stream};
 use kv::{Durability, MemberEndpoints};
 
 use super::clients::Recorder;
+use super::copies::Backup;
 use super::{CommandLine, Operated, Settings};
 use crate::sim::{ask, client_address, peer_address, pick};
 
@@ -60,6 +61,8 @@ pub(super) struct Site<S> {
     stops: Rc<RefCell<BTreeMap<NodeId, String>>>,
     /// For each machine, the nodes with earlier copies of its present disk.
     pub(super) backups: RefCell<BTreeMap<NodeId, Vec<NodeId>>>,
+    /// The copies of all disks, in the order in which they were made.
+    pub(super) archive: RefCell<Vec<Backup>>,
     /// A machine that lacks a file and has not started yet, and the copy of its whole directory.
     pub(super) tampered: Cell<Option<(NodeId, NodeId)>>,
     copies: Cell<u32>,
@@ -111,6 +114,7 @@ impl<S: Operated> Site<S> {
             starts: RefCell::default(),
             stops: Rc::default(),
             backups: RefCell::default(),
+            archive: RefCell::default(),
             tampered: Cell::default(),
             copies: Cell::default(),
             history: Recorder::default(),
@@ -176,13 +180,19 @@ impl<S: Operated> Site<S> {
 
     /// Waits until a machine's replica serves its port or has stopped by itself, and returns which.
     pub(super) async fn has_started(&self, machine: NodeId) -> bool {
-        while self.connect(machine).is_none() {
-            if self.stops.borrow().contains_key(&machine) {
-                return false;
+        let address = client_address(machine);
+        self.started_at(machine, &address).await.is_ok()
+    }
+
+    /// Waits until a node's replica serves an address, or returns the message with which it has stopped.
+    pub(super) async fn started_at(&self, node: NodeId, address: &str) -> Result<(), String> {
+        while self.sim.connect(address).is_err() {
+            if let Some(message) = self.stops.borrow().get(&node) {
+                return Err(message.clone());
             }
             self.sleep(START_POLL).await;
         }
-        true
+        Ok(())
     }
 
     pub(super) fn last_command(&self, machine: NodeId) -> Option<CommandLine> {

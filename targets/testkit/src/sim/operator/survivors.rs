@@ -1,4 +1,4 @@
-//! Merges random sets of the old group's directories, and judges each result.
+//! Merges random sets of the old group's directories and of their backups, and judges each result.
 //!
 //! What a directory holds, and whose it is, is learned by starting a replica on a copy, and not from the code under test.
 
@@ -11,24 +11,29 @@ use kv::rebuild::{Merge, Salvage, Survivors};
 use kv::{Durability, MemberEndpoints, Restoring, Store};
 
 use super::Operated;
-use super::clients::NAME;
+use super::clients::{NAME, trace_of};
 use super::site::{Site, at, machines};
 use crate::expect_linearizable;
+use crate::sim::rebuild::expect_last_writes;
 use crate::sim::stored_number;
 
 /// The names under which the kinds of rebuilds are counted.
-pub const REBUILDS: [&str; 3] = [
+pub const REBUILDS: [&str; 4] = [
     "rebuilds from a majority",
     "rebuilds from a minority",
     "rebuilds that refuse another group",
+    "rebuilds with a backup",
 ];
 
 /// How many sets of directories are merged after each crash.
 const SETS: usize = 3;
+/// The most backups that are at hand after a crash.
+const BACKUPS: usize = 3;
 
-/// A directory at the moment of the crash.
+/// A directory at the moment of the crash, or at an earlier one.
 struct Directory {
     machine: NodeId,
+    is_backup: bool,
     copy: NodeId,
     id: NodeId,
     identity: Identity,
@@ -40,6 +45,18 @@ impl Directory {
         let logs = self.identity.peer_logs.values().chain([&self.identity.log]);
         logs.map(|log| log.id)
     }
+}
+
+fn names(set: &[&Directory]) -> String {
+    let name = |directory: &&Directory| {
+        let kind = if directory.is_backup {
+            "backup"
+        } else {
+            "last"
+        };
+        format!("{} ({kind} of {})", directory.copy, directory.machine)
+    };
+    Vec::from_iter(set.iter().map(name)).join(", ")
 }
 
 /// Returns a store with the same content.
@@ -78,8 +95,7 @@ impl<S: Operated> Site<S> {
                 .iter()
                 .filter(|other| other.copy != first.copy && self.chance(share));
             let set = Vec::from_iter([first].into_iter().chain(further));
-            let machines = Vec::from_iter(set.iter().map(|directory| directory.machine));
-            self.note(&format!("the directories of {machines:?} are merged"));
+            self.note(&format!("the directories {} are merged", names(&set)));
             // Directories from different times can be linked only through one that is not in the set.
             let Some(mut salvage) = self.merge(&set).await? else {
                 let is_linked =
@@ -94,27 +110,31 @@ impl<S: Operated> Site<S> {
             }
             let is_majority = is_settled && self.is_majority(&set, &ours);
             self.judge(&set, &salvage, is_majority)?;
+            self.compare_with_subsets(&set, &salvage).await?;
             if is_majority && stored_number(&salvage.store, NAME) != Some(name.into()) {
                 return Err("rebuild from a majority: the name of the group is lost".into());
             }
             last = salvage;
         }
-        if !last.is_complete() {
-            let value = |key: u64| Some((key, stored_number(&last.store, &key.to_string())?));
-            self.history
-                .begin_again(self.history.keys().filter_map(value), self.now());
-        }
+        let value = |key: u64| Some((key, stored_number(&last.store, &key.to_string())?));
+        self.history
+            .begin_again(self.history.keys().filter_map(value), self.now());
         Ok(last.store)
     }
 
     /// Returns the directories of the named group, and those of others.
     async fn directories(&self, name: u32) -> (Vec<Directory>, Vec<Directory>) {
-        let copies = machines().map(|machine| {
-            let commands = self.commands.borrow().get(&machine).cloned();
-            (machine, self.copy(machine), commands.unwrap_or_default())
-        });
-        let mut others = Vec::new();
-        for (machine, copy, commands) in Vec::from_iter(copies) {
+        let mut backups = Vec::new();
+        for (machine, copies) in self.backups.borrow().iter() {
+            backups.extend(copies.iter().map(|copy| (*machine, *copy, true)));
+        }
+        while backups.len() > BACKUPS {
+            backups.swap_remove(self.rng().below(0..backups.len() as u64) as usize);
+        }
+        let last = Vec::from_iter(machines().map(|machine| (machine, self.copy(machine), false)));
+        let (all_commands, mut others) = (self.commands.borrow().clone(), Vec::new());
+        for (machine, copy, is_backup) in last.into_iter().chain(backups) {
+            let commands = all_commands.get(&machine).cloned().unwrap_or_default();
             for mut line in commands {
                 let node = self.copy(copy);
                 line.settings.durability = Durability::Fsync;
@@ -127,6 +147,7 @@ impl<S: Operated> Site<S> {
                 if let Some((identity, store)) = inspected.await {
                     others.push(Directory {
                         machine,
+                        is_backup,
                         copy,
                         id,
                         identity,
@@ -142,7 +163,9 @@ impl<S: Operated> Site<S> {
         if ours.is_empty() {
             // Just after the name was acknowledged, no single directory may know that it is committed.
             let leader = self.history.leader.get();
-            ours.extend(others.extract_if(.., |other| Some(other.machine) == leader));
+            ours.extend(others.extract_if(.., |other| {
+                !other.is_backup && Some(other.machine) == leader
+            }));
         }
         loop {
             let known = BTreeSet::from_iter(ours.iter().flat_map(Directory::logs));
@@ -168,6 +191,39 @@ impl<S: Operated> Site<S> {
         Ok(survivors.finish().ok())
     }
 
+    /// A further directory never costs a write. The subsets are each directory alone, and a random one. Only they may
+    /// have the commands that the whole reports as dropped.
+    async fn compare_with_subsets(
+        &self,
+        set: &[&Directory],
+        whole: &Salvage,
+    ) -> Result<(), String> {
+        if set.iter().any(|directory| directory.is_backup) {
+            self.env.mark(REBUILDS[3]);
+        }
+        let some = Vec::from_iter(set.iter().copied().filter(|_| self.chance(0.6)));
+        let subsets = set.chunks(1).chain([&some[..]]);
+        for subset in subsets.filter(|subset| subset.len() < set.len()) {
+            let Some(part) = self.merge(subset).await? else {
+                continue;
+            };
+            let is_lost = |write: &Operation| {
+                let (Input::Write(value), Output::Ok) = (write.input, write.output) else {
+                    return false;
+                };
+                let has =
+                    |salvage: &Salvage| stored_number(&salvage.store, &trace_of(value)).is_some();
+                has(&part) && !has(whole)
+            };
+            let lost = Vec::from_iter(self.history.operations().into_iter().filter(is_lost));
+            if lost.len() > whole.dropped {
+                let (part, whole) = (names(subset), names(set));
+                return Err(format!("rebuild: {part} give {lost:?}, and {whole} do not"));
+            }
+        }
+        Ok(())
+    }
+
     async fn longest(&self, set: &[&Directory]) -> Result<Salvage, String> {
         let mut each = Vec::new();
         for directory in set {
@@ -189,7 +245,8 @@ impl<S: Operated> Site<S> {
                 .filter_map(|other| other.identity.peer_logs.get(&id));
             let is_replaced =
                 known.any(|log| log.id != identity.log.id && log.epoch > identity.log.epoch);
-            self.machine_of(id) == Some(directory.machine)
+            !directory.is_backup
+                && self.machine_of(id) == Some(directory.machine)
                 && !self.lost.borrow().contains(&id)
                 && has_met_others
                 && !is_replaced
@@ -203,14 +260,12 @@ impl<S: Operated> Site<S> {
         salvage: &Salvage,
         is_majority: bool,
     ) -> Result<(), String> {
-        let (mut operations, now) = (self.history.operations(), self.now());
+        let operations = self.history.operations();
         let result = |key: u64| stored_number(&salvage.store, &key.to_string());
-        let is_complete = is_majority || salvage.is_complete();
-        self.env.mark(REBUILDS[usize::from(!is_complete)]);
-        if is_complete {
-            let read = |key| Operation::read(0, key, result(key)).took(now, now);
-            operations.extend(self.history.keys().map(read));
-            return expect_linearizable(&operations)
+        self.env.mark(REBUILDS[usize::from(!is_majority)]);
+        if is_majority {
+            let (keys, now) = (self.history.keys(), self.now());
+            return expect_last_writes(operations.into_iter(), &salvage.store, keys, now)
                 .map_err(|why| format!("rebuild from a majority: {why}"));
         }
         let acknowledged = |value| {

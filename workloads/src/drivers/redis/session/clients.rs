@@ -15,8 +15,8 @@ use crate::event_loop::connection::ClientConnection;
 use crate::event_loop::pilots::Pilots;
 use crate::load::{InFlight, LoadRequest, OperationOutcome, Requests, ServiceRecord};
 
-/// The time after which a request that neither pilot has answered is resent to both.
-const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+/// If neither pilot has answered a request for this long, the clients ask whether there are other pilots now.
+const SUSPICION: Duration = Duration::from_millis(100);
 
 /// Clients that share a session.
 #[derive(Debug)]
@@ -104,7 +104,8 @@ impl ClientGroup for SessionClients {
         self.connections[connection].oldest_send_time()
     }
 
-    /// Fails the requests that have timed out, and resends those that neither pilot has answered to both.
+    /// Fails the requests that have timed out, and looks for other pilots if requests are late. Those are not resent on their
+    /// connections, because a replica sees each request through, and a copy would only wait behind it.
     fn maintain(&mut self, now: Monotonic, timeout: Duration, context: &mut Context<'_>) {
         for seq in self.state.overdue(now, timeout) {
             if let Some(flight) = self.state.finish(seq) {
@@ -113,12 +114,9 @@ impl ClientGroup for SessionClients {
             }
         }
         if let Some(discovery) = &mut context.pilot_discovery {
-            let retries = self.state.take_retries(now, RETRY_INTERVAL);
-            if !retries.is_empty() || !self.connections.iter().all(SessionConnection::is_ready) {
+            let late = self.state.take_retries(now, SUSPICION);
+            if !late.is_empty() || !self.connections.iter().all(SessionConnection::is_ready) {
                 discovery.ask_soon(now);
-            }
-            for connection in &mut self.connections {
-                retries.iter().for_each(|seq| connection.retry(*seq));
             }
         }
     }

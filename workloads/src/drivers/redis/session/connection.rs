@@ -95,9 +95,16 @@ impl SessionConnection {
         plain_reads: bool,
         requests: &mut Requests,
     ) -> io::Result<()> {
-        if self.is_ready() {
+        while self.is_ready() {
             self.encode_pending(state, now, plain_reads, requests);
-        } else if self.connection.socket.is_connected() && !self.bound && self.expected.is_empty() {
+            let is_paused = self.buffers.out().len() >= MAX_UNWRITTEN;
+            self.connection.socket.write(&mut self.buffers)?;
+            // A socket that has taken everything reports no event, so the next large request would wait for a reply or a tick.
+            if !is_paused || !self.buffers.unwritten().is_empty() {
+                return Ok(());
+            }
+        }
+        if self.connection.socket.is_connected() && !self.bound && self.expected.is_empty() {
             self.encode_binding(state);
             self.expected.push_back((None, now));
         }

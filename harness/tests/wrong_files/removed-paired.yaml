@@ -1,0 +1,4 @@
+name: x
+cluster: {local: {servers: 3}}
+targets: [{etcd: {}}]
+phases: {paired: {windows: 8}}
