@@ -33,7 +33,7 @@ declare -A group_matches=(
     [simulations]='kind(test) & test(/^(simulation|storage)::/) & (
         test(/::(planted|space)::/) | test(duels_end) | test(a_pilot_may_die_at_any) | test(what_a_pilot_proposed_alone)
         | test(every_flipped_bit_is_refused) | test(a_missing_or_shortened_segment) | test(of_five_replicas))
-        | package(depbench-model) | test(/^engine::(verdicts|rules)::/)'
+        | package(depbench-model) | test(/^(engine::(verdicts|rules)|load::simulation)::/)'
     [quick]='all()'
 )
 

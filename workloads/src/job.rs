@@ -57,6 +57,9 @@ pub struct LoadJob {
     /// The phases in their order, each in one or more segments; the load ends with the last.
     #[serde(rename = "cuts")]
     pub segments: Vec<PhaseSegment>,
+    /// For how long the load goes on in the phase `recovery` after its segments, unless [`crate::END_SIGNAL`] ends it sooner.
+    #[serde(default)]
+    pub overtime: Option<Span>,
     /// Whether the worker waits for SIGUSR1 after it reports that it is ready. This lets several workers start together.
     #[serde(default)]
     pub hold: bool,
@@ -73,6 +76,9 @@ pub struct LoadJob {
     /// Makes the requests health checks beside a load that samples this many keys. They leave those keys alone, and each is reported.
     #[serde(default)]
     pub checks_beside: Option<u32>,
+    /// Whether the keys are those of the [ledger](crate::ledger). Each request is then reported.
+    #[serde(default)]
+    pub is_ledger: bool,
 }
 
 impl LoadJob {
@@ -106,11 +112,13 @@ impl LoadJob {
             segments: phases
                 .map(|&(phase, length)| PhaseSegment { phase, length })
                 .collect(),
+            overtime: None,
             hold: false,
             rest: None,
             windows: None,
             probe_key: None,
             checks_beside: None,
+            is_ledger: false,
         }
     }
 }

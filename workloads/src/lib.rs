@@ -10,6 +10,7 @@
 //! - `connector`: TLS and the login of every connection; `admission`: the test of both before a load;
 //! - `exchange`: single requests outside the load; [`http_connection`]: the HTTP client;
 //! - `leader_watch`: tracking of the leader, for connections that should all go there;
+//! - [`health_check`]: requests beside the load that time an outage; [`ledger`]: writes beside it that are read back;
 //! - [`read_back`]: reads of the stored values after the load;
 //! - [`compare`]: a check of the worker's speed; [`accuracy`]: a check of its accuracy.
 
@@ -25,11 +26,13 @@ mod drivers;
 mod error;
 mod event_loop;
 mod exchange;
+pub mod health_check;
 pub mod http_connection;
 pub mod job;
 mod json_pointer;
 mod key_prefix;
 mod leader_watch;
+pub mod ledger;
 mod load;
 mod pipelined;
 mod program;
@@ -50,7 +53,7 @@ pub use error::LoadError;
 pub use job::{LoadJob, PhaseSegment, WorkerIndex};
 pub use json_pointer::check_json_pointer;
 pub use key_prefix::KeyPrefix;
-pub use load::original_write;
+pub use load::{END_SIGNAL, original_write};
 pub use program::{CommandLoad, DecimalMark, LoadProgramContext, StatusLines};
 pub use read_back::{FINAL_READER, ReadBack, ReadBackError, read_back};
 pub use report::{LoadNotice, LoadReport, LoadTotals, NoticeKind};

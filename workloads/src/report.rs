@@ -17,6 +17,10 @@ use vocab::time::{Monotonic, TrialTime, Wall};
 /// any point.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "reports are passed on one at a time"
+)]
 pub enum LoadReport {
     /// The progress of the preload, which is reported once a second.
     Preloading {
@@ -169,6 +173,9 @@ pub struct LoadTotals {
     /// Clients that were never served, if there were any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unserved: Option<Unserved>,
+    /// The error with which the servers most often refused a request after the warm-up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub server_error: Option<String>,
     /// CPU time the worker used per second of load; 1 is one CPU.
     pub cpu_share: f64,
 }

@@ -9,7 +9,7 @@ use vocab::time::Monotonic;
 use crate::admission;
 use crate::error::LoadError;
 use crate::job::LoadJob;
-use crate::load::{Reporter, start_signal};
+use crate::load::{Reporter, await_end, start_signal};
 use crate::program;
 use crate::read_back::{ReadBack, ReadBackError, read_back};
 use crate::report::LoadReport;
@@ -33,6 +33,9 @@ pub fn run_worker(job: &LoadJob, out: impl Write + Send + 'static) -> Result<(),
         program::stop_signal()
             .thread_block()
             .map_err(io::Error::from)?;
+    }
+    if job.overtime.is_some() {
+        await_end().map_err(io::Error::from)?;
     }
     let reporter = Rc::new(Reporter::start(out));
     let result = drive(job, &reporter);

@@ -45,6 +45,8 @@ struct RunningLine {
     since: Instant,
     /// The byte count at the last mark.
     counted: u64,
+    /// What the entrance had dropped before any packet was led to it.
+    lost_before: u64,
 }
 
 /// The maximum packet size in bytes. The measured traffic may exceed the rate by one such packet.
@@ -118,11 +120,12 @@ impl Injector for DelayLine {
             None => Ingress::Tap(tap),
         };
         let helper = Arc::new(Mutex::new(helper));
-        self.running = Some(RunningLine {
+        let running = self.running.insert(RunningLine {
             helper: Arc::clone(&helper),
             entrance: entrance.clone(),
             since: Instant::now(),
             counted: 0,
+            lost_before: 0,
         });
         let mut occupants = self.passage.enter();
         let rank = match &entrance {
@@ -140,6 +143,8 @@ impl Injector for DelayLine {
             Ingress::Tap(tap) => {
                 let hook = EgressHook::open(&device, &self.line, &mut occupants)?;
                 hook.lead_back(tap, &mut self.line)?;
+                // A link drops what is sent while it gets a qdisc, and the kernel announces a new link with IPv6 packets.
+                running.lost_before = entrance.lost()?;
                 hook.redirect(&self.flow, tap, &mut self.detour)?.raw()
             }
         };
@@ -200,7 +205,7 @@ impl Injector for DelayLine {
             return Ok(readings);
         };
         let probes = self.way.probes();
-        let lost = running.entrance.lost()?;
+        let lost = running.entrance.lost()?.saturating_sub(running.lost_before);
         let LineState {
             counts,
             worst_lateness,

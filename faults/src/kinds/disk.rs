@@ -70,7 +70,7 @@ pub(super) fn limit_effect(
         SATURATED_FRACTION
     };
     let used_up = most.map(|most| most >= limit * fraction);
-    if unseen > charged && unseen > MAX_UNSEEN_RATE && felt != Some(true) {
+    if unseen > charged && unseen > MAX_UNSEEN_RATE {
         return Effect::impure(format!(
             "the server wrote {:.1} KB/s past the limit: buffered writes that it does not sync, which cgroup v1 does not see",
             unseen / 1e3
@@ -154,5 +154,12 @@ mod tests {
         ] {
             assert_effects(fault, [rate, SYNCED_WRITE, DISK_READ_RATE], table);
         }
+    }
+
+    #[test]
+    fn a_slow_probe_does_not_excuse_writes_past_the_limit() {
+        let table = "1e6 0.4 0 | 4e3 30 1e6 | past the limit";
+        let probes = [DISK_WRITE_RATE, SYNCED_WRITE, UNSEEN_WRITES];
+        assert_effects("disk.throughput=128KB/s", probes, table);
     }
 }

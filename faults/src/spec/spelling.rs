@@ -125,6 +125,14 @@ fn spelt(text: &str) -> Result<Value, SpellingError> {
         return spelt(&from_file(preset.text)?);
     }
     let (name, parameters) = text.split_once('=').unwrap_or((text, ""));
+    if let Some((name, first)) = name.split_once(',')
+        && find(name.trim()).is_ok()
+        && text.contains('=')
+    {
+        return Err(SpellingError(format!(
+            "`=` must follow the name of a fault, so write `{name}={first}={parameters}`"
+        )));
+    }
     let fault = find(name.trim())?;
     let mut fields = Map::new();
     let items = parameters.split(',').map(str::trim);

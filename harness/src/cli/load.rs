@@ -117,6 +117,8 @@ impl LoadArgs {
             windows: None,
             probe_key: None,
             checks_beside: None,
+            is_ledger: false,
+            overtime: None,
             driver: servers.driver,
             servers: addresses,
             to_leader: self.to_leader,

@@ -17,6 +17,7 @@ mod explain;
 mod failures;
 mod guard;
 mod known_bugs;
+mod observed;
 mod searches;
 mod support;
 mod systems;

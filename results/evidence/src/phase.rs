@@ -17,11 +17,13 @@ use crate::trial_data::{PhaseLatencies, TrialData};
 /// Only the slots that begin at the `counted` times are included.
 pub(crate) fn summarise(trial: &TrialData, counted: &BTreeSet<TrialTime>) -> Vec<PhaseSummary> {
     let slots = trial.slots().iter();
+    let slots = slots.filter(|slot| !trial.is_overtime(slot.phase, slot.start));
     let mut latencies =
         PhaseLatencies::of(trial, slots.filter(|slot| counted.contains(&slot.start)));
     let mut summaries = Vec::new();
     for phase in Phase::ALL {
         let of_phase = trial.slots().iter().filter(|slot| slot.phase == phase);
+        let of_phase = of_phase.filter(|slot| !trial.is_overtime(slot.phase, slot.start));
         let (slots, left_out): (Vec<&TimeSlot>, Vec<&TimeSlot>) =
             of_phase.partition(|slot| counted.contains(&slot.start));
         let (covered, left_out) = (length(&slots), length(&left_out));
@@ -39,6 +41,7 @@ pub(crate) fn summarise(trial: &TrialData, counted: &BTreeSet<TrialTime>) -> Vec
             [downtime, at_end]
         };
         let rows = trial.intervals.iter().filter(|row| row.phase == phase);
+        let rows = rows.filter(|row| !trial.is_overtime(phase, row.start));
         let rows: Vec<&IntervalRow> = rows.filter(|row| counted.contains(&row.start)).collect();
         let kinds: BTreeSet<Ops> = rows.iter().map(|row| row.op).collect();
         let all = (!kinds.is_empty()).then_some(Ops::All);

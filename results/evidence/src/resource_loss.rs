@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use records::{ProbeMoment, ProbeReading};
-use vocab::ids::{FaultName, NodeName};
+use vocab::ids::{FaultName, NodeName, Phase};
 use vocab::numbers::significant;
+
+use crate::trial_data::TrialData;
 
 /// A fault that takes a smaller share of what a member uses has hardly tested it. The use also varies by several per cent
 /// without any fault.
@@ -74,6 +76,8 @@ pub struct ResourceLoss {
     /// The use while the fault was active.
     pub during: f64,
     paging: Option<Paging>,
+    /// By how much the share of the time grew in which the server waited for the resource.
+    waited: f64,
 }
 
 /// How a server coped with a memory limit, where that tells more than the amount that it lost.
@@ -87,7 +91,19 @@ enum Paging {
 
 impl ResourceLoss {
     /// Finds the losses in the probes of a trial.
-    pub(crate) fn all(probes: &[ProbeReading]) -> Vec<ResourceLoss> {
+    pub(crate) fn all(trial: &TrialData) -> Vec<ResourceLoss> {
+        ResourceLoss::of_probes(&trial.probes, |node| {
+            let [before, during] =
+                [Phase::Baseline, Phase::Fault].map(|phase| disk_wait(trial, node, phase));
+            Some(during? - before?)
+        })
+    }
+
+    /// `disk_wait` gives the growth of the share of the time in which a member waited for its disk.
+    fn of_probes(
+        probes: &[ProbeReading],
+        disk_wait: impl Fn(&NodeName) -> Option<f64>,
+    ) -> Vec<ResourceLoss> {
         let loss = |marker: &ProbeReading| {
             let resource = RESOURCES
                 .iter()
@@ -128,7 +144,25 @@ impl ResourceLoss {
                     .then_some(Paging::ReadsBack)
                     .or(drops_cache.then_some(Paging::DropsCache))
             });
+            // Other work on the machine can also make a server wait for a CPU, so that counts only beside a competitor.
+            let waited = match resource.marker {
+                "cpu_capacity" => read(ProbeMoment::During, "contention_share")
+                    .map_or_else(
+                        || {
+                            let before = read(ProbeMoment::Before, "throttled_periods");
+                            Some(
+                                read(ProbeMoment::During, "throttled_periods")?
+                                    - before.unwrap_or(0.0),
+                            )
+                        },
+                        |_| gained("cpu_wait"),
+                    )
+                    .map(|percent| percent / 100.0),
+                "memory_limit" => None,
+                _ => disk_wait(&marker.node),
+            };
             Some(ResourceLoss {
+                waited: waited.unwrap_or(0.0),
                 fault: marker.fault.clone(),
                 node: marker.node.clone(),
                 resource,
@@ -149,11 +183,11 @@ impl ResourceLoss {
         1.0 - self.during / self.before
     }
 
-    /// Whether the fault took almost nothing.
+    /// Whether the fault took almost nothing. A server that keeps up with a fixed rate uses as much as before, however it waits.
     pub(crate) fn is_negligible(&self) -> bool {
         match self.paging {
             Some(paging) => paging == Paging::DropsCache,
-            None => self.share() < MIN_TELLING_SHARE,
+            None => self.share().max(self.waited) < MIN_TELLING_SHARE,
         }
     }
 
@@ -182,6 +216,19 @@ impl ResourceLoss {
     }
 }
 
+/// Returns the share of a phase's samples in which a thread of a member waited for a file.
+fn disk_wait(trial: &TrialData, node: &NodeName, phase: Phase) -> Option<f64> {
+    let span = trial.planned(phase)?;
+    let all = trial.observations.iter();
+    let own = all.filter(|seen| seen.node == *node && (span.start..span.end()).contains(&seen.at));
+    let counts = own.filter_map(|seen| {
+        let threads = seen.activity.threads?;
+        Some((threads.reading.max(threads.writing), seen.activity.samples))
+    });
+    let (waiting, samples) = counts.reduce(|sum, more| (sum.0 + more.0, sum.1 + more.1))?;
+    Some(waiting as f64 / samples.max(1) as f64)
+}
+
 impl fmt::Display for ResourceLoss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (node, name, unit) = (&self.node, self.resource.name, self.resource.unit);
@@ -196,6 +243,13 @@ impl fmt::Display for ResourceLoss {
                 "the fault did not reduce the {name} of {node}, which went from {before} to {during} {unit}"
             ),
         }?;
+        if self.share() < MIN_TELLING_SHARE && self.waited >= MIN_TELLING_SHARE {
+            let percent = 100.0 * self.waited;
+            write!(
+                f,
+                ", and held the server up in {percent:.0} % of the samples"
+            )?;
+        }
         f.write_str(match self.paging {
             Some(Paging::ReadsBack) => ", and the server kept reading pages back from the disk",
             Some(Paging::DropsCache) => {
@@ -228,7 +282,7 @@ mod tests {
                 }
             })
         });
-        ResourceLoss::all(&Vec::from_iter(readings)).remove(0)
+        ResourceLoss::of_probes(&Vec::from_iter(readings), |_| None).remove(0)
     }
 
     #[test]

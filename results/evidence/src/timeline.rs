@@ -1,32 +1,36 @@
-//! What the clients of one trial saw, second by second. Only this module defines three words:
+//! What the clients of one trial saw, second by second. Only this module defines these words:
 //!
 //! - **Normal** is the median second of the baseline.
-//! - An **outage** is a stretch of seconds in which no request of some kind succeeded, although enough were due or failed.
-//! - A system has **recovered** with the first normal second after which it stays normal.
+//! - A request is **overdue** once it has taken three times the normal p90 of its kind.
+//! - An **outage** runs from the sending of a request that fails or is overdue to the next success of that kind.
+//! - A system has **recovered** when, of the requests that are due, about as many are served in time as before the fault.
 //!
 //! Each kind of operation is judged by itself, because in a sum the reads hide an outage of the writes.
 
 mod baseline;
 mod disturbed;
+mod gaps;
+mod highest_latency;
 mod longest_outage;
 mod recovery;
 mod series;
+mod shortfall;
 mod slot;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use records::{OpKind, Ops};
+use records::{Gap, OpKind, Ops, SparseLatency};
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
 use vocab::units::Span;
 
 use crate::lost_time::LostTime;
 
-pub(crate) use longest_outage::LongestOutage;
 pub use recovery::Recovery;
 pub use series::Series;
 pub(crate) use series::unanswered;
+pub(crate) use shortfall::Shortfall;
 pub use slot::TimeSlot;
 pub(crate) use slot::{seconds, served, typical};
 
@@ -37,12 +41,18 @@ pub struct Timeline {
     pub total: Series,
     /// The kinds of operation that worked in the baseline.
     pub(crate) kinds: Vec<Series>,
+    /// The kinds of operation that nobody asked for in the baseline. Only their observed outages count.
+    pub(crate) rare: Vec<Series>,
     /// The time without clients, which has no slots.
     pub(crate) lost: LostTime,
     /// When the last fault was cleared.
     pub(crate) cleared: Option<TrialTime>,
     /// Whether the load had a fixed rate.
     pub(crate) fixed_rate: bool,
+    /// The number of clients, if they were depbench's own.
+    pub(crate) clients: Option<u32>,
+    /// For how long those clients wait for an answer.
+    pub(crate) timeout: Option<Span>,
 }
 
 /// A time in which no operation of some kind succeeded.
@@ -54,6 +64,15 @@ pub struct Outage {
     pub length: Span,
 }
 
+/// The limits between which the longest outage or the highest latency of a phase lies, in milliseconds.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub(crate) struct Worst {
+    /// The highest value that was seen.
+    pub(crate) seen: f64,
+    /// The highest value that the records cannot rule out.
+    pub(crate) possible: f64,
+}
+
 impl Timeline {
     /// Creates a timeline from the slots of all operations together and those of each kind, all in the order of time.
     pub fn new(total: Vec<TimeSlot>, kinds: BTreeMap<Ops, Vec<TimeSlot>>) -> Timeline {
@@ -61,21 +80,78 @@ impl Timeline {
         let kinds = kinds
             .into_iter()
             .map(|(ops, slots)| Series::of_kind(ops, slots, &total));
+        let (kinds, mut rare): (Vec<_>, Vec<_>) = kinds.partition(|kind| kind.normal.rps > 0.0);
+        rare.retain(|kind| {
+            kind.during(Phase::Baseline)
+                .iter()
+                .all(|slot| slot.failed() == 0)
+        });
+        for kind in &mut rare {
+            (kind.gaps, kind.normal.overdue_ms) = (Vec::new(), total.normal.overdue_ms);
+        }
         Timeline {
-            kinds: kinds.filter(|kind| kind.normal.rps > 0.0).collect(),
+            kinds,
+            rare,
             total,
             lost: LostTime::default(),
             cleared: None,
             fixed_rate: false,
+            clients: None,
+            timeout: None,
         }
+    }
+
+    /// Replaces the gaps that the slots suggest by those that the clients have observed.
+    pub(crate) fn with_gaps(mut self, gaps: &[Gap]) -> Timeline {
+        for series in self.all_series_mut() {
+            series.observe(gaps);
+        }
+        self
+    }
+
+    /// Divides the successes of each slot into those that came in time, and those that were overdue.
+    pub(crate) fn with_latencies(
+        mut self,
+        latencies: &BTreeMap<(TrialTime, Ops), SparseLatency>,
+    ) -> Timeline {
+        for series in &mut self.kinds {
+            let Some(limit) = series.normal.overdue_ms else {
+                continue;
+            };
+            for slot in &mut series.slots {
+                slot.count_on_time(limit, latencies.get(&(slot.start, series.ops)));
+                let all = &mut self.total.slots;
+                if let Ok(place) = all.binary_search_by_key(&slot.start, |all| all.start) {
+                    all[place].on_time_ms += slot.on_time_ms;
+                    all[place].overdue_ms += slot.overdue_ms;
+                }
+            }
+        }
+        self
+    }
+
+    fn all_series(&self) -> impl Iterator<Item = &Series> {
+        [&self.total].into_iter().chain(&self.kinds)
+    }
+
+    /// Returns every series in which an outage can be seen.
+    fn watched_series(&self) -> impl Iterator<Item = &Series> {
+        self.all_series().chain(&self.rare)
+    }
+
+    fn all_series_mut(&mut self) -> impl Iterator<Item = &mut Series> {
+        let kinds = self.kinds.iter_mut().chain(&mut self.rare);
+        [&mut self.total].into_iter().chain(kinds)
     }
 
     /// Adds the health checks that succeeded. They end an outage of the system, although the load may still be waiting.
     pub(crate) fn with_health_checks(mut self, served: &[(TrialTime, OpKind)]) -> Timeline {
-        for series in &mut self.kinds {
-            let own = served
-                .iter()
-                .filter(|(_, kind)| series.ops == Ops::Only(*kind));
+        let kinds = Vec::from_iter(self.kinds.iter().map(|series| series.ops));
+        for series in self.all_series_mut() {
+            let own = served.iter().filter(|(_, kind)| match series.ops {
+                Ops::All => kinds.contains(&Ops::Only(*kind)),
+                ops => ops == Ops::Only(*kind),
+            });
             series.checks = own.map(|(at, _)| at.seconds()).collect();
             series.checks.sort_by(f64::total_cmp);
         }
@@ -94,27 +170,12 @@ impl Timeline {
     }
 
     pub(crate) fn of(&self, ops: Ops) -> Option<&Series> {
-        let mut all = [&self.total].into_iter().chain(&self.kinds);
-        all.find(|series| series.ops == ops)
-    }
-
-    /// Returns the latency of a phase's slowest request in milliseconds, which is infinite if any failed. The slots that do not
-    /// count are included, because the request that meets the start of a fault is often the slowest.
-    pub(crate) fn highest_latency(&self, phase: Phase) -> f64 {
-        let slots = self.kinds.iter().flat_map(|kind| &kind.slots);
-        let each = slots
-            .filter(|slot| slot.phase == phase)
-            .map(|slot| match slot.failed() {
-                0 => slot.max_ms.unwrap_or(0.0),
-                _ => f64::INFINITY,
-            });
-        each.fold(0.0, f64::max)
+        self.all_series().find(|series| series.ops == ops)
     }
 
     /// Returns the starts of the slots after the warm-up in which any kind of operation had an outage.
     pub(crate) fn down(&self) -> BTreeSet<TrialTime> {
-        let all = [&self.total].into_iter().chain(&self.kinds);
-        let down = all.flat_map(Series::down_after_warmup);
+        let down = self.all_series().flat_map(Series::down_after_warmup);
         down.map(|slot| slot.start).collect()
     }
 
@@ -157,38 +218,4 @@ pub(crate) fn length(slots: &[&TimeSlot]) -> Duration {
 pub(crate) fn between(from: TrialTime, to: TrialTime) -> Span {
     let nanos = u64::try_from(to.nanos().saturating_sub(from.nanos())).unwrap_or(0);
     Span::from(Duration::from_nanos(nanos))
-}
-
-#[cfg(test)]
-mod tests {
-    use records::Interval;
-
-    use super::*;
-
-    #[test]
-    fn the_highest_latency_includes_the_seconds_that_do_not_count() {
-        let slot = |phase, second: i64, max_ms| {
-            let start = TrialTime::from_nanos(second * 1_000_000_000);
-            let empty = Interval::new(phase, start, Span::seconds(1), OpKind::Write);
-            TimeSlot {
-                max_ms: Some(max_ms),
-                left_out: (second == 1).then_some(crate::rule::Rule::FaultInForce),
-                ..TimeSlot::of(&Interval { ok: 100, ..empty })
-            }
-        };
-        let highest = |slots: &[TimeSlot]| {
-            let kinds = [(OpKind::Write.into(), slots.to_vec())];
-            Timeline::new(slots.to_vec(), kinds.into())
-                .highest_latency(Phase::Fault)
-                .to_string()
-        };
-        let mut slots = [
-            slot(Phase::Baseline, 0, 900.0),
-            slot(Phase::Fault, 1, 300.0),
-            slot(Phase::Fault, 2, 5.0),
-        ];
-        assert_eq!(highest(&slots), "300");
-        slots[1].errors = Some(1);
-        assert_eq!(highest(&slots), "inf");
-    }
 }

@@ -14,11 +14,12 @@ use crate::generator_limit::GeneratorLimit;
 use crate::healthy_load::HealthyLoad;
 use crate::interference::Interference;
 use crate::locality::Locality;
+use crate::metric::Metric;
 use crate::phase::summarise;
 use crate::resource_loss::ResourceLoss;
 use crate::starvation::Starvation;
 use crate::summary::PhaseSummary;
-use crate::timeline::{LongestOutage, TimeSlot, Timeline};
+use crate::timeline::{TimeSlot, Timeline, Worst};
 use crate::trial_data::{TrialData, Turn};
 
 /// The statistics of one trial.
@@ -31,7 +32,7 @@ pub struct TrialAnalysis {
     /// What the clients saw, second by second.
     pub timeline: Arc<Timeline>,
     /// The longest outage of each phase.
-    pub(crate) outages: BTreeMap<Phase, LongestOutage>,
+    pub(crate) outages: BTreeMap<Phase, Worst>,
     /// The results of a fault that is applied to each follower in turn, the worst first.
     pub turns: Vec<Turn>,
     /// The effects of the fault on the service.
@@ -87,13 +88,13 @@ impl TrialAnalysis {
         TrialAnalysis {
             record: trial.record.clone(),
             effects: Effects::of(trial, &phases),
-            outages: LongestOutage::by_phase(&trial.timeline),
+            outages: trial.timeline.longest_outages(),
             turns: trial.turns.clone(),
             generator_limit: GeneratorLimit::of(&cpu, environment),
             cpu,
             healthy: HealthyLoad::of(trial, &phases, environment),
             footprint: Footprint::of(trial),
-            losses: ResourceLoss::all(&trial.probes),
+            losses: ResourceLoss::all(trial),
             diagnosis: Diagnosis::of(trial, &phases, &interference),
             interference,
             quiet: (quiet != counted).then(|| summarise(trial, &quiet)),
@@ -151,6 +152,21 @@ impl TrialAnalysis {
         };
         let mut all = quiet.iter();
         all.find(|summary| (summary.phase, summary.ops) == (phase, ops))
+    }
+
+    /// Returns the limits of the longest outage or of the highest latency.
+    pub(crate) fn worst(&self, metric: &Metric, phase: Phase) -> Option<Worst> {
+        let (summary, outage) = (
+            self.comparable(phase, Ops::All)?,
+            *self.outages.get(&phase)?,
+        );
+        match metric {
+            // A load program may not report its latencies.
+            Metric::Max => summary
+                .value(metric)
+                .map(|_| self.timeline.highest_latency(phase, outage)),
+            _ => Some(outage),
+        }
     }
 
     pub(crate) fn has_disturbed_seconds(&self) -> bool {

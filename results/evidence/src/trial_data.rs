@@ -109,6 +109,11 @@ impl TrialData {
         spans.find(|span| span.phase == phase)
     }
 
+    /// Whether the load went on at this time only because the system had not settled. That must not dilute the planned recovery.
+    pub(crate) fn is_overtime(&self, phase: Phase, start: TrialTime) -> bool {
+        phase == Phase::Recovery && self.planned(phase).is_some_and(|span| start >= span.end())
+    }
+
     /// Whether most of a phase was lost. The rest would flatter a system whose stall caused the restarts.
     pub(crate) fn lacked_clients(&self, phase: Phase) -> bool {
         self.planned(phase).is_some_and(|span| {

@@ -116,6 +116,7 @@ impl Recording {
                     figures: LatencyFigures::default(),
                     fastest_ms: None,
                     answered: None,
+                    demand: None,
                 };
                 (row, SparseLatency::from_counts(each.collect()))
             })

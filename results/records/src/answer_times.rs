@@ -4,25 +4,23 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 use vocab::time::TrialTime;
-use vocab::units::Span;
+
+use crate::Stretches;
 
 /// The times of an interval's successes. A gap of one group of clients is an outage only if no other group was served in it, so
 /// all gaps are kept until the groups have been merged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AnswerTimes {
     /// The first and the last success of each stretch without a gap, in the order of time. There is at least one stretch.
-    stretches: Vec<(TrialTime, TrialTime)>,
+    pub(crate) stretches: Stretches,
     /// Files of version 0.5.0 and earlier have only the first and the last success.
     knows_gaps: bool,
 }
 
 impl AnswerTimes {
-    /// A shorter time between two successes is no gap. This limits a second to a hundred stretches.
-    pub const MIN_GAP: Span = Span::millis(10);
-
     pub(crate) fn only(at: TrialTime) -> AnswerTimes {
         AnswerTimes {
-            stretches: vec![(at, at)],
+            stretches: Stretches(vec![(at, at)]),
             knows_gaps: true,
         }
     }
@@ -31,49 +29,37 @@ impl AnswerTimes {
     pub fn stored(all: Range<TrialTime>, gap: Option<Range<TrialTime>>) -> AnswerTimes {
         AnswerTimes {
             knows_gaps: gap.is_some(),
-            stretches: match gap.filter(|gap| !gap.is_empty()) {
+            stretches: Stretches(match gap.filter(|gap| !gap.is_empty()) {
                 Some(gap) => vec![(all.start, gap.start), (gap.end, all.end)],
                 None => vec![(all.start, all.end)],
-            },
+            }),
         }
     }
 
     /// Returns when the first success came.
     pub fn first(&self) -> TrialTime {
-        self.stretches[0].0
+        self.stretches.0[0].0
     }
 
     /// Returns when the last success came.
     pub fn last(&self) -> TrialTime {
-        self.stretches[self.stretches.len() - 1].1
+        self.stretches.0[self.stretches.0.len() - 1].1
     }
 
     /// Returns the longest gap, which is empty if there was none, or `None` if the gaps were not recorded.
     pub fn longest_gap(&self) -> Option<Range<TrialTime>> {
-        let gaps = self.stretches.windows(2).map(|pair| pair[0].1..pair[1].0);
+        let gaps = self.stretches.0.windows(2).map(|pair| pair[0].1..pair[1].0);
         let longest = gaps.max_by_key(|gap| gap.end.nanos().saturating_sub(gap.start.nanos()));
         Some(longest.unwrap_or(self.last()..self.last())).filter(|_| self.knows_gaps)
     }
 
     pub(crate) fn note(&mut self, at: TrialTime) {
-        match self.stretches.last_mut() {
-            // Nearly every request of a fast load takes this path, which allocates nothing.
-            Some((_, last)) if (*last..last.plus(Self::MIN_GAP)).contains(&at) => *last = at,
-            _ => self.merge(&AnswerTimes::only(at)),
-        }
+        self.stretches.add(at, at);
     }
 
     pub(crate) fn merge(&mut self, other: &AnswerTimes) {
         self.knows_gaps &= other.knows_gaps;
-        self.stretches.extend(&other.stretches);
-        self.stretches.sort_unstable();
-        self.stretches.dedup_by(|next, kept| {
-            let continues = next.0 < kept.1.plus(Self::MIN_GAP);
-            if continues {
-                kept.1 = kept.1.max(next.1);
-            }
-            continues
-        });
+        self.stretches.merge(&other.stretches);
     }
 }
 

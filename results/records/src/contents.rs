@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use vocab::time::TrialTime;
 
 use crate::{
-    CanaryReading, IntervalRow, MemberObservation, NodeSample, OpKind, Ops, OwnMetric,
-    ProbeReading, SparseLatency, TrialEvent, TrialRecord, WaitGraph,
+    CanaryReading, Gap, Interval, IntervalRow, MemberObservation, NodeSample, OpKind, Ops,
+    OwnMetric, ProbeReading, SparseLatency, TrialEvent, TrialRecord, WaitGraph,
 };
 
 /// The contents of a trial's files. A simulation makes them directly, and [`crate::TrialDir::contents`] reads them.
@@ -18,6 +18,8 @@ pub struct TrialContents {
     pub intervals: Vec<IntervalRow>,
     /// The latencies of each interval that has a distribution, by its start and its kind of operation.
     pub latencies: BTreeMap<(TrialTime, Ops), SparseLatency>,
+    /// The gaps in the service, if the load could observe them.
+    pub gaps: Option<Vec<Gap>>,
     /// The events, in the order in which they became known.
     pub events: Vec<TrialEvent>,
     /// The samples of nodes and processes.
@@ -45,6 +47,7 @@ impl TrialContents {
             record,
             intervals: Vec::new(),
             latencies: BTreeMap::new(),
+            gaps: None,
             events: Vec::new(),
             samples: Vec::new(),
             twin_samples: Vec::new(),
@@ -55,5 +58,13 @@ impl TrialContents {
             health_checks: Vec::new(),
             waits: None,
         }
+    }
+
+    /// Adds an interval of the load.
+    pub fn add(&mut self, interval: &Interval) {
+        let latency = SparseLatency::exact(&interval.latency);
+        self.latencies
+            .insert((interval.start, interval.op), latency);
+        self.intervals.push(interval.row());
     }
 }

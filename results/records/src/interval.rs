@@ -8,7 +8,7 @@ use vocab::ids::Phase;
 use vocab::time::TrialTime;
 use vocab::units::Span;
 
-use super::{AnswerTimes, Latency};
+use super::{AnswerTimes, Latency, Stretches};
 use crate::string_enum;
 
 string_enum! {
@@ -135,6 +135,21 @@ pub struct LatencyFigures {
     pub max: Option<f64>,
 }
 
+/// What the clients asked for in an interval, whenever the answers came.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct Demand {
+    /// The number of operations that were due.
+    pub due: u64,
+    /// For how long all clients together waited for answers, in milliseconds.
+    pub waited_ms: f64,
+    /// How many of the interval's errors are clients that were still waiting when their phase ended.
+    pub unanswered: u64,
+    /// For how long the first of those had waited, in milliseconds.
+    pub unanswered_ms: f64,
+    /// When a request failed or waited that was sent after the last success. Files keep only the resulting [`crate::Gap`]s.
+    pub asked: Stretches,
+}
+
 /// The clients' results for one kind of operation over a short period (usually a second) within one phase.
 ///
 /// An operation belongs to the interval in which it ended. Each kind of operation in the workload gets its own interval
@@ -171,6 +186,9 @@ pub struct Interval<L = Latency> {
     /// When the successful operations ended, which shows the exact length of an outage.
     #[serde(default)]
     pub answered: Option<AnswerTimes>,
+    /// What was asked for. It is known only if depbench sent the requests, and earlier versions did not store it.
+    #[serde(default)]
+    pub demand: Option<Demand>,
 }
 
 /// An interval read from `intervals.csv`: its latencies are in `latency.hlog`.
@@ -193,6 +211,30 @@ impl Interval {
             figures: LatencyFigures::default(),
             fastest_ms: None,
             answered: None,
+            demand: None,
+        }
+    }
+
+    /// Returns the interval without its distribution.
+    pub fn row(&self) -> IntervalRow {
+        IntervalRow {
+            phase: self.phase,
+            start: self.start,
+            length: self.length,
+            op: self.op,
+            ok: self.ok,
+            errors: self.errors.clone(),
+            failures: self.failures,
+            late: self.late,
+            dropped: self.dropped,
+            latency: (),
+            figures: LatencyFigures {
+                max: self.latency.max_ms().or(self.figures.max),
+                ..self.figures
+            },
+            fastest_ms: self.fastest_ms,
+            answered: self.answered.clone(),
+            demand: self.demand.clone(),
         }
     }
 
@@ -216,6 +258,13 @@ impl Interval {
             (Some(own), Some(theirs)) => own.merge(theirs),
             (None, theirs) => self.answered.clone_from(theirs),
             (Some(_), None) => {}
+        }
+        if let Some((own, theirs)) = self.demand.as_mut().zip(other.demand.as_ref()) {
+            own.due += theirs.due;
+            own.waited_ms += theirs.waited_ms;
+            own.unanswered += theirs.unanswered;
+            own.unanswered_ms = own.unanswered_ms.max(theirs.unanswered_ms);
+            own.asked.merge(&theirs.asked);
         }
         self.fastest_ms = self
             .fastest_ms

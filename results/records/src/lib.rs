@@ -9,14 +9,17 @@ mod environment;
 mod error;
 mod event;
 mod format;
+mod gap;
 mod interval;
 mod observation;
 mod own_metric;
 mod probe;
 mod quorum_test;
+mod read_back;
 mod sample;
 mod server_cpus;
 mod stopping;
+mod stretches;
 mod string_enum;
 mod topic;
 mod trial;
@@ -35,8 +38,9 @@ pub use environment::{Environment, Machine, NodeClock, NodeEnvironment, ProgramV
 pub use error::ResultsError;
 pub use event::{EventKind, TrialEvent};
 pub use format::RunFormat;
+pub use gap::{Gap, GapFinder};
 pub use interval::{
-    ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures, OpKind, Ops,
+    Demand, ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures, OpKind, Ops,
     tolerated_overhang,
 };
 pub use latency::{Latency, LatencyError, SparseLatency};
@@ -44,9 +48,11 @@ pub use observation::{Activity, MemberObservation, ThreadSamples, Traffic};
 pub use own_metric::OwnMetric;
 pub use probe::{ProbeMoment, ProbeReading};
 pub use quorum_test::QuorumTest;
+pub use read_back::{CheckedWrite, WriteTally};
 pub use sample::{Counter, NodeSample, SampleScope};
 pub use server_cpus::ServerCpus;
 pub use stopping::{Goal, StoppingRule};
+pub use stretches::Stretches;
 pub use topic::Topic;
 pub use trial::{
     AllowedExit, Crash, Design, HistoryVerdict, LoadStart, Parameters, PhaseSpan, TrialRecord,

@@ -193,6 +193,12 @@ pub struct TrialRecord {
     /// How far each member lagged at the end of the load, if that was measured.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub lags: BTreeMap<NodeName, Span>,
+    /// What became of the writes that were read back, if any were.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub read_back: Option<crate::WriteTally>,
+    /// The error with which the servers most often refused a request after the warm-up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub server_error: Option<String>,
     /// When the leader last reported its term, if it ever did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub term_seen: Option<TrialTime>,
@@ -231,6 +237,8 @@ impl TrialRecord {
             last_roles: BTreeMap::new(),
             quorum_test: None,
             lags: BTreeMap::new(),
+            read_back: None,
+            server_error: None,
             term_seen: None,
             links: BTreeMap::new(),
             fault_phases: BTreeSet::new(),

@@ -10,6 +10,7 @@ mod matrix;
 mod measure;
 mod next;
 mod notes;
+mod read_back;
 mod render;
 mod subject;
 mod table;
@@ -116,7 +117,10 @@ impl Digest {
         findings.sort_by_key(|finding| Some(finding.cell) != headline.cell);
         Digest {
             tone,
-            headline: headline.text,
+            headline: match read_back::loss(&analysis.cells, &names) {
+                Some(loss) => format!("{} {loss}", headline.text),
+                None => headline.text,
+            },
             notes: notes::of(analysis, answer, &findings, &names, &headline.quoted),
             setup: headline::setup(analysis),
             table: table::of(analysis, &headline.quoted, false),

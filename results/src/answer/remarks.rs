@@ -208,7 +208,8 @@ fn recovery(cell: &CellAnalysis) -> Option<String> {
         return None;
     }
     if typical.is_finite() {
-        let time = Metric::Recovery.show(typical);
+        // The recovery is timed in whole seconds.
+        let time = Metric::Recovery.show(typical.max(1e3));
         return Some(format!(
             "the service was normal again within {time} after the fault"
         ));

@@ -34,8 +34,10 @@ pub enum Reason {
     Check(Check),
     /// A percentile has only the first number of requests, and needs the second.
     TooFewRequests([u64; 2]),
-    /// An outage lasted until the end of its phase, so its length is unknown.
+    /// An outage lasted until the end of the load, so its length is unknown.
     UnendedOutage,
+    /// A request was still waiting when its phase ended, so its latency is unknown.
+    UnendedRequest,
     /// A CPU budget paused a healthy server in this share of its periods.
     Paused(f64),
 }
@@ -110,6 +112,11 @@ fn reason(bound: Bound, ratio: Ratio, metric: &Metric) -> Option<Reason> {
         {
             Some(Reason::UnendedOutage)
         }
+        (BoundVerdict::Undecided, _)
+            if *metric == Metric::Max && ratio.range.1.is_infinite() && ratio.count > 1 =>
+        {
+            Some(Reason::UnendedRequest)
+        }
         (BoundVerdict::Undecided, _) => ratio.too_few_requests().map(Reason::TooFewRequests),
         _ => None,
     }
@@ -154,7 +161,10 @@ impl fmt::Display for Reason {
         match self {
             Reason::Crashed(crashes) => crashes.fmt(f),
             Reason::ReferenceCrashed(crashes) => write!(f, "the reference {crashes}"),
-            Reason::UnendedOutage => f.write_str("an outage was not over when the phase ended"),
+            Reason::UnendedOutage => f.write_str("an outage was not over when the load ended"),
+            Reason::UnendedRequest => {
+                f.write_str("a request was still waiting when its phase ended")
+            }
             Reason::Paused(share) => write!(
                 f,
                 "its CPU budget paused a healthy server in {:.0} % of the periods, so the test bed set the pace; use \

@@ -12,18 +12,18 @@ pub mod process;
 pub mod reply;
 pub mod sim;
 
-use history::{Linearizability, Operation, StepLimit, check};
+use history::{Linearizability, Operation, check};
 
-/// Checks that a history is linearizable, with one register per key. A history that is too long to be checked
-/// completely passes.
+/// Checks that a history is linearizable, with one register per key.
 ///
 /// # Errors
 ///
 /// Returns a message with the operations that contradict each other.
 pub fn expect_linearizable(operations: &[Operation]) -> Result<(), String> {
-    match check(operations, StepLimit::default()) {
+    match check(operations) {
         Linearizability::Violated(violation) => Err(format!("not linearizable: {violation:?}")),
-        Linearizability::Ok | Linearizability::Unknown { .. } => Ok(()),
+        Linearizability::Unknown { keys } => Err(format!("values of {keys:?} were written twice")),
+        Linearizability::Ok => Ok(()),
     }
 }
 

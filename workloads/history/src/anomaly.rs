@@ -1,7 +1,5 @@
 //! Describes the common violations in words: a stale read and a lost value.
 
-use std::collections::HashSet;
-
 use vocab::time::TrialTime;
 
 use crate::{Input, Operation, Output, Violation};
@@ -9,14 +7,7 @@ use crate::{Input, Operation, Output, Violation};
 impl Violation {
     /// Describes a stale read or a lost value in a sentence without a full stop. Returns `None` for other violations.
     pub fn in_words(&self) -> Option<String> {
-        // A value that was written twice may legitimately reappear.
-        let mut values = HashSet::new();
-        let is_unique = self
-            .operations
-            .iter()
-            .filter_map(written)
-            .all(|value| values.insert(value));
-        is_unique.then(|| self.outdated_read().or_else(|| self.returning_value()))?
+        self.outdated_read().or_else(|| self.returning_value())
     }
 
     /// A value is known, then another is read, and then the first again. The history does not show which of them is the newer.

@@ -34,7 +34,7 @@ pub struct Operation {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Input {
-    /// Write this value. The check is most sensitive when all writes to a key have distinct values.
+    /// Write this value. All writes to a key must have distinct values.
     Write(u64),
     /// Read the value.
     Read,

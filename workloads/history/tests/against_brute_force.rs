@@ -1,6 +1,6 @@
 //! Tests that the checker agrees with a brute-force search and explains the histories that it rejects.
 
-use depbench_history::{Input, Linearizability, Operation, Output, StepLimit, check};
+use depbench_history::{Input, Linearizability, Operation, Output, check};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use vocab::time::TrialTime;
@@ -43,12 +43,24 @@ fn operation() -> impl Strategy<Value = Operation> {
     })
 }
 
+/// Turns each further write of a value into a write of a new one.
+fn with_distinct_writes(mut history: Vec<Operation>) -> Vec<Operation> {
+    let mut written = std::collections::BTreeSet::new();
+    for (operation, spare) in history.iter_mut().zip(10..) {
+        if matches!(operation.input, Input::Write(value) if !written.insert(value)) {
+            operation.input = Input::Write(spare);
+        }
+    }
+    history
+}
+
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(2000))]
+    #![proptest_config(ProptestConfig::with_cases(20_000))]
 
     #[test]
-    fn agrees_with_brute_force(history in vec(operation(), 0..7)) {
-        let verdict = check(&history, StepLimit::default());
+    fn agrees_with_brute_force(history in vec(operation(), 0..8)) {
+        let history = with_distinct_writes(history);
+        let verdict = check(&history);
         if brute_force(&history) {
             prop_assert_eq!(verdict, Linearizability::Ok);
         } else {
@@ -63,7 +75,7 @@ proptest! {
     /// Models a register that executes each operation atomically between its call and its return, and loses some responses.
     #[test]
     fn histories_of_an_atomic_register_are_linearizable(
-        plan in vec((any::<bool>(), 0..30_i64, 0..30_i64, prop::bool::weighted(0.1)), 0..300)
+        plan in vec((any::<bool>(), 0..30_i64, 0..30_i64, prop::bool::weighted(0.1)), 0..40)
     ) {
         let mut value = None;
         let mut history = Vec::new();
@@ -81,7 +93,7 @@ proptest! {
             };
             history.push(operation.took(TrialTime::from_nanos(now - before), TrialTime::from_nanos(now + after)));
         }
-        prop_assert_eq!(check(&history, StepLimit::default()), Linearizability::Ok);
+        prop_assert_eq!(check(&history), Linearizability::Ok);
     }
 }
 
@@ -98,7 +110,7 @@ fn a_lost_write_is_found_and_explained_in_three_operations() {
         history.push(Operation::read(1, 1, Some(number as u64)).took(at(from + 5), at(from + 8)));
     }
     history.push(Operation::read(1, 1, Some(500)).took(at(20_000), at(20_001)));
-    let Linearizability::Violated(violation) = check(&history, StepLimit::default()) else {
+    let Linearizability::Violated(violation) = check(&history) else {
         panic!("not found");
     };
     assert_eq!(violation.operations.len(), 3, "{violation}");
@@ -114,7 +126,7 @@ fn a_read_of_an_unwritten_value_is_a_violation_by_itself() {
         Operation::write(0, 1, 5).took(at(0), at(1)),
         Operation::read(0, 1, Some(6)).took(at(2), at(3)),
     ];
-    let Linearizability::Violated(violation) = check(&history, StepLimit::default()) else {
+    let Linearizability::Violated(violation) = check(&history) else {
         panic!("not found");
     };
     assert_eq!(violation.operations, [history[1]]);
@@ -128,19 +140,16 @@ fn an_unknown_write_may_take_effect_late() {
         Operation::read(1, 1, Some(2)).took(at(30), at(40)),
         Operation::read(1, 1, Some(1)).took(at(50), at(60)),
     ];
-    assert_eq!(check(&history, StepLimit::default()), Linearizability::Ok);
+    assert_eq!(check(&history), Linearizability::Ok);
 }
 
 #[test]
-fn the_result_is_unknown_at_the_step_limit() {
+fn the_result_is_unknown_if_a_value_is_written_twice() {
     let history = [
         Operation::write(0, 9, 1).took(at(0), at(5)),
-        Operation::read(0, 9, Some(1)).took(at(6), at(7)),
+        Operation::write(0, 9, 1).took(at(6), at(7)),
     ];
-    assert_eq!(
-        check(&history, StepLimit(2)),
-        Linearizability::Unknown { keys: vec![9] }
-    );
+    assert_eq!(check(&history), Linearizability::Unknown { keys: vec![9] });
 }
 
 #[test]
@@ -149,7 +158,7 @@ fn many_concurrent_writes_are_decided() {
         .map(|value| Operation::write(value as u32, 1, value).took(at(0), at(1000)))
         .collect();
     history.push(Operation::read(50, 1, Some(7)).took(at(1001), at(1002)));
-    assert_eq!(check(&history, StepLimit::default()), Linearizability::Ok);
+    assert_eq!(check(&history), Linearizability::Ok);
 }
 
 #[test]

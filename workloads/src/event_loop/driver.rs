@@ -165,6 +165,10 @@ impl<G: ClientGroup> EventLoop<'_, G> {
             self.maintain_connections(index, now);
             self.send_next(index, now);
         }
+        let is_disconnected = |group: &G| group.room() == 0 && group.in_flight().next().is_none();
+        if self.groups.iter().all(is_disconnected) {
+            self.context.generator.recorder.all_disconnected(now);
+        }
         if let Some(discovery) = &mut self.context.pilot_discovery {
             let token = G::MAX_CONNECTIONS * self.groups.len();
             discovery.maintain(now, &self.poller, token, &self.context.members);
@@ -234,7 +238,7 @@ impl<G: ClientGroup> EventLoop<'_, G> {
         let is_closing = self.churn.is_due(index, now);
         let (group, generator) = (&mut self.groups[index], &mut self.context.generator);
         while group.room() > 0
-            && let Some((request, due)) = generator.follow_up()
+            && let Some((request, due)) = generator.follow_up(now)
         {
             group.send(request, due, now, &mut generator.requests);
         }

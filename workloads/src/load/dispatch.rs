@@ -59,6 +59,10 @@ impl Dispatch {
         }
     }
 
+    pub(super) fn len(&self) -> usize {
+        self.waiting.values().map(VecDeque::len).sum()
+    }
+
     /// Removes the waiting requests whose due times pass a test, and returns their number.
     pub(super) fn remove(&mut self, test: impl Fn(Monotonic) -> bool) -> usize {
         let each = self.waiting.values_mut();

@@ -17,6 +17,7 @@ use super::{Access, InFlight};
 use crate::clock;
 use crate::error::LoadError;
 use crate::job::LoadJob;
+use crate::ledger;
 
 /// At any high rate, requests briefly queue for a free client. A queue up to this age at the end of the load is normal.
 const BRIEF_QUEUE: Duration = Duration::from_millis(100);
@@ -41,6 +42,8 @@ pub(crate) struct Generator {
     /// The longest wait of a queued request at the end of the load that does not mean that the target is behind.
     brief_queue: Duration,
     sampler: Option<Sampler>,
+    /// What is added to the number of each key.
+    first_key: u64,
     /// The key of a job that tests the set-up, and the kinds of its next two requests.
     probe: Option<(u64, [OpKind; 2])>,
 }
@@ -63,6 +66,7 @@ impl Generator {
             brief_queue: BRIEF_QUEUE.max(last_phase.unwrap_or_default() / 100),
             recorder,
             sampler: Sampler::of(job),
+            first_key: if job.is_ledger { ledger::FIRST_KEY } else { 0 },
             probe: job.probe_key.map(|key| {
                 let kinds = workload.kinds();
                 (key, [kinds[0], kinds[kinds.len() - 1]])
@@ -108,11 +112,12 @@ impl Generator {
     }
 
     /// Returns the next request that continues an earlier one and is therefore not paced.
-    pub(crate) fn follow_up(&mut self) -> Option<(LoadRequest, Monotonic)> {
+    pub(crate) fn follow_up(&mut self, now: Monotonic) -> Option<(LoadRequest, Monotonic)> {
         let (mut request, due) = self.recorder.follow_ups.pop_front()?;
         if request.failures > 0 {
             self.renumber(&mut request);
         }
+        self.recorder.sent(&request, now, false);
         Some((request, due))
     }
 
@@ -157,11 +162,14 @@ impl Generator {
                 kinds.reverse();
             }
             sampler.steer(&mut request, now);
-            let read = sampler.extra_read().filter(|_| self.probe.is_none());
+            let reads = sampler.extra_reads().filter(|_| self.probe.is_none());
             self.recorder
                 .follow_ups
-                .extend(read.map(|read| (read, now)));
+                .extend(reads.map(|read| (read, now)));
         }
+        request.key += self.first_key;
+        self.note_queue(now);
+        self.recorder.sent(&request, now, true);
         if is_late(due, now) {
             self.recorder.late(request.kind);
         }
@@ -196,6 +204,12 @@ impl Generator {
             .dispatch
             .remove(|due| self.pace.waited_too_long(due, now));
         self.drop_requests(overdue);
+        self.note_queue(now);
+    }
+
+    fn note_queue(&mut self, now: Monotonic) {
+        let queued = self.dispatch.len() as f64 + self.pace.backlog(now);
+        self.recorder.queued(queued);
     }
 
     fn drop_requests(&mut self, count: usize) {
@@ -339,7 +353,7 @@ mod tests {
                     sent: at(1),
                 };
                 generator.recorder.record(&flight, at(2), outcome);
-                next = std::iter::from_fn(|| generator.follow_up())
+                next = std::iter::from_fn(|| generator.follow_up(at(2)))
                     .find(|(request, _)| request.op == Access::Write);
             }
             let totals = generator.recorder.totals();

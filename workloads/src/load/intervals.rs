@@ -7,6 +7,8 @@ use vocab::ids::Phase;
 use vocab::time::{Monotonic, TrialTime};
 use vocab::units::Span;
 
+use super::demand::{DemandWatch, since};
+use super::overtime;
 use super::reporter::Reporter;
 use super::requests::InFlight;
 use crate::job::{LoadJob, PhaseSegment, TICK, patience};
@@ -35,6 +37,10 @@ pub(super) struct Intervals {
     counted_before: Monotonic,
     /// The highest latency of the current phase so far, in milliseconds.
     slowest_ms: Option<f64>,
+    /// What is asked of each kind of operation, by its number. It is empty if another program sends the requests.
+    demands: Vec<DemandWatch>,
+    /// The number of requests that wait for a free client, when the current interval began and now.
+    queued: [f64; 2],
     reporter: Rc<Reporter>,
 }
 
@@ -69,7 +75,14 @@ impl WaitingClient {
 
 impl Intervals {
     pub(super) fn new(job: &LoadJob, start: Monotonic, reporter: Rc<Reporter>) -> Intervals {
-        let mut planned = plan_intervals(&job.segments, job.windows).into_iter();
+        let mut planned = plan_intervals(&job.segments, job.windows);
+        add_overtime(&mut planned, job.overtime.unwrap_or(Span::ZERO));
+        let mut planned = planned.into_iter();
+        let watch = |kind| {
+            let own = job.workload.kind_shares().find(|(other, _)| *other == kind);
+            DemandWatch::new(own.map_or(0.0, |(_, share)| share))
+        };
+        let is_paced = job.driver.capabilities().paces_requests;
         let current = planned.next();
         let kinds = job.workload.kinds().into_iter();
         Intervals {
@@ -81,13 +94,24 @@ impl Intervals {
             unreported: Vec::new(),
             counted_before: start,
             slowest_ms: None,
+            demands: Vec::from_iter(OpKind::ALL.into_iter().filter(|_| is_paced).map(watch)),
+            queued: [0.0; 2],
             reporter,
         }
     }
 
     /// Converts a moment to the time since the load started.
     pub(super) fn trial_time(&self, now: Monotonic) -> TrialTime {
-        TrialTime::from_nanos(now.nanos() as i64 - self.start.nanos() as i64)
+        TrialTime::from_nanos(since(self.start, now))
+    }
+
+    pub(super) fn demand(&mut self, kind: OpKind) -> Option<&mut DemandWatch> {
+        self.demands.get_mut(kind as usize)
+    }
+
+    /// Notes how many requests are due and wait for a free client.
+    pub(super) fn set_queued(&mut self, count: f64) {
+        self.queued[1] = count;
     }
 
     /// Returns the end of the current interval.
@@ -113,6 +137,10 @@ impl Intervals {
 
     /// Ends the intervals that are over at `now`.
     pub(super) fn advance(&mut self, now: Monotonic) {
+        if overtime::has_ended() {
+            // The controller has all the intervals that it wants.
+            (self.current, self.open) = (None, Vec::new());
+        }
         while now >= self.end
             && let Some(over) = self.current
         {
@@ -124,16 +152,28 @@ impl Intervals {
             let slowest = served.chain(self.slowest_ms).reduce(f64::max);
             self.slowest_ms =
                 slowest.filter(|_| self.current.is_some_and(|next| next.phase == over.phase));
-            let overtaken = slowest.filter(|_| self.current.is_none()).map(|ms| {
+            let overtaken = slowest.filter(|_| over.may_be_last).map(|ms| {
                 let wait = Duration::from_secs_f64(OVERTAKEN_FACTOR * ms / 1e3);
                 over.end().saturating_sub(wait.max(MIN_FINAL_WAIT))
             });
             let overdue = over.overdue.map(|(from, to)| {
                 let to = to.max(overtaken.filter(|_| from.is_none()).unwrap_or_default());
                 // A client may have waited for its connection since before the start.
-                from.map_or(Monotonic::from_nanos(0), |from| self.start + from)..self.start + to
+                let from = from.map_or(Monotonic::from_nanos(0), |from| self.start + from);
+                let from = if over.is_overtime {
+                    self.counted_before
+                } else {
+                    from
+                };
+                from..self.start + to
             });
-            for interval in std::mem::take(&mut self.open) {
+            let queued = self.queued[1] - self.queued[0];
+            self.queued[0] = self.queued[1];
+            for mut interval in std::mem::take(&mut self.open) {
+                if let Ops::Only(kind) = interval.op {
+                    let end = over.end().as_nanos() as i64;
+                    interval.demand = self.demand(kind).map(|watch| watch.take(end, queued));
+                }
                 self.open
                     .extend(self.current.map(|next| next.begin(interval.op)));
                 // Queue every interval, so that they are reported in order.
@@ -174,6 +214,12 @@ impl Intervals {
             for client in waiting.iter().filter(too_long) {
                 *interval.errors.entry(client.kind).or_default() += 1;
                 counted.push(client.kind);
+                if let Some(demand) = &mut interval.demand {
+                    let end = interval.start.plus(interval.length).nanos();
+                    let waited = end - since(self.start, client.since).max(0);
+                    demand.unanswered += 1;
+                    demand.unanswered_ms = demand.unanswered_ms.max(waited as f64 / 1e6);
+                }
             }
         }
         self.report();
@@ -196,6 +242,9 @@ pub(crate) struct PlannedInterval {
     /// A client is unserved if it began to wait between these offsets from the start of the load, and is still waiting when the
     /// interval ends.
     overdue: Option<(Option<Duration>, Duration)>,
+    /// Whether the results may end with this interval.
+    may_be_last: bool,
+    is_overtime: bool,
 }
 
 impl PlannedInterval {
@@ -245,11 +294,32 @@ pub(crate) fn plan_intervals(
                 start: TrialTime::from_nanos(at.as_nanos() as i64),
                 length: length.into(),
                 overdue,
+                may_be_last: false,
+                is_overtime: false,
             });
             at += length;
         }
     }
     intervals
+}
+
+/// Appends the seconds for which the load may go on.
+fn add_overtime(intervals: &mut Vec<PlannedInterval>, overtime: Span) {
+    let Some(last) = intervals.last_mut() else {
+        return;
+    };
+    last.may_be_last = true;
+    let end = last.start.plus(last.length);
+    intervals.extend(
+        (0..overtime.duration().as_secs()).map(|second| PlannedInterval {
+            phase: Phase::Recovery,
+            start: end.plus(Span::seconds(second)),
+            length: Span::seconds(1),
+            overdue: Some((None, Duration::ZERO)),
+            may_be_last: true,
+            is_overtime: true,
+        }),
+    );
 }
 
 #[cfg(test)]

@@ -91,6 +91,13 @@ impl Pace {
         now.since(due) > self.max_wait
     }
 
+    /// Estimates how many requests are due and have not been taken.
+    pub(super) fn backlog(&self, now: Monotonic) -> f64 {
+        self.schedule.as_ref().map_or(0.0, |schedule| {
+            now.since(schedule.next()).as_nanos() as f64 / schedule.distance
+        })
+    }
+
     /// Whether a client sends its next request as soon as the one before is answered.
     pub(crate) fn is_closed(&self) -> bool {
         self.schedule.is_none()

@@ -10,8 +10,10 @@ use records::{ErrorKind, OpKind};
 use vocab::time::{Monotonic, TrialTime, Wall};
 
 use super::check_rest::CheckRest;
+use super::demand::since;
 use super::intervals::{Intervals, WaitingClient};
 use super::preload::Preload;
+use super::refusals::Refusals;
 use super::reporter::Reporter;
 use super::requests::{Access, InFlight, LoadRequest};
 use super::values::Found;
@@ -49,8 +51,13 @@ pub(crate) struct Recorder {
     intervals: Intervals,
     totals: LoadTotals,
     sample_keys: u32,
-    /// If the load has no reads, those of the sampled keys count towards no result.
-    has_reads: bool,
+    /// Whether every operation is reported.
+    is_ledger: bool,
+    /// The kind of operation under which clients without a connection are counted.
+    commonest_kind: OpKind,
+    /// Whether a connection has failed since the last success.
+    has_lost_connection: bool,
+    refusals: Refusals,
     /// Whether each request is reported as a health check.
     reports_checks: bool,
     pub(super) check_rest: Option<CheckRest>,
@@ -98,7 +105,12 @@ impl Recorder {
             intervals: Intervals::new(job, start, reporter.clone()),
             totals: LoadTotals::default(),
             sample_keys: job.workload.sample_keys,
-            has_reads: job.workload.has_reads(),
+            is_ledger: job.is_ledger,
+            commonest_kind: (job.workload.kind_shares())
+                .max_by(|a, b| a.1.total_cmp(&b.1))
+                .map_or(OpKind::Write, |(kind, _)| kind),
+            has_lost_connection: false,
+            refusals: Refusals::default(),
             check_rest: CheckRest::of(job),
             reports_checks: job.checks_beside.is_some(),
             retries: job.workload.retries.unwrap_or(0),
@@ -175,6 +187,39 @@ impl Recorder {
         self.last_served.map(|(_, server)| server)
     }
 
+    /// Notes that a request is sent, which `is_new` unless it continues an earlier one.
+    pub(super) fn sent(&mut self, request: &LoadRequest, now: Monotonic, is_new: bool) {
+        let now = since(self.start, now);
+        if let Some(demand) = self
+            .intervals
+            .demand(request.kind)
+            .filter(|_| !request.is_extra)
+        {
+            demand.sent(now);
+            if is_new {
+                demand.drawn();
+            }
+        }
+    }
+
+    /// Notes how many requests are due and wait for a free client.
+    pub(super) fn queued(&mut self, count: f64) {
+        self.intervals.set_queued(count);
+    }
+
+    /// Notes that no client can send or waits for an answer. If their connections have failed, that is as bad as a failed request.
+    pub(crate) fn all_disconnected(&mut self, now: Monotonic) {
+        let (now, has_failed) = (since(self.start, now), self.has_lost_connection);
+        if let Some(demand) = self
+            .intervals
+            .demand(self.commonest_kind)
+            .filter(|_| has_failed)
+        {
+            demand.sent(now);
+            demand.failed(now, now);
+        }
+    }
+
     /// Counts an operation that ended now; one that ended after the load counts as unfinished.
     pub(crate) fn record(&mut self, flight: &InFlight, now: Monotonic, outcome: OperationOutcome) {
         let request = flight.request;
@@ -185,8 +230,18 @@ impl Recorder {
             };
         }
         self.report_if_sampled(flight, now, outcome);
-        if request.kind == OpKind::Read && !self.has_reads {
+        if request.is_extra {
             return;
+        }
+        let is_ok = matches!(outcome, OperationOutcome::Ok(_));
+        let goes_on = is_ok && (request.kind, request.op) == (OpKind::Modify, Access::Read);
+        self.has_lost_connection &= !is_ok;
+        let counts = is_ok && !goes_on && !self.intervals.was_counted_as_waiting(flight.sent);
+        let (sent, ended) = (since(self.start, flight.sent), since(self.start, now));
+        match self.intervals.demand(request.kind) {
+            Some(demand) if counts => demand.succeeded(ended),
+            Some(demand) => demand.failed(sent, ended),
+            None => {}
         }
         if matches!(outcome, OperationOutcome::Failed(_))
             && request.failures < self.retries
@@ -201,7 +256,7 @@ impl Recorder {
                 flight.due,
             ));
         }
-        self.note_if_insert(&request, matches!(outcome, OperationOutcome::Ok(_)));
+        self.note_if_insert(&request, is_ok);
         if self.intervals.was_counted_as_waiting(flight.sent) {
             return;
         }
@@ -209,8 +264,6 @@ impl Recorder {
             self.totals.unfinished += 1;
             return;
         }
-        let is_ok = matches!(outcome, OperationOutcome::Ok(_));
-        let goes_on = is_ok && (request.kind, request.op) == (OpKind::Modify, Access::Read);
         if let (Some(rest), OperationOutcome::Failed(ErrorKind::Timeout)) =
             (&mut self.check_rest, outcome)
         {
@@ -280,7 +333,7 @@ impl Recorder {
 
     /// Reports an individual operation if its key is sampled.
     fn report_if_sampled(&mut self, flight: &InFlight, now: Monotonic, outcome: OperationOutcome) {
-        if self.sample_keys == 0 {
+        if self.sample_keys == 0 && !self.is_ledger {
             return;
         }
         let (server, found) = match outcome {
@@ -294,7 +347,7 @@ impl Recorder {
             self.last_served = Some((flight.sent, server));
         }
         let request = &flight.request;
-        if request.key < u64::from(self.sample_keys)
+        if (self.is_ledger || request.key < u64::from(self.sample_keys))
             && request.scan().is_none()
             && let Some((input, output)) = history_entry(request, outcome)
         {
@@ -322,6 +375,9 @@ impl Recorder {
     /// Counts a request that was never sent.
     pub(super) fn dropped(&mut self, request: &LoadRequest) {
         self.note_if_insert(request, false);
+        if let Some(demand) = self.intervals.demand(request.kind) {
+            demand.drawn();
+        }
         if let Some(interval) = self.intervals.interval(request.kind) {
             interval.dropped += 1;
             self.totals.dropped += 1;
@@ -338,6 +394,7 @@ impl Recorder {
 
     /// Reports that a connection broke or could not be made.
     pub(crate) fn connection_lost(&mut self, now: Monotonic, detail: impl FnOnce() -> String) {
+        self.has_lost_connection = true;
         if is_due(&mut self.last_loss, now) {
             self.notice(now, NoticeKind::ConnectionLost, detail());
         }
@@ -345,6 +402,9 @@ impl Recorder {
 
     /// Reports an error reply if it differs from the previous one.
     pub(crate) fn refused(&mut self, now: Monotonic, server: SocketAddr, text: &str) {
+        if self.intervals.is_measuring() {
+            self.refusals.add(text);
+        }
         if !self.out_of_space && is_out_of_space(text) {
             self.out_of_space = true;
             self.notice(now, NoticeKind::OutOfSpace, format!("{server}: {text}"));
@@ -400,6 +460,7 @@ impl Recorder {
                 self.notice(clock::now(), NoticeKind::ReadBackFailed, error.to_string());
             }
         }
+        self.totals.server_error = self.refusals.most_common();
         self.reporter.send(LoadReport::Done(self.totals));
     }
 
@@ -409,7 +470,7 @@ impl Recorder {
     }
 
     fn trial_time(&self, moment: Monotonic) -> TrialTime {
-        TrialTime::from_nanos(moment.nanos() as i64 - self.start.nanos() as i64)
+        self.intervals.trial_time(moment)
     }
 }
 

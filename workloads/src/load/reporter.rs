@@ -23,6 +23,15 @@ impl Reporter {
         }
     }
 
+    /// Creates a reporter that hands its reports over as they are.
+    #[cfg(test)]
+    pub(super) fn to(reports: Sender<LoadReport>) -> Reporter {
+        Reporter {
+            reports: Some(reports),
+            thread: None,
+        }
+    }
+
     /// Queues `report` for writing.
     pub(crate) fn send(&self, report: LoadReport) {
         if let Some(reports) = &self.reports {

@@ -34,6 +34,8 @@ pub(crate) struct LoadRequest {
     pub(crate) size: u32,
     /// The number of failed attempts.
     pub(crate) failures: u8,
+    /// Whether it is sent besides the load, and counts towards no result but the history.
+    pub(crate) is_extra: bool,
 }
 
 impl LoadRequest {
@@ -50,6 +52,7 @@ impl LoadRequest {
             write,
             size: 0,
             failures: 0,
+            is_extra: false,
         }
     }
 
@@ -78,6 +81,8 @@ pub(crate) struct Requests {
     shares: [f64; 4],
     /// The number of keys, from the first one on, that belong to another load.
     spared_keys: u64,
+    /// For health checks, the kinds take turns, and this has the last turn and the number of kinds.
+    turn: Option<(u32, u32)>,
     longest_scan: u32,
     /// The size of the smallest value, in bytes.
     smallest: u32,
@@ -102,6 +107,7 @@ impl Requests {
             keys: KeyChooser::new(workload.keys),
             shares: workload.shares(),
             spared_keys: 0,
+            turn: None,
             longest_scan: workload.scan.map_or(1, |scans| scans.longest.get()),
             smallest: smallest as u32,
             skewed_sizes: Zipf::new((workload.value.0 - smallest + 1) as f64, 0.99)
@@ -125,7 +131,9 @@ impl Requests {
             // A rare kind of operation needs as many checks as a frequent one.
             let has_gets = job.workload.kinds().contains(&OpKind::Read);
             let others = requests.shares.iter().filter(|share| **share > 0.0).count();
-            let each = 1.0 / (others + usize::from(has_gets)) as f64;
+            let kinds = others as u32 + u32::from(has_gets);
+            let each = 1.0 / f64::from(kinds);
+            requests.turn = Some((0, kinds));
             requests.shares = requests
                 .shares
                 .map(|share| if share > 0.0 { each } else { 0.0 });
@@ -139,6 +147,9 @@ impl Requests {
         let key = self.keys.next(&mut self.random).max(self.spared_keys);
         let drawn = if write >= 1.0 {
             0.0
+        } else if let Some((turn, kinds)) = &mut self.turn {
+            *turn = (*turn + 1) % *kinds;
+            (f64::from(*turn) + 0.5) / f64::from(*kinds)
         } else {
             self.random.random()
         };

@@ -15,6 +15,9 @@ const MIN_DISTANCE: u32 = 10;
 /// The minimum time between two steered reads or writes, so that a heavy load gets neither hot keys nor a huge history.
 const MIN_PAUSE: Duration = Duration::from_millis(20);
 
+/// After this time a request is steered in any case, so that a rare kind of operation appears in the history.
+const MAX_PAUSE: Duration = Duration::from_millis(200);
+
 /// Chooses the requests that go to sampled keys, and numbers their writes.
 #[derive(Debug)]
 pub(super) struct Sampler {
@@ -25,9 +28,11 @@ pub(super) struct Sampler {
     last_written: Option<u64>,
     writes: Throttle,
     reads: Throttle,
-    has_reads: bool,
-    /// The key that is to be read besides the load.
-    to_read: Option<u64>,
+    /// Whether the load has read a sampled key since it last wrote one.
+    has_read: bool,
+    /// The keys that are to be read besides the load.
+    to_read: Vec<u64>,
+    next_extra: Option<Monotonic>,
 }
 
 #[derive(Debug, Default)]
@@ -41,7 +46,8 @@ impl Throttle {
     /// If this request should be steered, returns the number of requests that were steered before it.
     fn admit(&mut self, now: Monotonic) -> Option<u64> {
         self.to_skip = self.to_skip.saturating_sub(1);
-        (self.to_skip == 0 && self.not_before <= Some(now)).then(|| {
+        let is_rare = self.not_before.is_some_and(|at| now.since(at) >= MAX_PAUSE);
+        ((self.to_skip == 0 || is_rare) && self.not_before <= Some(now)).then(|| {
             self.steered += 1;
             self.steered - 1
         })
@@ -65,8 +71,9 @@ impl Sampler {
                 last_written: None,
                 writes: Throttle::default(),
                 reads: Throttle::default(),
-                has_reads: job.workload.has_reads(),
-                to_read: None,
+                has_read: job.workload.has_reads(),
+                to_read: Vec::new(),
+                next_extra: None,
             }
         })
     }
@@ -80,10 +87,12 @@ impl Sampler {
         }
     }
 
-    /// Returns a read that is sent besides a load without reads, and counts towards no result. Without it, the next write of
-    /// that key would hide the loss of the last one.
-    pub(super) fn extra_read(&mut self) -> Option<LoadRequest> {
-        Some(LoadRequest::of(OpKind::Read, self.to_read.take()?, 0))
+    /// Returns the reads that are sent besides a load that has too few of its own.
+    pub(super) fn extra_reads(&mut self) -> impl Iterator<Item = LoadRequest> {
+        self.to_read.drain(..).map(|key| LoadRequest {
+            is_extra: true,
+            ..LoadRequest::of(OpKind::Read, key, 0)
+        })
     }
 
     fn steer_write(&mut self, request: &mut LoadRequest, now: Monotonic) {
@@ -94,9 +103,11 @@ impl Sampler {
             request.key = turn % self.sample_keys;
         }
         if request.key < self.sample_keys {
-            if !self.has_reads && self.reads.not_before <= Some(now) {
-                self.to_read = Some((request.key + 1) % self.sample_keys);
-                self.reads.restart(now);
+            if !std::mem::take(&mut self.has_read) && self.next_extra <= Some(now) {
+                // The newest write exposes a stale read. The next one would hide the loss of its key's value.
+                self.to_read.extend(self.last_written);
+                self.to_read.push((request.key + 1) % self.sample_keys);
+                self.next_extra = Some(now + MIN_PAUSE);
             }
             self.writes.restart(now);
             self.last_written = Some(request.key);
@@ -124,6 +135,7 @@ impl Sampler {
             };
         }
         if request.key < self.sample_keys {
+            self.has_read = true;
             self.reads.restart(now);
         }
     }

@@ -131,6 +131,11 @@ impl Workload {
 
     /// Returns the kinds of operation that occur. There is always at least one.
     pub fn kinds(&self) -> Vec<OpKind> {
+        Vec::from_iter(self.kind_shares().map(|(kind, _)| kind))
+    }
+
+    /// Returns each kind of operation that occurs with its share of the requests.
+    pub(crate) fn kind_shares(&self) -> impl Iterator<Item = (OpKind, f64)> + use<> {
         let [write, insert, modify, scan] = self.shares();
         let read = 1.0 - write - insert - modify - scan;
         let all = [
@@ -139,10 +144,7 @@ impl Workload {
             (OpKind::Scan, scan),
             (OpKind::Modify, modify),
         ];
-        all.into_iter()
-            .filter(|(_, share)| *share > ROUNDING)
-            .map(|(kind, _)| kind)
-            .collect()
+        all.into_iter().filter(|(_, share)| *share > ROUNDING)
     }
 
     pub(crate) fn smallest_value(&self) -> Bytes {

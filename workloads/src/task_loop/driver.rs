@@ -25,6 +25,9 @@ use crate::report::{LoadReport, NoticeKind};
 /// The interval at which overdue requests are dropped.
 const TICK: Duration = Duration::from_millis(5);
 
+/// The clock notices within this time that the controller has ended the load.
+const MAX_SLEEP: Duration = Duration::from_millis(100);
+
 /// Runs the load of `job` to completion. `clients` creates all clients, within the runtime. Client n belongs to connection n
 /// modulo the number of connections.
 pub(crate) fn run<C: TaskClient>(
@@ -168,9 +171,10 @@ impl<C: TaskClient> TaskLoop<C> {
                 self.dispatch(&mut generator, now);
                 (generator.recorder.interval_end(), generator.pace.next())
             };
+            let latest = interval_end.min(now + MAX_SLEEP);
             let wake = match next_request {
-                None => interval_end,
-                Some(next) if next > now => interval_end.min(next),
+                None => latest,
+                Some(next) if next > now => latest.min(next),
                 Some(_) => interval_end.min(now + TICK),
             };
             tokio::select! {
@@ -266,7 +270,7 @@ impl<C: TaskClient> TaskLoop<C> {
 
     /// Waits until a request is due, and returns it with the time from which its latency is measured.
     async fn next_request(&self, client: usize, member: Option<SocketAddr>) -> DueRequest {
-        if let Some(follow_up) = self.generator.borrow_mut().follow_up() {
+        if let Some(follow_up) = self.generator.borrow_mut().follow_up(clock::now()) {
             return follow_up;
         }
         let think = self.generator.borrow_mut().pace.think_time();

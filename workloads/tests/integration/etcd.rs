@@ -10,7 +10,7 @@ use depbench_workloads::{
     Arrivals, DriverKind, Keys, LoadError, LoadJob, LoadReport, Mode, NoticeKind, ReadBack,
     Workload, read_back,
 };
-use history::{Linearizability, StepLimit, check};
+use history::{Linearizability, check};
 use records::{ErrorKind, OpKind};
 use testenv::{folder_in_memory, reserve_address};
 use vocab::ids::Phase;
@@ -93,10 +93,7 @@ fn closed_and_open_loops_run_and_etcd_is_linearizable() {
     assert!(totals.ok > 50 && totals.errors.is_empty(), "{totals:?}");
     let operations = reported.operations();
     assert!(!operations.is_empty());
-    assert_eq!(
-        check(&operations, StepLimit::default()),
-        Linearizability::Ok
-    );
+    assert_eq!(check(&operations), Linearizability::Ok);
     assert_eq!(operations.last().unwrap().key, 19, "read back");
 
     let mode = Mode::Open {
@@ -196,10 +193,7 @@ fn all_kinds_of_operation_reach_a_preloaded_store() {
         "{:?}",
         reported.totals()
     );
-    assert_eq!(
-        check(&reported.operations(), StepLimit::default()),
-        Linearizability::Ok
-    );
+    assert_eq!(check(&reported.operations()), Linearizability::Ok);
 }
 
 #[test]

@@ -11,7 +11,7 @@ use depbench_workloads::report::{LoadTotals, ReportSender};
 use depbench_workloads::{
     DriverKind, Keys, LoadJob, LoadReport, NoticeKind, PhaseSegment, Workload, run_worker,
 };
-use history::{Linearizability, Operation, StepLimit, check};
+use history::{Linearizability, Operation, check};
 use records::ErrorKind;
 use vocab::ids::Phase;
 use vocab::units::{Share, Span};
@@ -33,6 +33,8 @@ fn load(replicas: &Replicas, millis: u64, happens: impl FnOnce()) -> Reported {
         windows: None,
         probe_key: None,
         checks_beside: None,
+        is_ledger: false,
+        overtime: None,
         driver: DriverKind::Genericsmr,
         servers: vec![replicas.supervisor],
         workload: Workload {
@@ -79,7 +81,7 @@ fn load(replicas: &Replicas, millis: u64, happens: impl FnOnce()) -> Reported {
 impl Reported {
     fn assert_linearizable(&self) {
         assert!(self.operations.len() > 50, "{}", self.operations.len());
-        let verdict = check(&self.operations, StepLimit::default());
+        let verdict = check(&self.operations);
         assert!(matches!(verdict, Linearizability::Ok), "{verdict:?}");
     }
 

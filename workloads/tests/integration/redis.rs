@@ -8,7 +8,7 @@ use depbench_workloads::{
     Arrivals, DriverKind, Keys, LoadError, LoadJob, LoadReport, Mode, NoticeKind, ReadBack,
     Workload, read_back, run_worker,
 };
-use history::{Linearizability, StepLimit, check};
+use history::{Linearizability, check};
 use records::{ErrorKind, OpKind};
 use testenv::{folder_in_memory, reserve_address};
 use vocab::ids::Phase;
@@ -177,10 +177,7 @@ fn a_redirect_is_an_error_and_followed_by_the_next_request() {
     let operations = reported.operations();
     let last = operations.last().unwrap();
     assert_eq!(last.key, 4, "read back over the redirect");
-    assert_eq!(
-        check(&operations, StepLimit::default()),
-        Linearizability::Ok
-    );
+    assert_eq!(check(&operations), Linearizability::Ok);
     let totals = reported.totals();
     let redirects = reported.errors(ErrorKind::Redirect);
     assert_eq!(redirects, 4, "one for each connection: {totals:?}");
@@ -240,17 +237,13 @@ fn sampled_keys_are_recorded_and_can_be_checked() {
     assert!(operations.len() > 1000, "{}", operations.len());
     assert!(operations.iter().all(|operation| operation.key < 10));
     ask(server.address, "FLUSHALL");
-    assert_eq!(
-        check(&operations, StepLimit::default()),
-        Linearizability::Ok
-    );
+    assert_eq!(check(&operations), Linearizability::Ok);
 
     let reported = run_while(redis_job(&[server.address], workload), || {
         sleep(500);
         ask(server.address, "FLUSHALL");
     });
-    let Linearizability::Violated(violation) = check(&reported.operations(), StepLimit::default())
-    else {
+    let Linearizability::Violated(violation) = check(&reported.operations()) else {
         panic!("a server that forgets was not found out");
     };
     let count = violation.operations.len();
@@ -270,10 +263,7 @@ fn detects_a_lost_write_in_a_write_only_load() {
     };
     let reported = run(redis_job(&[server.address], workload));
     let mut operations = reported.operations();
-    assert_eq!(
-        check(&operations, StepLimit::default()),
-        Linearizability::Ok
-    );
+    assert_eq!(check(&operations), Linearizability::Ok);
 
     ask(server.address, "DEL key:000000000001");
     let Some(LoadReport::Started { at, .. }) = reported.0.get(1) else {
@@ -288,7 +278,7 @@ fn detects_a_lost_write_in_a_write_only_load() {
         timeout: Duration::from_millis(500),
     };
     operations.extend(read_back(again).unwrap());
-    let Linearizability::Violated(violation) = check(&operations, StepLimit::default()) else {
+    let Linearizability::Violated(violation) = check(&operations) else {
         panic!("not found");
     };
     assert_eq!(violation.key, 1);

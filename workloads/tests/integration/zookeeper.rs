@@ -9,7 +9,7 @@ use depbench_workloads::{
     Arrivals, DriverKind, Keys, LoadError, LoadJob, LoadReport, LoadTotals, Mode as Loop,
     NoticeKind, Workload,
 };
-use history::{Linearizability, StepLimit, check};
+use history::{Linearizability, check};
 use records::{ErrorKind, OpKind, Ops};
 use testenv::{folder_in_memory, reserve_address};
 use vocab::units::{Bytes, Share, Span};
@@ -101,10 +101,7 @@ fn closed_and_open_loops_run_and_the_ensemble_is_linearizable() {
     let totals = reported.totals();
     assert!(totals.ok > 0 && none_failed(totals), "{totals:?}");
     let operations = reported.operations();
-    assert_eq!(
-        check(&operations, StepLimit::default()),
-        Linearizability::Ok
-    );
+    assert_eq!(check(&operations), Linearizability::Ok);
     assert_eq!(operations.last().unwrap().key, 19, "read back");
 
     // The keys are there already, and values may be as long as in any other system.
@@ -162,10 +159,7 @@ fn connections_follow_the_leader() {
         reported.totals()
     );
     let operations = reported.operations();
-    assert_eq!(
-        check(&operations, StepLimit::default()),
-        Linearizability::Ok
-    );
+    assert_eq!(check(&operations), Linearizability::Ok);
 }
 
 #[test]

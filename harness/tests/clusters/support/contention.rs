@@ -18,14 +18,15 @@ pub fn assert_shares(run: &RunDir) {
         let mut all = trials.iter();
         let trial = all.find(|trial| trial.record().setup.id.cell.as_str().ends_with(&name));
         let probes = trial.unwrap().probes().unwrap();
-        let mut during = probes
-            .iter()
-            .filter(|reading| reading.moment == ProbeMoment::During);
-        let got = during
-            .find(|reading| reading.probe == "cpu_share")
-            .unwrap()
-            .value;
-        let due = 100.0 / f64::from(1 + weight);
+        let during = |probe: &str| {
+            let mut all = probes.iter().filter(|reading| reading.probe == probe);
+            let found = all.find(|reading| reading.moment == ProbeMoment::During);
+            found.map(|reading| reading.value)
+        };
+        let got = during("cpu_share").unwrap();
+        // A real competitor shares only what the hypervisor and the clients leave of the core.
+        let shared = during("contention_share").map_or(100.0, |competitor| got + competitor);
+        let due = shared / f64::from(1 + weight);
         println!("{weight}x: {got:.1} % of {due:.1} %");
         assert!((0.8..1.2).contains(&(got / due)), "{weight}x: {probes:?}");
     }

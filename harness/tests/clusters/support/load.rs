@@ -7,7 +7,7 @@ use std::path::Path;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use history::{Input, Linearizability, Operation, Output, StepLimit, check};
+use history::{Input, Linearizability, Operation, Output, check};
 use vocab::ids::Phase;
 use vocab::time::Monotonic;
 use vocab::units::{Share, Span};
@@ -31,6 +31,8 @@ pub fn job(driver: DriverKind, servers: Vec<SocketAddr>, length: Span) -> LoadJo
         windows: None,
         probe_key: None,
         checks_beside: None,
+        is_ledger: false,
+        overtime: None,
         driver,
         servers,
         workload: Workload {
@@ -123,7 +125,7 @@ impl Recorded {
     }
 
     pub fn assert_linearizable(&self) {
-        match check(&self.operations, StepLimit::default()) {
+        match check(&self.operations) {
             Linearizability::Ok => {}
             Linearizability::Violated(violation) => panic!("{violation}"),
             Linearizability::Unknown { keys } => panic!("cannot tell for keys {keys:?}"),

@@ -19,7 +19,7 @@ use super::linearizability::hides_deposed_leader;
 use super::objection::Objection;
 use super::recorder::{TrialRecorder, event};
 use super::roles::Roles;
-use super::setup::{Positions, Setup};
+use super::setup::{LedgerClients, Setup};
 use super::start_line::StartLine;
 use super::waits;
 use super::workers::{self, LOAD_WORKER};
@@ -198,6 +198,8 @@ async fn attempt(
                 active,
                 symptoms: symptoms.insert(Symptoms::new(&trial.cell.faults)),
                 live: &mut *live,
+                ledger: None,
+                read_back: None,
             };
             let driven = under_load(trial, context).await;
             deployment.check_services().await.and(driven)
@@ -373,9 +375,9 @@ async fn prove_setup(setup: Setup<'_>, context: &mut TrialContext<'_>) -> Result
 }
 
 /// Proves the set-up, runs the load, and tests whether the followers have caught up.
-async fn under_load(
-    trial: &Trial<'_>,
-    mut context: TrialContext<'_>,
+async fn under_load<'a>(
+    trial: &'a Trial<'_>,
+    mut context: TrialContext<'a>,
 ) -> Result<Vec<Objection>, TrialError> {
     (context.live)(TrialUpdate::Doing("connecting clients"));
     let setup = Setup {
@@ -385,13 +387,32 @@ async fn under_load(
     };
     prove_setup(setup, &mut context).await?;
     let quorums = setup.rehearse_quorums(&mut context.roles).await?;
-    let needs_positions = setup.tests_followers(&context.roles)
-        && !quorums.is_some_and(|quorums| quorums.need_majority);
-    let objections = if needs_positions {
-        run_with_positions(trial, setup, &mut context).await?
-    } else {
-        run_with_health_checks(trial, &mut context).await?
-    };
+    if LedgerClients::are_needed(setup) {
+        context.ledger = LedgerClients::start(trial, setup, context.roles.leader()).await;
+        if context.ledger.is_none() {
+            let warning = "lost writes are not counted, because a new key could not be written and read back before the load";
+            (context.live)(TrialUpdate::Note(&format!("warning: {warning}")));
+            let warning = event(EventKind::Warning).with_detail(warning);
+            context.recorder.event_now(warning)?;
+        }
+    }
+    let driven = run_with_health_checks(trial, &mut context).await;
+    if let Some(ledger) = context.ledger.take() {
+        ledger.stop().await;
+    }
+    let objections = driven?;
+    if let Some(found) = context.read_back.take() {
+        let writes = found.writes(|at| context.recorder.time(at));
+        context.recorder.read_back(&writes)?;
+        let needs_proof = !quorums.is_some_and(|quorums| quorums.need_majority);
+        // With shards, a member is not meant to have every key.
+        if objections.is_empty() && setup.tests_followers(&context.roles) {
+            context
+                .recorder
+                .files()
+                .lags(found.lags(needs_proof).await?);
+        }
+    }
     if let Some(quorums) = quorums.filter(|_| objections.is_empty()) {
         (context.live)(TrialUpdate::Doing(
             "testing whether the followers have caught up",
@@ -400,29 +421,6 @@ async fn under_load(
         context.recorder.files().quorum_test(outcome);
     }
     Ok(objections)
-}
-
-async fn run_with_positions(
-    trial: &Trial<'_>,
-    setup: Setup<'_>,
-    context: &mut TrialContext<'_>,
-) -> Result<Vec<Objection>, TrialError> {
-    let Some(mut positions) = Positions::start(setup, context.roles.leader()).await else {
-        return run_with_health_checks(trial, context).await;
-    };
-    let driven = async {
-        let objections = tokio::select! {
-            driven = run_with_health_checks(trial, context) => driven?,
-            never = positions.collect() => match never {},
-        };
-        if objections.is_empty() {
-            context.recorder.files().lags(positions.lags().await?);
-        }
-        Ok(objections)
-    };
-    let driven = driven.await;
-    positions.stop().await;
-    driven
 }
 
 async fn run_with_health_checks(

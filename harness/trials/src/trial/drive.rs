@@ -3,6 +3,7 @@
 mod ending;
 mod phase_plan;
 mod running_faults;
+mod settling;
 mod status_polls;
 
 use std::pin::pin;
@@ -14,28 +15,36 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use results::{EventKind, LoadStart};
 use tokio::sync::broadcast::error::RecvError;
-use tokio::sync::{broadcast, watch};
+use tokio::sync::{broadcast, oneshot, watch};
 use tokio::time::{Instant, interval, sleep_until};
+use vocab::ids::NodeName;
 use vocab::units::Span;
+use workloads::LoadReport;
 
 use super::announce;
 use super::attempt::Trial;
 use super::breakdown::Symptoms;
-use super::deploy::Deployment;
+use super::deploy::{Deployment, Member};
 use super::error::TrialError;
 use super::events::{TrialObserver, TrialUpdate};
-use super::fault::ActiveFaults;
+use super::fault::{ActiveFaults, FaultEvent, FaultEventKind};
 use super::objection::Objection;
 use super::own_metrics::MetricPolls;
 use super::recorder::{TrialRecorder, event};
 use super::roles::Roles;
+use super::setup::{LedgerClients, ReadBack};
 use super::workers::LoadWorkers;
 use phase_plan::PhasePlan;
 use running_faults::{FaultSchedule, RunningFaults};
-use status_polls::StatusPolls;
+use settling::Settling;
+pub(super) use settling::overtime;
+use status_polls::{Answer, StatusPolls};
 
 /// Usage is sampled, and roles are asked for, this often.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// If the load cannot go on while the ledger is read, the members are asked this long before it ends.
+const LEDGER_LEAD: Duration = Duration::from_secs(2);
 
 /// The state of a trial's main loop, apart from the load.
 pub(super) struct TrialContext<'a> {
@@ -46,6 +55,9 @@ pub(super) struct TrialContext<'a> {
     pub(super) active: &'a ActiveFaults,
     pub(super) symptoms: &'a mut Symptoms,
     pub(super) live: &'a mut dyn FnMut(TrialUpdate<'_>),
+    /// The ledger, until it is read.
+    pub(super) ledger: Option<LedgerClients<'a>>,
+    pub(super) read_back: Option<ReadBack<'a>>,
 }
 
 /// Runs a trial from the start of the load to its end.
@@ -61,11 +73,16 @@ pub(super) async fn drive(
     let names = deployment.names();
     let (member_roles, watched) = watch::channel(context.roles.of(&names));
     let schedule = FaultSchedule::new(trial, zero, watched);
+    let (read_now, when) = oneshot::channel();
+    let reading = read_ledger(&mut context.ledger, &mut context.read_back, when);
     let mut running = RunningTrial {
+        settling: Settling::of(trial.cell, context.recorder.files().record()),
+        read_now: Some(read_now),
+        are_results_over: false,
         trial,
         deployment,
         events: &mut context.events,
-        phases: PhasePlan::new(trial.cell.phases.list()),
+        phases: PhasePlan::new(trial.cell.phases.list(), overtime(trial.cell)),
         faults: schedule.start(trial, deployment, context.active, &symptoms.first_order),
         statuses: StatusPolls::default(),
         metrics: MetricPolls::default(),
@@ -83,11 +100,27 @@ pub(super) async fn drive(
         },
     };
     running.record_start(start)?;
-    running.run_phases(load, &schedule).await?;
+    running.run_phases(load, &schedule, reading).await?;
     running.record_end().await?;
     running.sample_last().await?;
     running.await_restarts().await?;
     Ok(running.observer.invalid_reasons())
+}
+
+/// Keeps the ledger until it is told to read it, and who leads by then.
+async fn read_ledger<'a>(
+    ledger: &mut Option<LedgerClients<'a>>,
+    found: &mut Option<ReadBack<'a>>,
+    when: oneshot::Receiver<Option<NodeName>>,
+) {
+    let Some(clients) = ledger else { return };
+    let leader = tokio::select! {
+        leader = when => leader.unwrap_or_default(),
+        never = clients.collect() => match never {},
+    };
+    if let Some(clients) = ledger.take() {
+        *found = Some(clients.read_back(leader).await);
+    }
 }
 
 /// A trial whose load has started.
@@ -102,9 +135,14 @@ struct RunningTrial<'a> {
     /// Whether exactly one member claimed to lead when the load started.
     had_one_leader: bool,
     observer: TrialObserver<'a>,
+    /// Present if the load goes on until it is told to end.
+    settling: Option<Settling>,
+    are_results_over: bool,
+    /// Starts the reading of the ledger.
+    read_now: Option<oneshot::Sender<Option<NodeName>>>,
 }
 
-impl RunningTrial<'_> {
+impl<'a> RunningTrial<'a> {
     fn record_start(&mut self, start: LoadStart) -> Result<(), TrialError> {
         let roles = self.observer.roles.of(self.observer.names).into_iter();
         let roles = roles.filter_map(|(node, role)| Some((node, role?)));
@@ -121,32 +159,97 @@ impl RunningTrial<'_> {
         &mut self,
         load: &mut LoadWorkers,
         schedule: &FaultSchedule,
+        reading: impl Future<Output = ()>,
     ) -> Result<(), TrialError> {
         let (trial, deployment) = (self.trial, self.deployment);
         let member_roles = schedule.member_roles.clone();
         let mut announcing = pin!(announce::leaders(trial, deployment, member_roles));
         let mut sampling = start_sampling(trial, deployment);
         let mut poll_again = interval(SAMPLE_INTERVAL);
-        let mut done = false;
-        while !done || !self.faults.tasks.is_empty() {
+        let (mut reading, mut ending) = (pin!(reading), FuturesUnordered::new());
+        let (mut done, mut is_read, mut is_ending) = (false, false, false);
+        while !done || !self.faults.tasks.is_empty() || !is_read {
             self.give_up_if_broken()?;
+            if done && self.faults.tasks.is_empty() {
+                self.start_reading();
+            } else if self.are_results_over && is_read && !std::mem::replace(&mut is_ending, true) {
+                ending.push(load.end());
+            }
             tokio::select! {
-                report = load.next(), if !done => done = self.observer.report(report?)?,
-                () = sleep_until(schedule.zero + self.phases.next_moment()) => self.observer.phase(self.phases.begin_next()?)?,
+                report = load.next(), if !done => done = self.report(report?)?,
+                () = &mut reading, if !is_read => is_read = true,
+                Some(()) = ending.next() => {}
+                () = sleep_until(schedule.zero + self.phases.next_moment()), if !done || !self.faults.tasks.is_empty() => self.observer.phase(self.phases.begin_next()?)?,
                 Some(outcome) = self.faults.tasks.next() => outcome.or_else(|error| self.fault_failed(error))?,
-                Some(event) = self.faults.events.recv() => self.observer.fault_event(event)?,
+                Some(event) = self.faults.events.recv() => self.fault_event(event)?,
                 event = self.events.recv() => self.cluster_event(event)?,
                 _ = poll_again.tick() => {
                     self.metrics.ask(deployment);
                     self.statuses.ask(deployment);
                 }
                 Some(answer) = self.metrics.next() => self.metrics.record(answer, self.observer.recorder)?,
-                Some(answer) = self.statuses.next() => self.statuses.record(answer, self.phases.current(), &mut self.observer)?,
+                Some(answer) = self.statuses.next() => self.status(answer)?,
                 Some(started) = sampling.next() => started?,
                 never = &mut announcing => match never {},
             }
         }
         Ok(())
+    }
+
+    /// Handles a report of the load, and returns whether it was the last.
+    fn report(&mut self, report: LoadReport) -> Result<bool, TrialError> {
+        let LoadReport::Interval(interval) = &report else {
+            return self.observer.report(report);
+        };
+        if self.are_results_over {
+            return Ok(false);
+        }
+        let left = (self.trial.cell.phases.total().as_secs_f64())
+            - interval.start.plus(interval.length).seconds();
+        let may_end = self
+            .settling
+            .as_mut()
+            .map(|settling| settling.add(interval));
+        self.observer.report(report)?;
+        if let Some(settling) = self.settling.as_ref().filter(|_| may_end == Some(true)) {
+            let are_roles_clear = !self.had_one_leader || self.observer.roles.has_one_leader();
+            // The numbers of a trial with a crash are not used.
+            self.are_results_over = !self.observer.exits.unexpected().is_empty()
+                || settling.is_over(self.observer.recorder.files().gaps(), are_roles_clear);
+        }
+        let is_last_chance =
+            may_end.is_none() && self.trial.cell.must_catch_up && left <= LEDGER_LEAD.as_secs_f64();
+        if self.are_results_over || is_last_chance {
+            self.start_reading();
+        }
+        Ok(false)
+    }
+
+    fn start_reading(&mut self) {
+        if let Some(read_now) = self.read_now.take() {
+            // Nobody listens in a trial without a ledger.
+            let _unheard = read_now.send(self.observer.roles.leader().cloned());
+        }
+    }
+
+    fn fault_event(&mut self, event: FaultEvent) -> Result<(), TrialError> {
+        if let (Some(settling), FaultEventKind::Event(kind, _)) = (&mut self.settling, &event.what)
+            && self.deployment.member(&event.node).is_some()
+        {
+            settling.fault(*kind, &event.node, self.observer.recorder.time(event.at));
+        }
+        self.observer.fault_event(event)
+    }
+
+    fn status(&mut self, (member, answer): (&'a Member, Answer)) -> Result<(), TrialError> {
+        let node = member.node().name();
+        if let Some(settling) = &mut self.settling
+            && (answer.is_ready() || self.observer.exits.has_left(node))
+        {
+            settling.member_is_back(node, self.observer.recorder.time(clock::now()));
+        }
+        self.statuses
+            .record((member, answer), self.phases.current(), &mut self.observer)
     }
 
     fn give_up_if_broken(&self) -> Result<(), TrialError> {

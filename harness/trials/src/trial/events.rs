@@ -74,6 +74,7 @@ impl TrialObserver<'_> {
                 if totals.ok == 0 {
                     self.object(InvalidCause::Unhealthy, "no operation succeeded".into());
                 }
+                self.recorder.files().server_error(totals.server_error);
                 if let Some(unserved) = totals.unserved {
                     self.service.unserved(unserved.of(self.clients));
                 }

@@ -1,12 +1,13 @@
 //! Checks whether the recorded operations of a trial are linearizable.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use experiment::Cell;
 use faults::spec::{ClientTraffic, FaultType};
-use history::{Linearizability, Operation, Output, StepLimit, check};
+use history::{Linearizability, Operation, Output, check};
 use results::HistoryVerdict;
+use results::record::CheckedWrite;
 use vocab::ids::NodeName;
 use vocab::time::TrialTime;
 use workloads::FINAL_READER;
@@ -15,8 +16,6 @@ use super::counterexample;
 
 /// The maximum number of operations that are kept; they take about 400 MB.
 const MAX_OPERATIONS: usize = 4_000_000;
-/// The maximum number of search steps for all keys together, about ten seconds of work.
-const MAX_STEPS: u64 = 100_000_000;
 
 /// The operations of a trial.
 #[derive(Debug, Default)]
@@ -30,6 +29,8 @@ pub(super) struct TrialHistory {
     pub(super) first_fault: Option<TrialTime>,
     /// Whether the clients were meant to ask a deposed leader, but could not reach it.
     pub(super) hides_deposed_leader: bool,
+    /// The writes that were read back.
+    pub(super) ledger: Vec<CheckedWrite>,
 }
 
 /// Whether a cell has sticky clients, but cuts them off from a member together with the other members.
@@ -58,8 +59,14 @@ impl TrialHistory {
         self.obstacle = Some(reason);
     }
 
-    /// Checks the operations on another thread, in bounded time. Returns `None` if no history was expected.
-    pub(super) async fn judge(self) -> Option<HistoryVerdict> {
+    /// Checks the operations and the ledger. Returns `None` if no history was expected.
+    pub(super) async fn judge(mut self) -> Option<HistoryVerdict> {
+        let ledger = std::mem::take(&mut self.ledger);
+        Some(with_ledger(self.judge_sample().await?, &ledger))
+    }
+
+    /// Checks the operations on another thread.
+    async fn judge_sample(self) -> Option<HistoryVerdict> {
         let members = self.members?;
         if let Some(reason) = self.obstacle {
             return Some(HistoryVerdict::Unknown { reason });
@@ -78,6 +85,40 @@ impl TrialHistory {
             Err(error) => error.to_string(),
         };
         Some(HistoryVerdict::Unknown { reason })
+    }
+}
+
+/// A lost write is a violation, and one that could not be read prevents a pass.
+fn with_ledger(sampled: HistoryVerdict, ledger: &[CheckedWrite]) -> HistoryVerdict {
+    let with = |fate| ledger.iter().filter(move |write| write.is_kept == fate);
+    match (sampled, with(Some(false)).next(), with(None).count()) {
+        (violated @ HistoryVerdict::Violated { .. }, ..) => violated,
+        (
+            _,
+            Some(CheckedWrite {
+                key, acknowledged, ..
+            }),
+            _,
+        ) => {
+            let at = acknowledged.seconds();
+            HistoryVerdict::Violated {
+                key: *key,
+                operations: vec![
+                    format!("[{at:.6} s] the only write of this key was acknowledged"),
+                    "at the end, two reads did not find its value".to_owned(),
+                ],
+                summary: Some(format!(
+                    "a write of key {key} was acknowledged at {at:.1} s, but was gone at the end"
+                )),
+            }
+        }
+        (HistoryVerdict::Linearizable { .. }, None, unread @ 1..) => HistoryVerdict::Unknown {
+            reason: format!(
+                "{unread} of {} acknowledged writes could not be read back",
+                ledger.len()
+            ),
+        },
+        (sampled, ..) => sampled,
     }
 }
 
@@ -131,9 +172,7 @@ fn judge(
     members: &[(NodeName, SocketAddr)],
     first_fault: Option<TrialTime>,
 ) -> HistoryVerdict {
-    let keys: BTreeSet<u64> = operations.iter().map(|operation| operation.key).collect();
-    let budget = StepLimit(MAX_STEPS / keys.len().max(1) as u64);
-    match check(operations, budget) {
+    match check(operations) {
         Linearizability::Ok => match missing_evidence(operations, first_fault) {
             Some(reason) => HistoryVerdict::Unknown {
                 reason: reason.to_owned(),
@@ -144,7 +183,7 @@ fn judge(
         },
         Linearizability::Violated(violation) => counterexample::describe(&violation, members),
         Linearizability::Unknown { keys } => HistoryVerdict::Unknown {
-            reason: format!("the linearizability check reached its step limit on keys {keys:?}"),
+            reason: format!("a value was written twice to the keys {keys:?}"),
         },
     }
 }

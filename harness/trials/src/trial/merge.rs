@@ -81,6 +81,10 @@ fn add(sum: &mut LoadTotals, part: &LoadTotals) {
         (Some(sum), Some(part)) => sum.clients += part.clients,
         (sum, part) => *sum = sum.take().or_else(|| part.clone()),
     }
+    sum.server_error = sum
+        .server_error
+        .take()
+        .or_else(|| part.server_error.clone());
     sum.cpu_share = sum.cpu_share.max(part.cpu_share);
     for (kind, errors) in &part.errors {
         *sum.errors.entry(*kind).or_default() += errors;

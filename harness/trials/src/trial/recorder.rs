@@ -7,7 +7,7 @@ use clusters::agent::clock;
 use clusters::agent::wire::Sample;
 use clusters::secrets::mask;
 use history::Operation;
-use results::record::MemberObservation;
+use results::record::{CheckedWrite, MemberObservation};
 use results::{EventKind, LoadStart, NodeSample, ResultsError, TrialEvent, TrialWriter};
 use vocab::ids::{FaultName, NodeName};
 use vocab::time::{Monotonic, TrialTime, Wall};
@@ -59,6 +59,12 @@ impl TrialRecorder {
         self.writer.history(&operation.to_json())?;
         self.history.add(operation);
         Ok(())
+    }
+
+    /// Records what became of the writes of the ledger.
+    pub(super) fn read_back(&mut self, writes: &[CheckedWrite]) -> Result<(), ResultsError> {
+        self.history.ledger = writes.to_vec();
+        self.writer.read_back(writes)
     }
 
     /// Notes why the recorded operations cannot be checked.

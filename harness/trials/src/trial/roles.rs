@@ -113,6 +113,12 @@ impl Roles {
         self.claims.keys().collect()
     }
 
+    /// Whether exactly one of the members that still answer says that it leads.
+    pub(crate) fn has_one_leader(&self) -> bool {
+        let claims = self.claims.keys();
+        claims.filter(|node| !self.silent.contains(node)).count() == 1
+    }
+
     /// Returns whether all `members` have reported that they are ready.
     pub(crate) fn ready(&self, members: &[NodeName]) -> bool {
         let is_ready = |node| {

@@ -2,9 +2,9 @@
 
 mod adapter;
 mod client;
+mod ledger;
 mod majority;
 mod pause;
-mod positions;
 mod quorums;
 mod read_back;
 mod service;
@@ -16,7 +16,7 @@ use experiment::Cell;
 
 use super::deploy::Deployment;
 
-pub(super) use positions::Positions;
+pub(super) use ledger::{LedgerClients, ReadBack};
 
 /// A target that is ready, and has no load yet.
 #[derive(Clone, Copy)]

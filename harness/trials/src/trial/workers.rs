@@ -219,6 +219,21 @@ impl LoadWorkers {
         }
     }
 
+    /// Returns a future that tells the workers to finish their overtime.
+    pub(super) fn end(&self) -> impl Future<Output = ()> + use<> {
+        let processes = Vec::from_iter(
+            self.workers
+                .iter()
+                .map(|worker| worker.job.process().clone()),
+        );
+        async move {
+            for process in processes {
+                // A worker that is gone shows that in its output.
+                let _gone = process.signal(workloads::END_SIGNAL).await;
+            }
+        }
+    }
+
     /// Stops the workers. Their output is dropped first: unread, it would block the responses of its node.
     pub(super) async fn stop(self) {
         let workers = self.workers.into_iter();
@@ -326,11 +341,13 @@ pub(super) fn order(
         segments: phases
             .map(|(phase, length)| PhaseSegment { phase, length })
             .collect(),
+        overtime: super::drive::overtime(trial.cell),
         windows: None,
         worker: WorkerIndex { index, count },
         rest: None,
         probe_key: None,
         checks_beside: None,
+        is_ledger: false,
         hold: count > 1 || trial.start_line.is_some(),
     }
 }
@@ -369,6 +386,9 @@ fn parse(line: &str) -> Result<LoadReport, TrialError> {
     }) = &mut report
     {
         *text = mask(text);
+    }
+    if let LoadReport::Done(totals) = &mut report {
+        totals.server_error = totals.server_error.as_deref().map(mask);
     }
     Ok(report)
 }

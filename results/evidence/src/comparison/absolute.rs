@@ -4,9 +4,9 @@ use records::Ops;
 use vocab::ids::Phase;
 
 use super::{Comparison, Contrast};
+use crate::cell::CellEvidence;
 use crate::metric::Metric;
 use crate::ratio::{Doubts, Ratio, TrialPair};
-use crate::timeline::Recovery;
 
 impl Comparison<'_> {
     pub(super) fn level(self, metric: &Metric, ops: Ops) -> Option<Ratio> {
@@ -28,18 +28,7 @@ impl Comparison<'_> {
         let of_trials = Ratio::of_trials(&Vec::from_iter(values), metric, self.looks())
             .map(|found| found.based_on([self.subject.requests(metric, ops), u64::MAX], metric));
         if *metric == Metric::Recovery {
-            let slow_for = cell
-                .valid_trials()
-                .map(|trial| trial.timeline.rough_recovery());
-            let slow_for = slow_for.filter_map(Recovery::milliseconds);
-            let mut found = of_trials?;
-            let least = slow_for.fold(f64::INFINITY, f64::min);
-            found.include(least);
-            // Noise cannot keep a system from serving a fixed rate for a whole phase, so one trial is enough to show that.
-            if least.is_infinite() && cell.valid_trials().all(|trial| trial.record.fixed_rate) {
-                found.interval = Some((least, least));
-            }
-            return Some(found);
+            return self.with_recovery_limits(of_trials?);
         }
         let mut found = of_trials?;
         found.doubts.growing_harm = Contrast::of(cell, phase, metric, ops)
@@ -47,16 +36,34 @@ impl Comparison<'_> {
         Some(found)
     }
 
+    /// Widens the interval of the time to recover by what the seconds of each trial leave open.
+    fn with_recovery_limits(self, mut found: Ratio) -> Option<Ratio> {
+        let trials = || {
+            self.own_cell()
+                .into_iter()
+                .flat_map(CellEvidence::valid_trials)
+        };
+        let all = Vec::from_iter(trials().map(|trial| trial.timeline.recovery_limits()));
+        let least = all.iter().map(|trial| trial.seen).reduce(f64::min)?;
+        // Each further trial has further requests that could have shown the harm.
+        let most = all
+            .iter()
+            .map(|trial| trial.possible + trial.unnoticed / all.len() as f64);
+        found.include(least);
+        found.include(most.fold(least, f64::max));
+        // Noise cannot keep a system from serving a fixed rate for a whole phase, so one trial is enough to show that.
+        if least.is_infinite() && trials().all(|trial| trial.record.fixed_rate) {
+            found.interval = Some((least, least));
+        }
+        Some(found)
+    }
+
     /// An outage or a slow request that was seen in any trial is certain. The upper end allows for how much the trials differ.
     fn worst_in_any_trial(self, metric: &Metric) -> Option<Ratio> {
         let phase = self.subject.phase();
         let each = Vec::from_iter(self.own_cell()?.valid_trials().map(|trial| {
-            let seen = super::value(trial, phase, metric, Ops::All)?;
-            let outage = trial
-                .outages
-                .get(&phase)
-                .filter(|_| *metric == Metric::Outage);
-            Some((seen, outage.map_or(seen, |outage| outage.possible)))
+            let worst = trial.worst(metric, phase)?;
+            Some((worst.seen, worst.possible))
         }));
         let seen = each
             .iter()

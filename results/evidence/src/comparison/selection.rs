@@ -40,14 +40,7 @@ pub(crate) fn value(trial: &TrialAnalysis, phase: Phase, metric: &Metric, ops: O
             .comparable(phase, Ops::All)
             .and(trial.effects.recovery.milliseconds())
             .filter(|_| phase == Phase::Recovery),
-        Metric::Outage => trial
-            .comparable(phase, Ops::All)
-            .and(trial.outages.get(&phase))
-            .map(|outage| outage.seen),
-        Metric::Max => {
-            let counted = trial.comparable(phase, ops)?.value(metric)?;
-            Some(counted.max(trial.timeline.highest_latency(phase)))
-        }
+        Metric::Outage | Metric::Max => Some(trial.worst(metric, phase)?.seen),
         _ if phase == Phase::Baseline => trial.comparable(phase, ops)?.value(metric),
         _ => trial.compared(phase, ops)?.value(metric),
     }

@@ -1,6 +1,7 @@
 //! The two ways in which a failure detector can be wrong: it misses a member that is stuck, or it deposes a leader that is well.
 
 use records::EventKind;
+use vocab::ids::NodeName;
 
 use super::Sighting;
 use super::partial_outage::partial_outage;
@@ -132,7 +133,19 @@ pub(super) fn needless_election(scene: &Scene<'_>) -> Sighting {
         healthy.contains(&leader).then_some((event, leader))
     });
     let Some((election, leader)) = loss else {
-        return if !faulty.is_empty() {
+        let roles = &scene.trial.record.last_roles;
+        let has_resigned = |leader: &&&NodeName| {
+            !roles.is_empty() && roles.get(**leader).is_none_or(|role| !role.leads())
+        };
+        return if let Some(leader) = healthy.iter().find(has_resigned) {
+            Sighting::Seen(format!(
+                "The leader {leader} was deposed, although it had no fault and a healthy majority, and no member had taken over when the trial ended."
+            ))
+        } else if scene.trial.timeline.has_open_outage() {
+            undecided(
+                "an outage was under way when the trial ended, so an election may have been too",
+            )
+        } else if !faulty.is_empty() {
             // That shard was entitled to an election, and the others have kept their leaders.
             Sighting::Absent
         } else if since_fault.any(|event| event.kind.is_election()) {

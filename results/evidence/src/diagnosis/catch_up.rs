@@ -6,13 +6,12 @@
 
 use records::{EventKind, QuorumTest};
 use vocab::ids::{NodeName, Phase, Role};
-use vocab::units::Span;
 
-use super::Sighting;
 use super::period::{MemberPeriod, Period, Stretch, length};
 use super::scene::Scene;
 use super::symptoms::{afterwards, end_of, is_long_enough, recovery, undecided, worst};
 use super::words::{bytes, percent};
+use super::{Sighting, Symptom};
 
 /// A lower write rate cannot show whether a member keeps up.
 const MIN_WRITES_PER_SECOND: f64 = 10.0;
@@ -32,9 +31,6 @@ const PAUSED_PACE: f64 = 0.1;
 /// A member is behind if more than this many seconds' worth of writes lie unread in its sockets. A lower value would count
 /// a batch that has only just arrived.
 const MAX_UNREAD_SECONDS: f64 = 0.5;
-
-/// A member is behind if it lacks a write that is older than this. The test of the majorities allows as much.
-const MAX_LAG: Span = Span::seconds(1);
 
 pub(super) fn stays_behind(scene: &Scene<'_>) -> Sighting {
     behind_under_later_fault(scene).unwrap_or_else(|| afterwards(scene, is_behind))
@@ -90,12 +86,22 @@ fn is_behind(scene: &Scene<'_>, after: &Stretch) -> Sighting {
             "no member that had the fault was a follower at the end, so none could be behind",
         );
     }
+    let by_position = by_position(scene, leader, after);
+    let is_unread = scene
+        .trial
+        .record
+        .read_back
+        .is_some_and(|writes| writes.unread > 0);
     match (
         by_traffic(scene, leader, after),
         &scene.trial.record.quorum_test,
     ) {
+        _ if matches!(by_position, Sighting::Seen(_)) => by_position,
         (sighting @ Sighting::Seen(_), _) => sighting,
-        (_, None) => by_position(scene, leader, after),
+        (_, None | Some(QuorumTest::Served)) if is_unread => {
+            undecided("some acknowledged writes could not be read back")
+        }
+        (_, None) => by_position,
         (_, Some(QuorumTest::Served)) => Sighting::Absent,
         (_, Some(QuorumTest::Unknown { reason })) => undecided(reason),
         (_, Some(QuorumTest::Stalled { paused, waited })) => {
@@ -131,10 +137,10 @@ fn by_position(scene: &Scene<'_>, leader: Option<&NodeName>, after: &Stretch) ->
         .iter()
         .filter(is_follower)
         .filter_map(|node| lags.get(*node));
-    let all_lag = healthy.min().is_some_and(|lag| *lag > MAX_LAG);
+    let all_lag = healthy.min().is_some_and(|lag| *lag > Symptom::MAX_LAG);
     worst(scene.slow.iter().filter(is_follower).map(|slow| match lags.get(*slow) {
         None => undecided(Sighting::NO_POSITION),
-        Some(lag) if *lag <= MAX_LAG => Sighting::Absent,
+        Some(lag) if *lag <= Symptom::MAX_LAG => Sighting::Absent,
         Some(_) if all_lag => undecided("the followers without a fault lagged too"),
         Some(lag) => Sighting::Seen(format!(
             "{slow} had not caught up {:.0} s after the fault: it still lacked a write that was {:.1} s old.",

@@ -365,6 +365,9 @@ const MIN_SILENT_SAMPLES: f64 = 4.0;
 /// gather enough samples from pauses that are too rare to matter.
 const MIN_SILENT_SHARE: f64 = 0.05;
 
+/// One member can have answered in place of another only if both were silent for less than this share of the time.
+const MAX_SHARED_SILENCE: f64 = 0.25;
+
 fn no_spare_member(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Option<String> {
     if scene.healthy.len() != scene.members().count() / 2 + 1 {
         return None;
@@ -375,7 +378,10 @@ fn no_spare_member(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Opt
         let samples = now * scene.faulty.member(sender).total(|activity| activity.samples);
         // A member is also silent when it has nothing to answer. Real pauses must have occurred in the baseline too,
         // without delaying requests.
+        // Members that are often silent together are not waited for at all.
+        let slow_before = scene.normal.member(sender).with(slow, |traffic| traffic.silent);
         let were_hidden = before >= now / MAX_SILENCE_RISE
+            && before * slow_before < MAX_SHARED_SILENCE
             && scene.normal.p50_ms() < f64::from(Traffic::SILENCE_MS)
             && scene.normal.writes() > MIN_WRITES_PER_SECOND;
         let explain_the_loss = 1.0 - scene.throughput() <= MAX_LOSS_PER_SILENCE * now.max(before) + UNEXPLAINED_LOSS;

@@ -2,7 +2,7 @@
 //!
 //! Only the timeline says whether it has recovered. If it has not, this module tells lasting harm from the noise of the machine.
 
-use records::EventKind;
+use records::{EventKind, Ops};
 use vocab::ids::Phase;
 
 use super::Sighting;
@@ -11,32 +11,33 @@ use super::period::{Period, Stretch, length, part};
 use super::scene::Scene;
 use super::symptoms::{GRACE, end_of, undecided, worst};
 use super::words::percent;
-use crate::scale::{SLOW_LATENCY, SLOW_THROUGHPUT};
-use crate::timeline::{Recovery, Series, seconds, served};
+use crate::metric::Metric;
+use crate::scale::{SEVERE_LATENCY, SLOW_LATENCY, SLOW_THROUGHPUT};
+use crate::timeline::{Recovery, Series, Shortfall, seconds, served};
 
 /// A busy machine freezes now and then, but hardly so often in one phase.
 const MIN_STALLS: usize = 3;
 
 pub(super) fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {
-    let recovery = scene.trial.timeline.rough_recovery();
-    let end = end_of(scene, after);
+    let timeline = &scene.trial.timeline;
+    let (has_recovered, end) = (
+        matches!(timeline.rough_recovery(), Recovery::After(_)) && timeline.has_settled(),
+        end_of(scene, after),
+    );
     let judge = |series: &Series| {
         if Speeds::throughput(scene, series, &end).is_none() {
             undecided(&format!(
                 "the load had too few {}s to measure their speed at the end",
                 series.noun()
             ))
-        } else if let Recovery::After(time) = recovery {
-            // One good second at the end may be chance.
-            if time.as_secs_f64() + 0.5 < length(after) {
-                Sighting::Absent
-            } else {
-                undecided(
-                    "the service was normal again only at the very end; lengthen the recovery phase",
-                )
-            }
-        } else {
+        } else if !has_recovered {
             lasting_harm(scene, series, after)
+        } else if timeline.lasting_shortfalls().next().is_some() {
+            undecided(
+                "the service was normal again only at the very end; lengthen the recovery phase",
+            )
+        } else {
+            Sighting::Absent
         }
     };
     // Starting clients takes the CPU time that the others need to answer in time, so restarts can sustain themselves.
@@ -90,7 +91,18 @@ fn lasting_harm(scene: &Scene<'_>, series: &Series, after: &Stretch) -> Sighting
         let throughout = throughout.filter(|speeds| !speeds.reaches_baseline())?;
         Some((evidence, throughout.harm()))
     });
-    match (slowness, series.steady_failures(&rows)) {
+    let lasting = Vec::from_iter(scene.trial.timeline.lasting_shortfalls());
+    let failing = lasting
+        .iter()
+        .find(|(own, shortfall, _)| own.ops == series.ops && *shortfall == Shortfall::Failed);
+    let minority = lasting
+        .iter()
+        .find_map(|(own, shortfall, share)| slow_minority(scene, own, *shortfall, *share, &whole));
+    let slowness = slowness.filter(|(_, harm)| *harm > Harm::WithinNoise);
+    let slowness = slowness.or(minority
+        .filter(|_| failing.is_none())
+        .map(|words| (words, Harm::Clear)));
+    match (slowness, failing.map(|(.., share)| *share)) {
         (Some((evidence, Harm::Clear)), _) if scene.is_disturbed(Phase::Recovery, &end) => {
             undecided(&format!(
                 "{evidence} at the end, but other work on the machine may account for that"
@@ -105,5 +117,36 @@ fn lasting_harm(scene: &Scene<'_>, series: &Series, after: &Stretch) -> Sighting
         _ => undecided(
             "the service was not normal at the end, but that was too brief or too uneven to tell from noise; lengthen the recovery phase",
         ),
+    }
+}
+
+/// Describes the overdue requests of a lasting shortfall, if they were far slower than a shared machine makes them.
+fn slow_minority(
+    scene: &Scene<'_>,
+    series: &Series,
+    shortfall: Shortfall,
+    share: f64,
+    period: &Period<'_>,
+) -> Option<String> {
+    let kinds = scene.operations.iter();
+    let mut kinds = kinds.filter(|kind| series.ops == Ops::All || kind.ops == series.ops);
+    // Requests that hang have no latency yet.
+    kinds.find(|kind| {
+        let rows = period.rows(kind);
+        let count: u64 = rows.iter().map(|row| row.ok - row.on_time).sum();
+        let ms: f64 = rows.iter().map(|row| row.overdue_ms).sum();
+        let is_severe = |normal: f64| ms > SEVERE_LATENCY * normal * count as f64;
+        kind.normal.p50_ms.is_some_and(is_severe) || rows.iter().any(|row| row.failed() > 0)
+    })?;
+    let (share, noun) = (percent(share), series.noun());
+    match shortfall {
+        Shortfall::Overdue => Some(format!(
+            "{share} of the {noun}s took more than {}",
+            Metric::P50.show(series.normal.overdue_ms?)
+        )),
+        Shortfall::OverdueTime => Some(format!(
+            "the clients spent {share} of their time waiting for overdue requests"
+        )),
+        Shortfall::Failed | Shortfall::Pace => None,
     }
 }

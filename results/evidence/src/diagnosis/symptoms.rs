@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use vocab::ids::Phase;
+use vocab::units::Span;
 
 use super::catch_up::stays_behind;
 use super::memory::memory_growth;
@@ -19,6 +20,9 @@ pub(super) const GRACE: f64 = 0.55;
 impl Symptom {
     /// The minimum length of the phase in which a symptom is checked. Injecting and clearing may take up to a second of it.
     pub const MIN_PHASE_LENGTH: Duration = Duration::from_secs(5);
+
+    /// A member is behind if it lacks a write that is older than this. The test of the majorities allows as much.
+    pub const MAX_LAG: Span = Span::seconds(1);
 
     /// Returns the phase in which the symptom appears.
     pub fn phase(self) -> Phase {

@@ -1,98 +1,91 @@
-//! The longest outage of each phase, timed by the moments of single answers instead of by whole slots.
+//! The longest outage of each phase.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use records::AnswerTimes;
 use vocab::ids::Phase;
 
-use super::{Series, TimeSlot, Timeline};
-use crate::scale::MIN_DUE_REQUESTS;
+use super::gaps::ServiceGap;
+use super::{Series, Timeline, Worst};
 
-/// An outage that has lasted for this many seconds when its phase ends may go on for ever.
-const MIN_OPEN_SECONDS: f64 = 1.0;
+/// Each kind of operation gets a health check after this many seconds for each kind of the load.
+const CHECK_INTERVAL: f64 = 0.1;
 
-/// The limits between which the longest outage of a phase lies, in milliseconds.
-#[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub(crate) struct LongestOutage {
-    /// The longest outage that was seen.
-    pub(crate) seen: f64,
-    /// The longest outage that the records cannot rule out.
-    pub(crate) possible: f64,
+/// An outage that has lasted for this many seconds when the load ends may go on for ever.
+const OPEN_SECONDS: f64 = 1.0;
+
+/// So may one of this length, if it is twice as long as any that ended. A shared machine causes shorter ones by itself.
+const MIN_OPEN_SECONDS: f64 = 0.2;
+
+impl Timeline {
+    /// Returns the longest outage of each phase.
+    pub(crate) fn longest_outages(&self) -> BTreeMap<Phase, Worst> {
+        let phases = self.total.slots.chunk_by(|a, b| a.phase == b.phase);
+        BTreeMap::from_iter(phases.map(|slots| {
+            let time = slots[0].start.seconds()..slots[slots.len() - 1].end().seconds();
+            let mut longest = Worst::default();
+            for series in self.watched_series() {
+                longest.add_outages(self, series, slots[0].phase, &time);
+            }
+            (slots[0].phase, longest)
+        }))
+    }
 }
 
-impl LongestOutage {
-    pub(crate) fn by_phase(timeline: &Timeline) -> BTreeMap<Phase, LongestOutage> {
-        let mut found = BTreeMap::<_, LongestOutage>::new();
-        for series in &timeline.kinds {
-            for rows in series.slots.chunk_by(|row, next| row.phase == next.phase) {
-                let longest = found.entry(rows[0].phase).or_default();
-                longest.add(timeline, series, rows);
+impl Worst {
+    /// An outage that reaches into the fault counts for it at its full length. Any other phase gets only its own part.
+    fn add_outages(
+        &mut self,
+        timeline: &Timeline,
+        series: &Series,
+        phase: Phase,
+        time: &Range<f64>,
+    ) {
+        let counted = |part: Range<f64>| {
+            let within = part.start.max(time.start)..part.end.min(time.end);
+            match phase {
+                _ if within.is_empty() => 0.0,
+                Phase::Fault => part.end - part.start,
+                _ => within.end - within.start,
             }
-        }
-        found
-    }
-
-    /// Adds the slots of one kind of operation in the phase.
-    fn add(&mut self, timeline: &Timeline, series: &Series, rows: &[TimeSlot]) {
-        let span = |row: &TimeSlot| (row.start.seconds(), row.end().seconds());
-        let (begin, end) = (span(&rows[0]).0, span(&rows[rows.len() - 1]).1);
-        // A gap of this length occurs by chance, because no request happens to be due.
-        let idle = MIN_DUE_REQUESTS / series.normal.rps;
-        let unnoticed = idle.max(AnswerTimes::MIN_GAP.as_secs_f64());
-        let mut note = |gap: Range<f64>, possible: f64| {
-            let with_clients = between_checks(series, gap)
-                .flat_map(|part| timeline.lost.remainder(part))
-                .map(|part| part.end - part.start);
-            let seen = with_clients
-                .filter(|length| *length >= idle)
-                .fold(0.0, f64::max);
-            self.seen = self.seen.max(1e3 * seen);
-            self.possible = self.possible.max(1e3 * possible);
         };
-        let longest = |gap| {
-            let lengths = between_checks(series, gap).map(|part| part.end - part.start);
-            lengths.fold(0.0, f64::max)
-        };
-        // The previous success lies between these two times.
-        let (mut earliest, mut latest) = (begin, begin);
-        for row in rows.iter().filter(|row| row.ok > 0) {
-            let times = row.answered.as_ref();
-            let exact = times.map(|times| (times.first().seconds(), times.last().seconds()));
-            let (first, last) = exact.unwrap_or(span(row));
-            note(
-                latest..first,
-                longest(earliest..exact.map_or(last, |_| first)),
-            );
-            // The slot's latencies and errors cannot limit a gap within it, because the requests that the gap holds up may end
-            // much later.
-            let whole = longest(first..last);
-            match times.and_then(AnswerTimes::longest_gap) {
-                Some(gap) => {
-                    let gap = gap.start.seconds()..gap.end.seconds();
-                    let limit = (gap.end - gap.start).max(unnoticed);
-                    note(gap, whole.min(limit));
+        // The service may have been back for as long as a check waited for its turn.
+        let unchecked = CHECK_INTERVAL * (timeline.kinds.len() + timeline.rare.len()) as f64;
+        for gap in &series.gaps {
+            for part in between_checks(series, &gap.seen) {
+                let unsure = if part == gap.seen { 0.0 } else { unchecked };
+                for part in timeline.lost.remainder(part.start..part.end - unsure) {
+                    self.seen = self.seen.max(1e3 * counted(part));
                 }
-                None => note(first..first, whole),
             }
-            (earliest, latest) = (exact.map_or(first, |_| last), last);
+            for part in between_checks(series, &gap.possible) {
+                self.possible = self.possible.max(1e3 * counted(part));
+            }
         }
-        let last_check = series.checks_within(&(latest..end)).last();
-        let is_open = end - last_check.unwrap_or(&latest) >= idle.max(MIN_OPEN_SECONDS);
-        note(
-            latest..end,
-            if is_open {
-                f64::INFINITY
-            } else {
-                longest(earliest..end)
-            },
-        );
+        if series.open_outage().is_some_and(|open| counted(open) > 0.0) {
+            self.possible = f64::INFINITY;
+        }
+    }
+}
+
+impl Series {
+    /// Returns the outage that was under way when the load ended.
+    pub(super) fn open_outage(&self) -> Option<Range<f64>> {
+        let (last, ended) = self.gaps.split_last().filter(|(last, _)| last.is_open)?;
+        let open = between_checks(self, &(last.seen.start..last.possible.end)).last()?;
+        let length = |gap: &ServiceGap| gap.seen.end - gap.seen.start;
+        let usual = ended.iter().map(length).fold(0.0, f64::max);
+        (open.end - open.start >= (2.0 * usual).clamp(MIN_OPEN_SECONDS, OPEN_SECONDS))
+            .then_some(open)
     }
 }
 
 /// Splits a gap in the answers to the load at each health check that succeeded.
-fn between_checks(series: &Series, gap: Range<f64>) -> impl Iterator<Item = Range<f64>> {
-    let checks = series.checks_within(&gap).iter().copied();
+fn between_checks<'s>(
+    series: &'s Series,
+    gap: &Range<f64>,
+) -> impl Iterator<Item = Range<f64>> + use<'s> {
+    let checks = series.checks_within(gap).iter().copied();
     let starts = [gap.start].into_iter().chain(checks.clone());
     starts
         .zip(checks.chain([gap.end]))
@@ -101,33 +94,65 @@ fn between_checks(series: &Series, gap: Range<f64>) -> impl Iterator<Item = Rang
 
 #[cfg(test)]
 mod tests {
-    use records::{Interval, OpKind};
+    use records::{AnswerTimes, Gap, Interval, OpKind};
     use vocab::time::TrialTime;
     use vocab::units::Span;
 
     use super::*;
+    use crate::timeline::TimeSlot;
 
-    /// The load's writes are served for 3 s, and then never during a fault of 5 s. Checks succeed in these tenths of a second.
-    fn outage(tenths: Range<i64>, kind: OpKind) -> [f64; 2] {
-        let at = |tenths| TrialTime::from_nanos(tenths * 100_000_000);
-        let slots = Vec::from_iter((0..8).map(|second| {
-            let (phase, ok) = if second < 3 {
-                (Phase::Baseline, 1000)
-            } else {
-                (Phase::Fault, 0)
+    fn at(ms: i64) -> TrialTime {
+        TrialTime::from_nanos(ms * 1_000_000)
+    }
+
+    fn of_writes(slots: Vec<TimeSlot>) -> Timeline {
+        Timeline::new(slots.clone(), [(OpKind::Write.into(), slots)].into())
+    }
+
+    /// The phases end after 3, 8 and 12 s, and nothing succeeds in the `silent` seconds.
+    fn timeline(silent: Range<i64>, seconds: i64) -> Timeline {
+        of_writes(Vec::from_iter((0..seconds).map(|second| {
+            let phase = match second {
+                0..3 => Phase::Baseline,
+                3..8 => Phase::Fault,
+                _ => Phase::Recovery,
             };
-            let empty = Interval::new(phase, at(10 * second), Span::seconds(1), OpKind::Write);
-            TimeSlot::of(&Interval { ok, ..empty })
-        }));
-        let timeline = Timeline::new(slots.clone(), [(OpKind::Write.into(), slots)].into())
-            .with_health_checks(&Vec::from_iter(tenths.map(|tenth| (at(tenth), kind))));
-        let found = LongestOutage::by_phase(&timeline)[&Phase::Fault];
+            let empty = Interval::new(phase, at(1000 * second), Span::seconds(1), OpKind::Write);
+            let ok = if silent.contains(&second) { 0 } else { 1000 };
+            TimeSlot {
+                p90_ms: Some(10.0),
+                ..TimeSlot::of(&Interval { ok, ..empty })
+            }
+        })))
+    }
+
+    fn limits(timeline: &Timeline, phase: Phase) -> [f64; 2] {
+        let found = timeline.longest_outages()[&phase];
         [found.seen, found.possible].map(f64::round)
     }
 
     #[test]
+    fn an_observed_outage_counts_from_the_request_and_across_phases() {
+        let outage = |[last_ok, asked, next_ok]: [i64; 3], phase| {
+            let gap = Gap {
+                op: OpKind::Write.into(),
+                last_ok: at(last_ok),
+                asked: at(asked),
+                idle: Span::ZERO,
+                next_ok: Some(at(next_ok)),
+            };
+            limits(&timeline(0..0, 12).with_gaps(&[gap]), phase)
+        };
+        assert_eq!(outage([7000, 7000, 11000], Phase::Fault), [4000.0; 2]);
+        assert_eq!(outage([7000, 7000, 11000], Phase::Recovery), [3000.0; 2]);
+        assert_eq!(outage([2500, 2500, 3100], Phase::Fault), [600.0; 2]);
+        assert_eq!(outage([4000, 5800, 5900], Phase::Fault), [100.0, 200.0]);
+        // This request was not overdue.
+        assert_eq!(outage([4000, 4000, 4020], Phase::Fault), [0.0, 20.0]);
+    }
+
+    #[test]
     fn a_record_without_gaps_cannot_rule_out_an_outage_between_its_first_and_last_success() {
-        let at = |ms: i64| TrialTime::from_nanos(ms * 1_000_000);
         let outage = |gap: Option<Range<TrialTime>>| {
             let slot = |phase, start, gap| {
                 TimeSlot::of(&Interval {
@@ -140,21 +165,24 @@ mod tests {
                 slot(Phase::Baseline, 0, None),
                 slot(Phase::Fault, 1000, gap),
             ];
-            let timeline = Timeline::new(slots.clone(), [(OpKind::Write.into(), slots)].into());
-            let found = LongestOutage::by_phase(&timeline)[&Phase::Fault];
-            [found.seen, found.possible].map(f64::round)
+            limits(&of_writes(slots), Phase::Fault)
         };
         assert_eq!(outage(None), [0.0, 990.0]);
         assert_eq!(outage(Some(at(1100)..at(1700))), [600.0; 2]);
         // Ten requests are due in 100 ms.
-        assert_eq!(outage(Some(at(1100)..at(1150))), [0.0, 100.0]);
+        assert_eq!(outage(Some(at(1100)..at(1150))), [0.0, 50.0]);
     }
 
     #[test]
     fn only_health_checks_of_the_same_kind_that_keep_succeeding_end_an_outage() {
-        assert_eq!(outage(46..80, OpKind::Write), [1600.0; 2]);
+        let outage = |tenths: Range<i64>, kind| {
+            let checks = Vec::from_iter(tenths.map(|tenth| (at(100 * tenth), kind)));
+            limits(&timeline(3..8, 8).with_health_checks(&checks), Phase::Fault)
+        };
+        // The last success may have come at the start of its second.
+        assert_eq!(outage(46..80, OpKind::Write), [1500.0, 2600.0]);
         assert_eq!(outage(46..80, OpKind::Read), [5000.0, f64::INFINITY]);
-        assert_eq!(outage(46..47, OpKind::Write), [3400.0, f64::INFINITY]);
+        assert_eq!(outage(46..47, OpKind::Write), [3300.0, f64::INFINITY]);
         assert_eq!(outage(80..90, OpKind::Write), [5000.0, f64::INFINITY]);
     }
 }

@@ -5,20 +5,14 @@ use vocab::time::TrialTime;
 use vocab::units::Span;
 
 use super::series::whole;
+use super::shortfall::{Missing, Shortfall, Standard};
 use super::{Series, TimeSlot, Timeline, between};
-use crate::metric::Metric;
-use crate::scale::{
-    MIN_DUE_REQUESTS, MIN_FAILED_REQUESTS, MIN_FAILING_SHARE, NOTICEABLE_SPEED, SLOW_LATENCY,
-    SLOW_THROUGHPUT,
-};
-
-/// This many poor seconds in a row undo a recovery. A shared machine causes shorter dips by itself.
-const RELAPSE_SECONDS: usize = 3;
+use crate::scale::{MIN_DUE_REQUESTS, MIN_FAILED_REQUESTS};
 
 /// How long the service took to be normal again after the last fault was cleared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Recovery {
-    /// The first normal second ended after this time.
+    /// The last poor second ended after this time.
     After(Span),
     /// The service was not normal again within the observed time.
     NotWithin(Span),
@@ -37,54 +31,194 @@ impl Recovery {
     }
 }
 
-impl Timeline {
-    /// Returns when the service was normal again.
-    pub fn recovery(&self) -> Recovery {
-        self.back_at(NOTICEABLE_SPEED)
+/// The limits between which the time to recover lies, in milliseconds.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct RecoveryLimits {
+    /// For how long the service was clearly poor.
+    pub(crate) seen: f64,
+    /// The longest time that the records cannot rule out.
+    pub(crate) possible: f64,
+    /// For how much longer a minority of slow requests could have gone unnoticed, because few requests were due.
+    pub(crate) unnoticed: f64,
+}
+
+/// One shortfall of one series after the faults.
+struct Course<'a> {
+    series: &'a Series,
+    slots: Vec<&'a TimeSlot>,
+    missing: Vec<Missing>,
+    tolerated: f64,
+}
+
+/// Fewer requests than this can be slow or fail by accident.
+const TELLING_REQUESTS: f64 = MIN_FAILED_REQUESTS as f64;
+
+impl Course<'_> {
+    /// The number of requests by which a second is worse than what is tolerated. It is negative for a normal second.
+    fn excess(&self, index: usize) -> f64 {
+        (self.missing[index].share - self.tolerated) * self.missing[index].requests
     }
 
-    /// Returns when the service was no longer clearly slow. Only that is held against a system, because at full load it can lose a
-    /// quarter of its speed just because its data grows. At a fixed rate it has no such excuse.
-    pub(crate) fn rough_recovery(&self) -> Recovery {
-        self.back_at(if self.fixed_rate {
-            NOTICEABLE_SPEED
-        } else {
-            SLOW_THROUGHPUT
+    /// Returns the last second that was poor together with all since the previous such second, or since the fault. A later dip
+    /// counts once it has cost the requests of a whole second, because a shared machine causes smaller ones by itself.
+    fn last_poor(&self) -> Option<usize> {
+        let most = self.series.normal.rps.max(TELLING_REQUESTS);
+        let (mut debt, mut last) = (most, None);
+        for (index, slot) in self.slots.iter().enumerate() {
+            let excess = self.excess(index);
+            debt = (debt + excess).max(0.0);
+            if slot.is_down || (excess > 0.0 && debt >= most) {
+                (debt, last) = (most, Some(index));
+            }
+        }
+        last
+    }
+
+    /// Returns the latest second from which on more requests were missing than by accident.
+    fn last_clearly_poor(&self) -> Option<usize> {
+        let (mut excess, mut requests) = (0.0, 0.0);
+        (0..=self.last_poor()?).rev().find(|index| {
+            excess += self.excess(*index);
+            requests += self.missing[*index].requests;
+            excess >= self.by_accident(requests)
         })
     }
 
-    /// Returns when the service had this `share` of its normal throughput for good.
-    fn back_at(&self, share: f64) -> Recovery {
+    /// The excess that chance can give so many requests.
+    fn by_accident(&self, requests: f64) -> f64 {
+        TELLING_REQUESTS + 2.0 * (self.tolerated * requests).sqrt()
+    }
+
+    fn is_last(&self, index: usize) -> bool {
+        index + 1 == self.slots.len()
+    }
+
+    /// Whether the harm was not over, or had begun again, when the load ended.
+    fn is_open(&self) -> bool {
+        let last = self.slots.len() - 1;
+        self.last_poor() == Some(last) || self.excess(last) >= TELLING_REQUESTS
+    }
+
+    /// Whether each third of the time after the faults was poor, and all of it by more than chance.
+    fn is_lasting(&self) -> bool {
+        let excess = Vec::from_iter((0..self.slots.len()).map(|index| self.excess(index)));
+        let mut thirds = excess.rchunks(excess.len().div_ceil(3));
+        let requests: f64 = self.missing.iter().map(|missing| missing.requests).sum();
+        thirds.all(|third| third.iter().sum::<f64>() > 0.0)
+            && excess.iter().sum::<f64>() >= self.by_accident(requests)
+    }
+
+    /// Returns until when the harm certainly lasted. It took at least its share of a poor second.
+    fn seen(&self) -> Option<f64> {
+        let index = self.last_clearly_poor()?;
+        let (slot, share) = (self.slots[index], self.missing[index].share);
+        let by_chance = 2.0 / self.missing[index].requests.max(1.0).sqrt();
+        Some(slot.start.seconds() + (share - by_chance).max(0.0) * slot.length.as_secs_f64())
+    }
+
+    /// Returns until when the harm may have lasted. Its end may lie in a second that it did not make poor.
+    fn possible(&self) -> Option<f64> {
+        let poor = self.last_poor();
+        let next = poor.map_or(0, |index| index + 1);
+        let level = poor.map_or(0.0, |index| self.missing[index].share);
+        let slot = self.slots.get(next)?;
+        let part = self.missing[next].share / level.max(2.0 * self.tolerated);
+        Some(slot.start.seconds() + part.clamp(0.0, 1.0) * slot.length.as_secs_f64())
+    }
+}
+
+impl Timeline {
+    /// Returns when the service was normal again.
+    pub fn recovery(&self) -> Recovery {
+        self.recovery_by(Standard::Strict)
+    }
+
+    /// Returns when the service was no longer clearly poor. Only that is held against a system.
+    pub(crate) fn rough_recovery(&self) -> Recovery {
+        self.recovery_by(Standard::Lenient)
+    }
+
+    /// Whether no harm was under way at the end of the timeline, so that the load may end.
+    pub fn has_settled(&self) -> bool {
+        let mut courses = self.courses(Standard::Lenient);
+        !self.has_open_outage() && !courses.any(|(_, course)| course.is_open())
+    }
+
+    pub(crate) fn has_open_outage(&self) -> bool {
+        self.watched_series()
+            .any(|series| series.open_outage().is_some())
+    }
+
+    fn recovery_by(&self, standard: Standard) -> Recovery {
         let (start, after) = self.after_faults();
         let Some(last) = after.last().filter(|_| self.total.normal.rps > 0.0) else {
             return Recovery::Unknown;
         };
-        let is_normal = |slot: &TimeSlot| {
-            slot.rps() >= share * self.total.normal.rps
-                && self.kinds.iter().all(|kind| !kind.is_late(slot.start))
-        };
-        // A sparse load has seconds without any request, which say nothing.
-        let judged = after.iter().filter(|slot| slot.ok > 0 || slot.is_down);
-        let judged = Vec::from_iter(judged.map(|slot| (*slot, is_normal(slot))));
-        let relapse = judged
-            .windows(RELAPSE_SECONDS)
-            .rposition(|slots| slots.iter().all(|(_, is_normal)| !is_normal));
-        let mut kinds = Vec::from_iter(self.kinds.iter().map(Remainder::of));
-        // The number of normal seconds from here on, less that of the others.
-        let (mut lead, mut back) = (0, None);
-        for &(slot, is_normal) in judged[relapse.unwrap_or(0)..].iter().rev() {
-            lead += if is_normal { 1 } else { -1 };
-            kinds.iter_mut().for_each(|kind| kind.extend_to(slot.start));
-            if lead > 0 && is_normal && kinds.iter().all(Remainder::works) {
-                back = Some(slot);
-            }
+        let ends = self
+            .courses(standard)
+            .filter_map(|(_, course)| Some(course.slots[course.last_poor()?].end()));
+        match ends.max().unwrap_or(start) {
+            end if end == last.end() => Recovery::NotWithin(between(start, end)),
+            end => Recovery::After(between(start, end)),
         }
-        // A service that comes and goes may just happen to be normal in the last second.
-        let was_normal = judged.iter().filter(|(_, is_normal)| *is_normal).count() > 1;
-        match back.filter(|slot| !was_normal || slot.start < last.start) {
-            Some(slot) => Recovery::After(between(start, slot.end())),
-            None => Recovery::NotWithin(between(start, last.end())),
+    }
+
+    pub(crate) fn recovery_limits(&self) -> RecoveryLimits {
+        let start = self.after_faults().0.seconds();
+        let since_fault = |at: f64| 1e3 * (at - start).max(0.0);
+        let seen = self.courses(Standard::Lenient).filter_map(|(_, course)| {
+            // Harm that is clear up to the end has no known end.
+            let is_endless = course.is_last(course.last_poor()?)
+                && course.last_clearly_poor().is_some()
+                && course.is_lasting();
+            course
+                .seen()
+                .map(|at| if is_endless { f64::INFINITY } else { at })
+        });
+        let strict = Vec::from_iter(self.courses(Standard::Strict).map(|(_, course)| course));
+        let ends = strict.iter().map(Course::possible);
+        let possible = ends.map(|end| end.unwrap_or(f64::INFINITY));
+        let harmed = strict.iter().filter(|course| course.last_poor().is_some());
+        let rates = harmed.map(|course| course.series.normal.rps);
+        RecoveryLimits {
+            seen: since_fault(seen.fold(0.0, f64::max)),
+            possible: if self.has_settled() {
+                since_fault(possible.fold(0.0, f64::max))
+            } else {
+                f64::INFINITY
+            },
+            unnoticed: 1e3 * MIN_DUE_REQUESTS / rates.fold(self.total.normal.rps, f64::min),
         }
+    }
+
+    /// Returns each shortfall that lasted from the faults to the end, with its series and its mean share.
+    pub(crate) fn lasting_shortfalls(&self) -> impl Iterator<Item = (&Series, Shortfall, f64)> {
+        let all = self.courses(Standard::Lenient);
+        let lasting = all.filter(|(_, course)| course.is_lasting());
+        lasting.map(|(shortfall, course)| {
+            let each = || course.missing.iter();
+            let missing: f64 = each().map(|one| one.share * one.requests).sum();
+            let share = missing / each().map(|one| one.requests).sum::<f64>();
+            (course.series, shortfall, share)
+        })
+    }
+
+    fn courses(&self, standard: Standard) -> impl Iterator<Item = (Shortfall, Course<'_>)> {
+        let (_, after) = self.after_faults();
+        let starts = Vec::from_iter(after.iter().map(|slot| slot.start));
+        self.shortfalls().filter_map(move |(series, shortfall)| {
+            let slots = series.slots.iter();
+            let slots =
+                Vec::from_iter(slots.filter(|slot| starts.binary_search(&slot.start).is_ok()));
+            slots.first()?;
+            let course = Course {
+                series,
+                missing: shortfall.in_slots(self, series, &slots),
+                tolerated: shortfall.tolerated(standard, self),
+                slots,
+            };
+            Some((shortfall, course))
+        })
     }
 
     /// Returns the end of the faults, and the slots after it. If a later fault lasts to the end, those of the recovery phase count.
@@ -100,79 +234,5 @@ impl Timeline {
         }
         let starts = after.first().map(|slot| slot.start).into_iter();
         (starts.chain(self.cleared).min().unwrap_or_default(), after)
-    }
-}
-
-impl Series {
-    /// Returns the share of the requests that failed in some slots, if too many did in every one of them.
-    pub(crate) fn steady_failures(&self, slots: &[&TimeSlot]) -> Option<f64> {
-        let (tolerated, share) = (self.tolerated_failures(), failed_share(slots));
-        let has_enough =
-            slots.iter().map(|slot| slot.failed() as f64).sum::<f64>() >= MIN_DUE_REQUESTS;
-        let is_steady = slots.chunks(1).all(|slot| failed_share(slot) > tolerated);
-        (has_enough && is_steady).then_some(share)
-    }
-
-    /// The share of the requests that may fail in a system that has recovered.
-    fn tolerated_failures(&self) -> f64 {
-        failed_share(&self.during(Phase::Baseline)) + MIN_FAILING_SHARE
-    }
-
-    fn is_late(&self, start: TrialTime) -> bool {
-        let place = self.slots.binary_search_by_key(&start, |slot| slot.start);
-        let latency = place.ok().and_then(|at| self.slots[at].value(&Metric::P50));
-        let both = latency.zip(self.normal.p50_ms);
-        both.is_some_and(|(own, normal)| own > SLOW_LATENCY * normal)
-    }
-}
-
-fn failed_share(slots: &[&TimeSlot]) -> f64 {
-    let failed: f64 = slots.iter().map(|slot| slot.failed() as f64).sum();
-    failed / (failed + super::served(slots))
-}
-
-/// The requests of one kind from some moment to the end of the trial. A single second may have too few to judge a rare kind.
-struct Remainder<'a> {
-    earlier: &'a [TimeSlot],
-    normal_rps: f64,
-    /// The share of the requests that may fail.
-    tolerated: f64,
-    due: f64,
-    ok: u64,
-    failed: u64,
-    has_outage: bool,
-}
-
-impl<'a> Remainder<'a> {
-    fn of(series: &'a Series) -> Remainder<'a> {
-        Remainder {
-            earlier: &series.slots,
-            normal_rps: series.normal.rps,
-            tolerated: series.tolerated_failures(),
-            due: 0.0,
-            ok: 0,
-            failed: 0,
-            has_outage: false,
-        }
-    }
-
-    fn extend_to(&mut self, start: TrialTime) {
-        while let Some((slot, earlier)) = self.earlier.split_last()
-            && slot.start >= start
-        {
-            self.earlier = earlier;
-            self.due += self.normal_rps * slot.length.as_secs_f64();
-            self.ok += slot.ok;
-            self.failed = self.failed.saturating_add(slot.failed());
-            self.has_outage |= slot.is_down;
-        }
-    }
-
-    fn works(&self) -> bool {
-        let [ok, failed] = [self.ok, self.failed].map(|count| count as f64);
-        let is_failing =
-            self.failed >= MIN_FAILED_REQUESTS && failed > self.tolerated * (ok + failed);
-        let is_slow = self.due - ok >= MIN_DUE_REQUESTS && ok < SLOW_THROUGHPUT * self.due;
-        !(self.has_outage || is_failing || is_slow)
     }
 }

@@ -5,10 +5,15 @@ use std::time::Duration;
 
 use records::Ops;
 use vocab::ids::Phase;
+use vocab::numbers::MedianRange;
 
+use super::gaps::ServiceGap;
 use super::{TimeSlot, length, seconds, served, typical};
 use crate::metric::Metric;
-use crate::scale::{MIN_DUE_REQUESTS, MIN_FAILED_REQUESTS};
+use crate::scale::{MIN_DUE_REQUESTS, MIN_FAILED_REQUESTS, SLOW_LATENCY};
+
+/// No request is overdue before this many milliseconds, because waking a process can take as long.
+const MIN_OVERDUE_MS: f64 = 2.0;
 
 /// The slots of some operations over a whole trial.
 #[derive(Debug, Clone, PartialEq)]
@@ -21,6 +26,8 @@ pub struct Series {
     share: f64,
     /// The seconds at which health checks of this kind succeeded, in ascending order.
     pub(super) checks: Vec<f64>,
+    /// The gaps in the service, in the order of time.
+    pub(super) gaps: Vec<ServiceGap>,
 }
 
 /// The service in the median second of the baseline.
@@ -29,6 +36,8 @@ pub(crate) struct Normal {
     pub(crate) rps: f64,
     pub(crate) p50_ms: Option<f64>,
     pub(crate) p99_ms: Option<f64>,
+    /// The latency beyond which a request is overdue.
+    pub(crate) overdue_ms: Option<f64>,
 }
 
 impl Series {
@@ -55,6 +64,7 @@ impl Series {
             normal: Normal::default(),
             share: 1.0,
             checks: Vec::new(),
+            gaps: Vec::new(),
         };
         let baseline = series.during(Phase::Baseline);
         let all = total.map(|total| served(&total.during(Phase::Baseline)));
@@ -70,7 +80,12 @@ impl Series {
         for (slot, is_down) in series.slots.iter_mut().zip(are_down) {
             slot.is_down = is_down;
         }
+        series.gaps = series.estimate_gaps();
         series
+    }
+
+    pub(super) fn is_overdue(&self, ms: f64) -> bool {
+        self.normal.overdue_ms.is_none_or(|limit| ms > limit)
     }
 
     /// Returns the slots that count for a phase, without a partial one at its end, which is too noisy.
@@ -136,7 +151,13 @@ impl Normal {
     fn of(baseline: &[&TimeSlot]) -> Normal {
         // The median of a few requests a second says little about their rate.
         let median = typical(baseline, &Metric::Throughput).filter(|rps| *rps >= MIN_DUE_REQUESTS);
+        // A load program may report only a median or a mean.
+        let slow = baseline
+            .iter()
+            .filter_map(|slot| slot.p90_ms.or(slot.value(&Metric::P50)));
         Normal {
+            overdue_ms: MedianRange::of(slow)
+                .map(|all| (SLOW_LATENCY * all.median).max(MIN_OVERDUE_MS)),
             rps: median.unwrap_or_else(|| served(baseline) / seconds(baseline).max(1e-9)),
             p50_ms: typical(baseline, &Metric::P50),
             p99_ms: typical(baseline, &Metric::P99),

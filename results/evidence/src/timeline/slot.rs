@@ -1,6 +1,6 @@
 //! One second of a timeline.
 
-use records::{AnswerTimes, ErrorKind, Interval};
+use records::{AnswerTimes, ErrorKind, Interval, SparseLatency};
 use vocab::ids::Phase;
 use vocab::numbers::MedianRange;
 use vocab::time::TrialTime;
@@ -43,6 +43,20 @@ pub struct TimeSlot {
     pub(super) max_ms: Option<f64>,
     /// The shortest time from sending a request to its success, in milliseconds.
     pub(crate) fastest_ms: Option<f64>,
+    pub(crate) p90_ms: Option<f64>,
+    /// The number of operations that were due, if that is known.
+    pub(super) due: Option<u64>,
+    /// For how long all clients together waited for answers, if that is known.
+    pub(super) waited_ms: Option<f64>,
+    /// How many of the errors of one kind of operation were only waiting, and the longest of those waits in milliseconds.
+    pub(super) unanswered: (u64, f64),
+    /// The operations of one kind that were given up, after they had waited for an answer or a client.
+    pub(super) given_up: u64,
+    /// The successes of one kind of operation that were not overdue.
+    pub(crate) on_time: u64,
+    /// The sums of the latencies of the successes that came in time, and of the others.
+    pub(super) on_time_ms: f64,
+    pub(crate) overdue_ms: f64,
 }
 
 impl TimeSlot {
@@ -68,7 +82,28 @@ impl TimeSlot {
             answered: interval.answered.clone(),
             max_ms: interval.figures.max,
             fastest_ms: interval.fastest_ms,
+            p90_ms: None,
+            due: interval.demand.as_ref().map(|demand| demand.due),
+            waited_ms: interval.demand.as_ref().map(|demand| demand.waited_ms),
+            unanswered: (interval.demand.as_ref())
+                .map_or((0, 0.0), |demand| (demand.unanswered, demand.unanswered_ms)),
+            given_up: interval.errors.get(&ErrorKind::Timeout).unwrap_or(&0) + interval.dropped,
+            on_time: interval.ok,
+            on_time_ms: 0.0,
+            overdue_ms: 0.0,
         }
+    }
+
+    /// Without a distribution, the typical latency stands for all.
+    pub(super) fn count_on_time(&mut self, limit_ms: f64, latency: Option<&SparseLatency>) {
+        let Some(latency) = latency.filter(|latency| latency.count() > 0) else {
+            self.on_time *= u64::from(self.value(&Metric::P50) <= Some(limit_ms));
+            return;
+        };
+        let overdue = latency.clone().split_off((1e3 * limit_ms) as u32);
+        self.on_time = self.ok.saturating_sub(overdue.count());
+        self.overdue_ms = overdue.total_ms();
+        self.on_time_ms = latency.total_ms() - self.overdue_ms;
     }
 
     /// Adds another kind of operation.
@@ -97,6 +132,9 @@ impl TimeSlot {
             .into_iter()
             .chain(interval.fastest_ms)
             .reduce(f64::min);
+        let other = TimeSlot::of(interval);
+        self.due = [self.due, other.due].into_iter().sum();
+        self.waited_ms = [self.waited_ms, other.waited_ms].into_iter().sum();
         // The percentiles of different kinds cannot be merged.
         (self.p50_ms, self.p99_ms) = (None, None);
     }

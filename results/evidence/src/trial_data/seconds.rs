@@ -50,11 +50,19 @@ impl Seconds {
         }
         let events = trial.events.iter();
         let cleared = events.filter(|event| event.kind == EventKind::FaultCleared);
-        Timeline {
+        let timeline = Timeline {
             lost,
             fixed_rate: trial.record.fixed_rate,
+            clients: trial.record.clients,
+            timeout: trial.record.timeout,
             cleared: cleared.map(|event| event.at).max(),
-            ..Timeline::new(self.total, self.kinds).with_health_checks(&trial.health_checks)
+            ..Timeline::new(self.total, self.kinds)
+                .with_health_checks(&trial.health_checks)
+                .with_latencies(&trial.latencies)
+        };
+        match &trial.gaps {
+            Some(gaps) => timeline.with_gaps(gaps),
+            None => timeline,
         }
     }
 }
@@ -62,6 +70,7 @@ impl Seconds {
 /// Without a distribution, the slot keeps the percentiles that the load program reported.
 fn with_percentiles(mut slot: TimeSlot, latency: &SparseLatency) -> TimeSlot {
     slot.p50_ms = latency.quantile_ms(0.50, 0).or(slot.p50_ms);
+    slot.p90_ms = latency.quantile_ms(0.90, 0);
     slot.p99_ms = latency.quantile_ms(0.99, 0).or(slot.p99_ms);
     slot
 }

@@ -10,8 +10,9 @@ use vocab::time::TrialTime;
 
 use super::row_file::{RowFields, number_hint};
 use crate::{
-    AnswerTimes, CanaryReading, ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures,
-    NodeSample, OpKind, OwnMetric, ProbeReading, TrialEvent, wall_text,
+    AnswerTimes, CanaryReading, CheckedWrite, Demand, ErrorKind, FailureDetail, Gap, Interval,
+    IntervalRow, LatencyFigures, NodeSample, OpKind, OwnMetric, ProbeReading, TrialEvent,
+    wall_text,
 };
 
 /// An interval this long suggests that a spreadsheet has misread `1.000` seconds as a thousand.
@@ -28,6 +29,12 @@ const LAST_OK: &str = "last_ok_s";
 /// Files of version 0.5.0 and earlier lack these columns.
 const GAP_START: &str = "gap_start_s";
 const GAP_END: &str = "gap_end_s";
+
+/// Files of version 0.6.0 and earlier lack these columns.
+const DUE: &str = "due";
+const WAITED: &str = "waited_ms";
+const UNANSWERED: &str = "unanswered";
+const UNANSWERED_MS: &str = "unanswered_ms";
 
 /// The number of leading counters that every `nodes.csv` has. Older files lack the others.
 const REQUIRED_COUNTERS: usize = 13;
@@ -72,6 +79,18 @@ pub(super) fn interval_columns() -> Columns<Interval> {
             answer_time(|times| Some(times.longest_gap()?.start)),
         )
         .with(GAP_END, answer_time(|times| Some(times.longest_gap()?.end)))
+        .with(DUE, |interval| {
+            or_empty(interval.demand.as_ref().map(|demand| demand.due))
+        })
+        .with(WAITED, |interval| {
+            milliseconds(interval.demand.as_ref().map(|demand| demand.waited_ms))
+        })
+        .with(UNANSWERED, |interval| {
+            or_empty(interval.demand.as_ref().map(|demand| demand.unanswered))
+        })
+        .with(UNANSWERED_MS, |interval| {
+            milliseconds(interval.demand.as_ref().map(|demand| demand.unanswered_ms))
+        })
 }
 
 fn answer_time(pick: fn(&AnswerTimes) -> Option<TrialTime>) -> impl Fn(&Interval) -> String {
@@ -107,6 +126,16 @@ pub(super) fn read_interval(fields: &RowFields<'_>) -> Result<IntervalRow, Strin
             .map_or(Ok(None), |_| fields.optional(FASTEST))?,
         answered: optional_stretch(fields, FIRST_OK, LAST_OK)?
             .map(|all| AnswerTimes::stored(all, gap)),
+        demand: match fields.text(DUE) {
+            Ok("") | Err(_) => None,
+            Ok(_) => Some(Demand {
+                due: fields.value(DUE)?,
+                waited_ms: fields.value(WAITED)?,
+                unanswered: fields.value(UNANSWERED)?,
+                unanswered_ms: fields.value(UNANSWERED_MS)?,
+                ..Demand::default()
+            }),
+        },
     };
     match fields.optional("late")? {
         Some(late) => {
@@ -160,6 +189,42 @@ pub(super) fn health_check_columns() -> Columns<(TrialTime, OpKind)> {
 
 pub(super) fn read_health_check(fields: &RowFields<'_>) -> Result<(TrialTime, OpKind), String> {
     Ok((time(fields, "at_s")?, fields.value("operation")?))
+}
+
+/// The columns of `gaps.csv`.
+pub(super) fn gap_columns() -> Columns<Gap> {
+    Columns::<Gap>::default()
+        .with("operation", |gap| gap.op.to_string())
+        .with("last_ok_s", |gap| seconds(gap.last_ok))
+        .with("asked_s", |gap| seconds(gap.asked))
+        .with("idle_s", |gap| seconds(TrialTime::default().plus(gap.idle)))
+        .with("next_ok_s", |gap| or_empty(gap.next_ok.map(seconds)))
+}
+
+pub(super) fn read_gap(fields: &RowFields<'_>) -> Result<Gap, String> {
+    let idle = time(fields, "idle_s")?.nanos().unsigned_abs();
+    Ok(Gap {
+        op: fields.value("operation")?,
+        last_ok: time(fields, "last_ok_s")?,
+        asked: time(fields, "asked_s")?,
+        idle: Duration::from_nanos(idle).into(),
+        next_ok: optional_stretch(fields, "next_ok_s", "next_ok_s")?.map(|at| at.end),
+    })
+}
+
+/// The columns of `read-back.csv`.
+pub(super) fn checked_write_columns() -> Columns<CheckedWrite> {
+    Columns::<CheckedWrite>::default()
+        .with("key", |write| write.key.to_string())
+        .with("acknowledged_s", |write| seconds(write.acknowledged))
+        .with("outcome", |write| {
+            match write.is_kept {
+                Some(true) => "kept",
+                Some(false) => "lost",
+                None => "unread",
+            }
+            .to_owned()
+        })
 }
 
 /// The columns of `events.csv`.

@@ -11,8 +11,9 @@ use super::{latency_log, rows};
 use crate::convert;
 use crate::error::ResultsError;
 use crate::{
-    CanaryReading, IntervalRow, Latency, MemberObservation, NodeSample, OpKind, Ops, OwnMetric,
-    ProbeReading, SparseLatency, TrialContents, TrialEvent, TrialRecord, Validity, WaitGraph,
+    CanaryReading, Gap, IntervalRow, Latency, MemberObservation, NodeSample, OpKind, Ops,
+    OwnMetric, ProbeReading, SparseLatency, TrialContents, TrialEvent, TrialRecord, Validity,
+    WaitGraph,
 };
 
 const TWIN_SAMPLES: &str = "twin-nodes.csv";
@@ -55,6 +56,7 @@ impl TrialDir {
             record: self.record.clone(),
             intervals,
             latencies,
+            gaps: self.gaps()?,
             events: self.events()?,
             samples: self.samples()?,
             twin_samples: self.twin_samples()?,
@@ -76,6 +78,13 @@ impl TrialDir {
             return Err(ResultsError::malformed(&path, None, &problem));
         }
         Ok(intervals)
+    }
+
+    /// Reads the gaps in the service from `gaps.csv`, if the load could observe them.
+    pub fn gaps(&self) -> Result<Option<Vec<Gap>>, ResultsError> {
+        let path = self.path.join("gaps.csv");
+        let read = || read_rows(&path, self.ending(), rows::read_gap);
+        path.exists().then(read).transpose()
     }
 
     /// Reads the events from `events.csv`, in the order in which they became known.

@@ -1,6 +1,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use sheet::Columns;
 use vocab::ids::{FaultName, NodeName, Role};
 use vocab::time::{TrialTime, Wall};
 
@@ -12,9 +13,9 @@ use super::rows;
 use super::write_queue::WriteQueue;
 use crate::error::ResultsError;
 use crate::{
-    AllowedExit, CanaryReading, Crash, HistoryVerdict, Interval, LoadStart, MemberObservation,
-    NodeSample, OpKind, OwnMetric, ProbeReading, ServerCpus, TrialEvent, TrialRecord, TrialSetup,
-    TrialState, Validity,
+    AllowedExit, CanaryReading, CheckedWrite, Crash, Gap, GapFinder, HistoryVerdict, Interval,
+    LoadStart, MemberObservation, NodeSample, OpKind, OwnMetric, ProbeReading, ServerCpus,
+    TrialEvent, TrialRecord, TrialSetup, TrialState, Validity, WriteTally,
 };
 
 /// Writes a trial's files while the trial runs.
@@ -28,6 +29,7 @@ pub struct TrialWriter {
     record: TrialRecord,
     intervals: RowFile<Interval>,
     latencies: LatencyLog,
+    gaps: GapFinder,
     events: RowFile<TrialEvent>,
     samples: RowFile<NodeSample>,
     probes: RowFile<ProbeReading>,
@@ -106,6 +108,7 @@ impl TrialWriter {
             events: RowFile::create(&dir.join("events.csv"), rows::event_columns(), &queue)?,
             samples: RowFile::create(&dir.join("nodes.csv"), rows::sample_columns(), &queue)?,
             probes: RowFile::create(&dir.join("probes.csv"), rows::probe_columns(), &queue)?,
+            gaps: GapFinder::default(),
             canary: None,
             own_metrics: None,
             observations: None,
@@ -222,14 +225,39 @@ impl TrialWriter {
     pub fn interval(&mut self, interval: &Interval) -> Result<(), ResultsError> {
         self.intervals.push(interval)?;
         self.latencies.push(interval)?;
+        self.gaps.add(interval);
         self.flush()
     }
 
     /// Writes the times at which health checks succeeded to `health-checks.csv`.
     pub fn health_checks(&mut self, served: &[(TrialTime, OpKind)]) -> Result<(), ResultsError> {
-        let path = self.dir.join("health-checks.csv");
-        let mut file = RowFile::create(&path, rows::health_check_columns(), &self.queue)?;
-        served.iter().try_for_each(|check| file.push(check))?;
+        self.write_rows("health-checks.csv", rows::health_check_columns(), served)
+    }
+
+    /// Writes `read-back.csv`, and notes its totals. Those are stored with the end of the trial.
+    pub fn read_back(&mut self, writes: &[CheckedWrite]) -> Result<(), ResultsError> {
+        self.record.read_back = Some(WriteTally::of(writes));
+        self.write_rows("read-back.csv", rows::checked_write_columns(), writes)
+    }
+
+    /// Notes the servers' most common error. It is stored with the end of the trial.
+    pub fn server_error(&mut self, text: Option<String>) {
+        self.record.server_error = text;
+    }
+
+    /// Returns the gaps in the intervals so far.
+    pub fn gaps(&self) -> Option<Vec<Gap>> {
+        self.gaps.gaps()
+    }
+
+    fn write_rows<R>(
+        &self,
+        name: &str,
+        columns: Columns<R>,
+        rows: &[R],
+    ) -> Result<(), ResultsError> {
+        let mut file = RowFile::create(&self.dir.join(name), columns, &self.queue)?;
+        rows.iter().try_for_each(|row| file.push(row))?;
         file.sync();
         self.queue.check()
     }
@@ -329,6 +357,9 @@ impl TrialWriter {
     }
 
     fn sync(&mut self) -> Result<(), ResultsError> {
+        if let Some(gaps) = self.gaps() {
+            self.write_rows("gaps.csv", rows::gap_columns(), &gaps)?;
+        }
         self.intervals.sync();
         self.latencies.finish()?;
         self.events.sync();

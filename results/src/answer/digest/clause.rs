@@ -124,16 +124,15 @@ impl Clause {
     /// Appends the fact without which the length of an outage would make the fault look milder than it was.
     fn add_to_outage(&mut self, subject: &Subject<'_>, cell: &CellAnalysis, measure: &Measure) {
         let is_brief = |found: Ratio| found.estimate < BRIEF_OUTAGE_MS;
-        if let Some(result) = subject.judged(cell) {
-            if let Some((ms, _)) = outage_afterwards(cell, result) {
-                let later = Measure::of(Metric::Outage, Phase::Recovery);
-                self.words += &[" during the fault, but ", &later.show(ms), " afterwards"].concat();
-                self.quoted.push(later);
-            }
+        let result = subject.judged(cell);
+        if let Some((ms, _)) = result.and_then(|result| outage_afterwards(cell, result)) {
+            let later = Measure::of(Metric::Outage, Phase::Recovery);
+            self.words += &[" during the fault, but ", &later.show(ms), " afterwards"].concat();
+            self.quoted.push(later);
         } else if cell.symptom(Symptom::StaysDown).is_some() {
             self.words += ", and it was not back when the fault ended";
         } else if let Some(harm) =
-            suffered(cell).filter(|_| measure.read(cell).is_some_and(is_brief))
+            suffered(cell).filter(|_| result.is_none() && measure.read(cell).is_some_and(is_brief))
         {
             self.words += &[", but its ", &harm.noun()].concat();
             self.add_value(cell, &harm, None, Place::Beside);

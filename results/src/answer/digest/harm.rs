@@ -78,6 +78,7 @@ pub(super) fn suffered(cell: &CellAnalysis) -> Option<Measure> {
 
 pub(super) fn is_harmed(cell: &CellAnalysis) -> bool {
     cell.crashes().is_some()
+        || super::read_back::tally([cell]).lost > 0
         || failures(cell).is_some()
         || has_suffered(cell, &Metric::Throughput)
         || cell.diagnosis().is_some_and(|found| found.hurt)

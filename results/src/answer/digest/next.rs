@@ -163,7 +163,7 @@ fn to_decide(cell: &CellAnalysis) -> String {
     let length = open.find_map(|result| match result.reason {
         Some(Reason::Check(Check::SettledHarm)) => Some(longer(Phase::Fault)),
         Some(Reason::Check(Check::Drift | Check::SteadyBaseline)) => Some(longer(Phase::Warmup)),
-        Some(Reason::UnendedOutage) => Some(longer(result.expectation.during)),
+        Some(Reason::UnendedOutage) => Some(longer(Phase::Recovery)),
         _ => None,
     });
     let took: Duration = cell.trials.iter().map(|trial| trial.record.took()).sum();

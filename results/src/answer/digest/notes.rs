@@ -17,6 +17,9 @@ use crate::answer::{
 
 const NOTABLE_OUTAGE_MS: f64 = 1000.0;
 
+/// A server may answer with a whole page.
+const MAX_QUOTED_ERROR: usize = 200;
+
 pub(super) fn of(
     analysis: &Analysis,
     answer: &Answer,
@@ -63,6 +66,11 @@ pub(super) fn of(
         };
         add(kind, "", vec![comparison.sentence()]);
     }
+    add(
+        NoteKind::Found,
+        "",
+        Vec::from_iter(super::read_back::outcome(&analysis.cells)),
+    );
     add(NoteKind::Remedy, "", placement(analysis, names));
     add(NoteKind::Holds, "", held(analysis));
     add(
@@ -144,6 +152,7 @@ pub(super) fn of(
                             crashes.last_words
                         )
                     }))
+                    .chain(server_error(cell))
                     .collect(),
             );
         }
@@ -207,6 +216,23 @@ pub(super) fn of(
         kind => kind,
     });
     notes
+}
+
+/// Quotes the error that most trials with failed requests had most often.
+fn server_error(cell: &CellAnalysis) -> Option<String> {
+    let errors = cell
+        .trials
+        .iter()
+        .filter_map(|trial| trial.record.server_error.as_ref());
+    let groups = reasons::grouped(errors.map(|text| (text, ()))).into_iter();
+    let (text, _) = groups.rev().max_by_key(|(_, trials)| trials.len())?;
+    let quoted: String = text
+        .lines()
+        .next()?
+        .chars()
+        .take(MAX_QUOTED_ERROR)
+        .collect();
+    Some(format!("the servers' most common error was \"{quoted}\""))
 }
 
 /// Whether a caveat could change the reader's conclusion. The report lists the others too.

@@ -96,6 +96,7 @@ impl Cell {
                     figures: LatencyFigures::default(),
                     fastest_ms: None,
                     answered: None,
+                    demand: None,
                 };
                 let counts = (row.ok > 0).then_some(((1e3 / speed) as u32, ok as _));
                 let latencies = SparseLatency::from_counts(counts.into_iter().collect());

@@ -75,6 +75,8 @@ pub(crate) fn job(driver: DriverKind, servers: &[SocketAddr], workload: Workload
         windows: None,
         probe_key: None,
         checks_beside: None,
+        is_ledger: false,
+        overtime: None,
         driver,
         servers: servers.to_vec(),
         to_leader: false,

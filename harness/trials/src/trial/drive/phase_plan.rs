@@ -14,11 +14,17 @@ const DONE_TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) struct PhasePlan {
     lengths: Vec<(Phase, Span)>,
     begun: usize,
+    /// For how long the load may go on after the phases.
+    overtime: Duration,
 }
 
 impl PhasePlan {
-    pub(super) fn new(lengths: Vec<(Phase, Span)>) -> PhasePlan {
-        PhasePlan { lengths, begun: 0 }
+    pub(super) fn new(lengths: Vec<(Phase, Span)>, overtime: Option<Span>) -> PhasePlan {
+        PhasePlan {
+            lengths,
+            begun: 0,
+            overtime: overtime.map(Span::duration).unwrap_or_default(),
+        }
     }
 
     /// Returns the start of the next phase, relative to the start of the load. After the last phase, it returns the
@@ -31,7 +37,7 @@ impl PhasePlan {
         over + self
             .lengths
             .get(self.begun)
-            .map_or(DONE_TIMEOUT, |_| Duration::ZERO)
+            .map_or(self.overtime + DONE_TIMEOUT, |_| Duration::ZERO)
     }
 
     pub(super) fn begin_next(&mut self) -> Result<Phase, TrialError> {

@@ -24,6 +24,12 @@ pub(super) enum Answer {
     Patient { is_silent: bool },
 }
 
+impl Answer {
+    pub(super) fn is_ready(&self) -> bool {
+        matches!(self, Answer::Regular { status: Some(status), .. } if status.ready)
+    }
+}
+
 /// The polls that are under way. A slow member is not asked again before it has answered, and does not hold up the others.
 #[derive(Default)]
 pub(super) struct StatusPolls<'a> {

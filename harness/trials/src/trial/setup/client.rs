@@ -15,9 +15,7 @@ use workloads::{Keys, LoadJob, LoadReport, NoticeKind, Workload};
 
 use super::Setup;
 use crate::trial::TrialError;
-use crate::trial::announce::leader_file;
 use crate::trial::workers::LoadWorkers;
-use targets::Endpoints;
 
 /// The smallest value that identifies its write.
 const MIN_VALUE: Bytes = Bytes(16);
@@ -32,10 +30,6 @@ pub(super) enum Requests {
     WritesAndReads,
     /// Small writes in quick succession.
     Writes,
-    /// A few small writes a second beside the load, to a key that it does not use. They follow the leader as the load does.
-    RareWrites,
-    /// A few reads a second of that key.
-    RareReads,
 }
 
 pub(super) struct ProbeClient {
@@ -63,15 +57,10 @@ impl ProbeClient {
         let node = setup.cluster.clients().next();
         let node = node.ok_or_else(|| TrialError::Load("the cluster has no client node".into()))?;
         // Nobody else may write the sampled keys.
-        let (unsampled, unused) = (load.sample_keys, u32::try_from(load.keys.count()));
-        let unused = unused.unwrap_or(u32::MAX).min(u32::MAX - 1);
-        let (key, write, value, rest) = match requests {
-            Requests::WritesAndReads => {
-                (unsampled, 0.5, load.value.max(MIN_VALUE), Span::millis(25))
-            }
-            Requests::Writes => (unsampled, 1.0, MIN_VALUE, Span::millis(5)),
-            Requests::RareWrites => (unused, 1.0, MIN_VALUE, Span::millis(200)),
-            Requests::RareReads => (unused, 0.0, MIN_VALUE, Span::millis(200)),
+        let key = load.sample_keys;
+        let (write, value, rest) = match requests {
+            Requests::WritesAndReads => (0.5, load.value.max(MIN_VALUE), Span::millis(25)),
+            Requests::Writes => (1.0, MIN_VALUE, Span::millis(5)),
         };
         let workload = Workload {
             clients: NonZeroU32::MIN,
@@ -93,9 +82,6 @@ impl ProbeClient {
             settings: setup.deployment.driver_settings(),
             rest: Some(rest),
             probe_key: Some(key.into()),
-            to_leader: matches!(requests, Requests::RareWrites)
-                && target.endpoints() == Some(Endpoints::Leader),
-            leader_file: matches!(requests, Requests::RareWrites).then(|| leader_file(node)),
             ..LoadJob::new(
                 target.driver(),
                 servers,
