@@ -11,4 +11,4 @@ workload: {rate: 200/s, keys: {uniform: {count: 100}}}
 phases: {warmup: 1s, baseline: 3s, fault: 1s, recovery: 6s}
 faults: [{type: process.kill, on: {node: s1, allow_majority: true}}]
 expect: [outage <= 2s]
-trials: 1
+trials: 2

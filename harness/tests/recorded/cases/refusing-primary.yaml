@@ -19,4 +19,4 @@ workload: {rate: 200/s, write: 50%}
 phases: {warmup: 1s, baseline: 3s, fault: 8s, recovery: 2s}
 faults: [{type: process.pause, on: follower}]
 expect: [outage <= 3s]
-trials: 1
+trials: 2

@@ -19,4 +19,4 @@ workload: {rate: 90/s}
 phases: {warmup: 1s, baseline: 3s, fault: 2s, recovery: 8s}
 faults: [{type: process.pause, on: follower}]
 expect: [never stays-slow, recovery <= 3s]
-trials: 1
+trials: 2
