@@ -20,9 +20,9 @@ fn a_killed_leader_is_described_by_the_outage() {
     assert_eq!(
         said.lines().next().unwrap(),
         "With the leader killed, the longest outage of etcd (election_timeout 2s) was 2.53 s, and that of etcd \
-         (election_timeout 500ms) was 0.59 s. No difference in longest outage was shown, because one trial cannot rule out chance."
+         (election_timeout 500ms) was 0.50 s. No difference in longest outage was shown, because one trial cannot rule out chance."
     );
-    assert_eq!(line(&said, "outage"), ["outage", "0.59", "s", "2.53", "s"]);
+    assert_eq!(line(&said, "outage"), ["outage", "0.50", "s", "2.53", "s"]);
     run.assert_snapshots();
 }
 

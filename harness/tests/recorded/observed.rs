@@ -19,7 +19,9 @@ fn a_leader_without_a_successor_has_not_kept_its_leadership() {
     assert_eq!(run.absences(), [Outside]);
     let trial = &run.cell().trials[0];
     // The load went on to its limit, but the results of the phase cover only its planned length.
-    assert!(matches!(trial.effects.recovery, Recovery::NotWithin(span) if span > Span::seconds(15)));
+    assert!(
+        matches!(trial.effects.recovery, Recovery::NotWithin(span) if span > Span::seconds(15))
+    );
     let phase = trial.phase(Phase::Recovery, results::Ops::All).unwrap();
     assert!(phase.covered <= Span::seconds(6));
     run.assert_snapshots();
@@ -47,7 +49,10 @@ fn a_loss_is_found_and_counted_although_reads_are_few() {
     assert_eq!(run.cell().history_verdict(), Some(Outside));
     let writes = run.cell().trials[0].record.read_back.unwrap();
     // The kill comes after 4 s.
-    assert!((35..55).contains(&writes.lost) && writes.unread == 0, "{writes:?}");
+    assert!(
+        (35..55).contains(&writes.lost) && writes.unread == 0,
+        "{writes:?}"
+    );
     run.assert_snapshots();
 }
 
@@ -58,7 +63,10 @@ fn a_loss_beside_a_pass_stands_in_the_headline() {
     assert_eq!(run.bounds(), [Inside]);
     let answer = answer(&run);
     let headline = answer.split_once(" server with ").unwrap().0;
-    assert!(headline.contains("PASS") && headline.contains("The system lost "), "{answer}");
+    assert!(
+        headline.contains("PASS") && headline.contains("The system lost "),
+        "{answer}"
+    );
     run.assert_snapshots();
 }
 
@@ -66,7 +74,10 @@ fn a_loss_beside_a_pass_stands_in_the_headline() {
 #[test]
 fn a_slow_minority_has_not_recovered() {
     let run = Run::judge("slow-minority");
-    assert_eq!((run.bounds(), run.absences()), (vec![Outside], vec![Outside]));
+    assert_eq!(
+        (run.bounds(), run.absences()),
+        (vec![Outside], vec![Outside])
+    );
     run.assert_snapshots();
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use records::{ProbeMoment, ProbeReading};
+use records::{PhaseSpan, ProbeMoment, ProbeReading, SampleScope};
 use vocab::ids::{FaultName, NodeName, Phase};
 use vocab::numbers::significant;
 
@@ -15,6 +15,12 @@ const MIN_TELLING_SHARE: f64 = 0.1;
 
 /// A server misses the memory that it has lost if one of these probes grows by so much: ten pages a second.
 const READING_BACK: [(&str, f64); 2] = [("major_faults", 10.0), ("disk_read_rate", 40960.0)];
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Wait {
+    Throttled,
+    ForFiles,
+}
 
 /// A resource that a fault can take from a member.
 #[derive(Debug, PartialEq)]
@@ -29,6 +35,8 @@ pub struct LimitedResource {
     usage: &'static str,
     /// A probe that only the faults on this resource report.
     marker: &'static str,
+    /// How the time is measured for which a limit holds a member up.
+    wait: Option<Wait>,
 }
 
 static RESOURCES: [LimitedResource; 4] = [
@@ -38,6 +46,7 @@ static RESOURCES: [LimitedResource; 4] = [
         scale: 1.0,
         usage: "cpus_used",
         marker: "cpu_capacity",
+        wait: Some(Wait::Throttled),
     },
     LimitedResource {
         name: "memory use",
@@ -45,6 +54,7 @@ static RESOURCES: [LimitedResource; 4] = [
         scale: 1e6,
         usage: "memory_usage",
         marker: "memory_limit",
+        wait: None,
     },
     LimitedResource {
         name: "disk writes",
@@ -52,6 +62,7 @@ static RESOURCES: [LimitedResource; 4] = [
         scale: 1e6,
         usage: "disk_write_rate",
         marker: "allowed_rate",
+        wait: Some(Wait::ForFiles),
     },
     LimitedResource {
         name: "disk operations",
@@ -59,6 +70,7 @@ static RESOURCES: [LimitedResource; 4] = [
         scale: 1.0,
         usage: "disk_operations",
         marker: "allowed_operations",
+        wait: Some(Wait::ForFiles),
     },
 ];
 
@@ -92,17 +104,21 @@ enum Paging {
 impl ResourceLoss {
     /// Finds the losses in the probes of a trial.
     pub(crate) fn all(trial: &TrialData) -> Vec<ResourceLoss> {
-        ResourceLoss::of_probes(&trial.probes, |node| {
-            let [before, during] =
-                [Phase::Baseline, Phase::Fault].map(|phase| disk_wait(trial, node, phase));
+        ResourceLoss::of_probes(&trial.probes, |node, resource| {
+            let wait = match resource.wait? {
+                Wait::Throttled => throttled,
+                Wait::ForFiles => disk_wait,
+            };
+            let [before, during] = [Phase::Baseline, Phase::Fault]
+                .map(|phase| wait(trial, node, trial.planned(phase)?));
             Some(during? - before?)
         })
     }
 
-    /// `disk_wait` gives the growth of the share of the time in which a member waited for its disk.
+    /// `waited` gives the growth of the share of the time in which a member was held up by a limit.
     fn of_probes(
         probes: &[ProbeReading],
-        disk_wait: impl Fn(&NodeName) -> Option<f64>,
+        waited: impl Fn(&NodeName, &LimitedResource) -> Option<f64>,
     ) -> Vec<ResourceLoss> {
         let loss = |marker: &ProbeReading| {
             let resource = RESOURCES
@@ -145,21 +161,9 @@ impl ResourceLoss {
                     .or(drops_cache.then_some(Paging::DropsCache))
             });
             // Other work on the machine can also make a server wait for a CPU, so that counts only beside a competitor.
-            let waited = match resource.marker {
-                "cpu_capacity" => read(ProbeMoment::During, "contention_share")
-                    .map_or_else(
-                        || {
-                            let before = read(ProbeMoment::Before, "throttled_periods");
-                            Some(
-                                read(ProbeMoment::During, "throttled_periods")?
-                                    - before.unwrap_or(0.0),
-                            )
-                        },
-                        |_| gained("cpu_wait"),
-                    )
-                    .map(|percent| percent / 100.0),
-                "memory_limit" => None,
-                _ => disk_wait(&marker.node),
+            let waited = match read(ProbeMoment::During, "contention_share") {
+                Some(_) => gained("cpu_wait").map(|percent| percent / 100.0),
+                None => waited(&marker.node, resource),
             };
             Some(ResourceLoss {
                 waited: waited.unwrap_or(0.0),
@@ -216,9 +220,20 @@ impl ResourceLoss {
     }
 }
 
+/// Returns the share of a phase for which a quota throttled a member.
+fn throttled(trial: &TrialData, node: &NodeName, span: PhaseSpan) -> Option<f64> {
+    let mut own = trial.samples.iter().filter(|sample| {
+        (&sample.node, sample.scope) == (node, SampleScope::Server)
+            && (span.start..span.end()).contains(&sample.at)
+    });
+    let (first, last) = (own.next()?, own.next_back()?);
+    let nanos = last.throttled_ns?.saturating_sub(first.throttled_ns?) as f64;
+    // The kernel adds up the time of each CPU.
+    Some((nanos / (last.at.nanos() - first.at.nanos()) as f64).min(1.0))
+}
+
 /// Returns the share of a phase's samples in which a thread of a member waited for a file.
-fn disk_wait(trial: &TrialData, node: &NodeName, phase: Phase) -> Option<f64> {
-    let span = trial.planned(phase)?;
+fn disk_wait(trial: &TrialData, node: &NodeName, span: PhaseSpan) -> Option<f64> {
     let all = trial.observations.iter();
     let own = all.filter(|seen| seen.node == *node && (span.start..span.end()).contains(&seen.at));
     let counts = own.filter_map(|seen| {
@@ -245,10 +260,7 @@ impl fmt::Display for ResourceLoss {
         }?;
         if self.share() < MIN_TELLING_SHARE && self.waited >= MIN_TELLING_SHARE {
             let percent = 100.0 * self.waited;
-            write!(
-                f,
-                ", and held the server up in {percent:.0} % of the samples"
-            )?;
+            write!(f, ", and held the server up for {percent:.0} % of the time")?;
         }
         f.write_str(match self.paging {
             Some(Paging::ReadsBack) => ", and the server kept reading pages back from the disk",
@@ -282,7 +294,7 @@ mod tests {
                 }
             })
         });
-        ResourceLoss::of_probes(&Vec::from_iter(readings), |_| None).remove(0)
+        ResourceLoss::of_probes(&Vec::from_iter(readings), |_, _| None).remove(0)
     }
 
     #[test]

@@ -111,7 +111,13 @@ impl TrialData {
 
     /// Whether the load went on at this time only because the system had not settled. That must not dilute the planned recovery.
     pub(crate) fn is_overtime(&self, phase: Phase, start: TrialTime) -> bool {
-        phase == Phase::Recovery && self.planned(phase).is_some_and(|span| start >= span.end())
+        let can_go_on = self
+            .intervals
+            .first()
+            .is_some_and(|row| row.demand.is_some());
+        can_go_on
+            && phase == Phase::Recovery
+            && self.planned(phase).is_some_and(|span| start >= span.end())
     }
 
     /// Whether most of a phase was lost. The rest would flatter a system whose stall caused the restarts.

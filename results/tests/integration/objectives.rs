@@ -214,11 +214,13 @@ fn a_recovery_counts_only_if_it_lasts_and_leaves_no_backlog() {
     let (normal, slow, backlog, down) = ((100, 10), (50, 20), (150, 900), (0, 0));
     let expected = serde_json::json!({"of": "recovery", "at_most": "3s", "during": "recovery"});
     for (first, verdict, shown) in [
-        (&[down, normal, slow][..], Inside, "2.0 s"),
-        (&[backlog; 4], Outside, "5.0 s"),
-        (&[normal, slow, slow].repeat(3), Outside, "not recovered"),
-        (&[normal, slow, slow, slow], Outside, "5.0 s"),
-        (&[normal, normal, normal, normal, down], Outside, "6.0 s"),
+        (&[down, normal, normal, normal, slow][..], Inside, "1.0 s"),
+        // One normal second does not make up for this dip.
+        (&[down, normal, slow], Undecided, "3.0 s"),
+        (&[backlog; 4], Outside, "4.0 s"),
+        (&[normal, slow, slow].repeat(3), Outside, "9.0 s"),
+        (&[normal, slow, slow, slow], Outside, "4.0 s"),
+        (&[normal, normal, normal, normal, down], Outside, "5.0 s"),
         (&[slow; 10], Outside, "not recovered"),
         (&[(75, 13); 10], Undecided, "not recovered"),
     ] {

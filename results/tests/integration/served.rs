@@ -215,7 +215,7 @@ fn zero_throughput_is_not_recovery_after_an_uneven_baseline() {
         trial.effects.recovery
     };
     assert_eq!(recovery([0, 0, 0]), Recovery::NotWithin(Span::seconds(3)));
-    assert_eq!(recovery([0, 220, 230]), Recovery::After(Span::seconds(2)));
+    assert_eq!(recovery([0, 220, 230]), Recovery::After(Span::seconds(1)));
 }
 
 #[test]
@@ -383,7 +383,7 @@ fn no_tail_metric_hides_an_outage() {
 fn a_load_at_a_fixed_rate_has_recovered_when_it_is_back_at_that_rate() {
     let seconds = [Baseline, Baseline, Phase::Recovery].map(|phase| served(phase, 150));
     let trial = one_trial(&seconds, &[(2.0, FaultCleared, "")]);
-    assert_eq!(trial.effects.recovery, Recovery::After(Span::seconds(1)));
+    assert_eq!(trial.effects.recovery, Recovery::After(Span::ZERO));
 }
 
 #[test]

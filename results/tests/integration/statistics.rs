@@ -46,7 +46,7 @@ fn statistics_of_one_trial_match_known_values() {
     assert_eq!(trial.phase(Phase::Fault, Ops::All).unwrap().latency, None);
     let effects = &trial.effects;
     assert_eq!(effects.degradation, Some(1.0));
-    assert_eq!(effects.recovery, Recovery::After(Span::seconds(2)));
+    assert_eq!(effects.recovery, Recovery::After(Span::seconds(1)));
     assert_eq!(effects.unavailable.len(), 1);
     assert_eq!(effects.unavailable[0].start, seconds(4.0));
     assert_eq!(effects.unavailable_for(), Span::seconds(3));

@@ -51,7 +51,7 @@ fn handles_programs_that_report_only_throughput_and_a_mean() {
     let first = intervals.lines().nth(1).unwrap();
     // The empty fields are the total of errors, their seven kinds, the late and dropped requests, and three latencies.
     let expected = format!(
-        "baseline,0.000,1.000,all,100,100.0{}0.500,,,,,",
+        "baseline,0.000,1.000,all,100,100.0{}0.500,,,,,,,,,",
         ",".repeat(14)
     );
     assert_eq!(first, expected);

@@ -141,7 +141,13 @@ pub(super) fn cause(
     let (lead, delay) = (Lead::of(scene, slow, sender), scene.delay_ms(slow));
     let added = scene.mean_ms(Phase::Fault) - scene.mean_ms(Phase::Baseline);
     let outruns_delay = delay.filter(|delay| added < MIN_SHARE_OF_DELAY * delay);
-    let silent = faulty.with(slow, |traffic| traffic.silent);
+    // An asynchronous replica is silent most of the time even without a fault.
+    let [usually, now] = [normal, faulty].map(|period| period.with(slow, |traffic| traffic.silent));
+    let silent = if now - usually < MIN_AWAITED_SILENT_SHARE {
+        0.0
+    } else {
+        now
+    };
     let is_bottleneck = silent >= BOTTLENECK_SILENT_SHARE
         || scene.faulty.member(slow).threads(|threads| threads.busy) >= BOTTLENECK_BUSY_SHARE
         || lead.queued >= BOTTLENECK_QUEUED_SHARE * lead.in_flight;

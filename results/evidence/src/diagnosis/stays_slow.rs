@@ -21,7 +21,9 @@ const MIN_STALLS: usize = 3;
 pub(super) fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {
     let timeline = &scene.trial.timeline;
     let (has_recovered, end) = (
-        matches!(timeline.rough_recovery(), Recovery::After(_)) && timeline.has_settled(),
+        matches!(timeline.rough_recovery(), Recovery::After(_))
+            && timeline.has_settled()
+            && timeline.lasting_shortfalls().next().is_none(),
         end_of(scene, after),
     );
     let judge = |series: &Series| {
@@ -32,10 +34,6 @@ pub(super) fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {
             ))
         } else if !has_recovered {
             lasting_harm(scene, series, after)
-        } else if timeline.lasting_shortfalls().next().is_some() {
-            undecided(
-                "the service was normal again only at the very end; lengthen the recovery phase",
-            )
         } else {
             Sighting::Absent
         }

@@ -48,7 +48,12 @@ struct Course<'a> {
     slots: Vec<&'a TimeSlot>,
     missing: Vec<Missing>,
     tolerated: f64,
+    /// The largest share by which a normal second makes up for poor ones.
+    most_credit: f64,
 }
+
+/// This many poor seconds in a row undo a recovery, however little each of them lacks.
+const RELAPSE_SECONDS: usize = 3;
 
 /// Fewer requests than this can be slow or fail by accident.
 const TELLING_REQUESTS: f64 = MIN_FAILED_REQUESTS as f64;
@@ -56,18 +61,20 @@ const TELLING_REQUESTS: f64 = MIN_FAILED_REQUESTS as f64;
 impl Course<'_> {
     /// The number of requests by which a second is worse than what is tolerated. It is negative for a normal second.
     fn excess(&self, index: usize) -> f64 {
-        (self.missing[index].share - self.tolerated) * self.missing[index].requests
+        (self.missing[index].share - self.tolerated).max(-self.most_credit)
+            * self.missing[index].requests
     }
 
     /// Returns the last second that was poor together with all since the previous such second, or since the fault. A later dip
     /// counts once it has cost the requests of a whole second, because a shared machine causes smaller ones by itself.
     fn last_poor(&self) -> Option<usize> {
         let most = self.series.normal.rps.max(TELLING_REQUESTS);
-        let (mut debt, mut last) = (most, None);
+        let (mut debt, mut in_a_row, mut last) = (most, 0, None);
         for (index, slot) in self.slots.iter().enumerate() {
             let excess = self.excess(index);
             debt = (debt + excess).max(0.0);
-            if slot.is_down || (excess > 0.0 && debt >= most) {
+            in_a_row = if excess > 0.0 { in_a_row + 1 } else { 0 };
+            if slot.is_down || in_a_row >= RELAPSE_SECONDS || (excess > 0.0 && debt >= most) {
                 (debt, last) = (most, Some(index));
             }
         }
@@ -215,6 +222,11 @@ impl Timeline {
                 series,
                 missing: shortfall.in_slots(self, series, &slots),
                 tolerated: shortfall.tolerated(standard, self),
+                // The wide margin of the pace excuses a steady loss, but not one that comes and goes.
+                most_credit: match shortfall {
+                    Shortfall::Pace => shortfall.tolerated(Standard::Strict, self),
+                    _ => f64::INFINITY,
+                },
                 slots,
             };
             Some((shortfall, course))

@@ -13,7 +13,7 @@ use crate::metric::Metric;
 use crate::scale::{MIN_DUE_REQUESTS, MIN_FAILED_REQUESTS, SLOW_LATENCY};
 
 /// No request is overdue before this many milliseconds, because waking a process can take as long.
-const MIN_OVERDUE_MS: f64 = 2.0;
+const MIN_OVERDUE_MS: f64 = 1.0;
 
 /// The slots of some operations over a whole trial.
 #[derive(Debug, Clone, PartialEq)]

@@ -9,7 +9,7 @@ use super::harm::{
     client_shortage, is_harmed, may_suffer_from_placement, outage_afterwards, too_few_clients,
 };
 use super::measure::Measure;
-use super::{Note, NoteKind};
+use super::{Note, NoteKind, read_back};
 use crate::answer::finding::{self, Finding};
 use crate::answer::{
     Answer, counted, exits, listed, losses, overview, reasons, remarks, sentence, turns,
@@ -66,10 +66,25 @@ pub(super) fn of(
         };
         add(kind, "", vec![comparison.sentence()]);
     }
+    if let Some(worst) = findings.first() {
+        let error = server_error(&analysis.cells[worst.cell]);
+        add(NoteKind::Found, &names[worst.cell], Vec::from_iter(error));
+    }
+    let writes = read_back::tally(&analysis.cells);
+    // Beside another failure, that nothing was lost need not be on the screen.
+    let is_result = writes.lost + writes.unread > 0
+        || answer.verdict == BoundVerdict::Inside
+        || quoted
+            .iter()
+            .any(|measure| measure.metric == Metric::Outage);
     add(
-        NoteKind::Found,
+        if is_result {
+            NoteKind::Found
+        } else {
+            NoteKind::Also
+        },
         "",
-        Vec::from_iter(super::read_back::outcome(&analysis.cells)),
+        Vec::from_iter(read_back::outcome(&analysis.cells)),
     );
     add(NoteKind::Remedy, "", placement(analysis, names));
     add(NoteKind::Holds, "", held(analysis));
@@ -152,7 +167,6 @@ pub(super) fn of(
                             crashes.last_words
                         )
                     }))
-                    .chain(server_error(cell))
                     .collect(),
             );
         }

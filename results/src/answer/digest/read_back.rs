@@ -46,8 +46,8 @@ pub(super) fn outcome(cells: &[CellAnalysis]) -> Option<String> {
     });
     match first_loss {
         Some((id, (from, until))) => Some(format!(
-            "in trial {id}, the lost writes were acknowledged between {:.1} and {:.1} s; its `read-back.csv` lists them",
-            from.seconds(),
+            "in trial {id}, the lost writes were acknowledged from {:.1} to {:.1} s into the load, and its `read-back.csv` lists them",
+            from.seconds().max(0.0),
             until.seconds()
         )),
         None if all.unread > 0 => Some(format!(
