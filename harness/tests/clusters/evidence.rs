@@ -165,9 +165,9 @@ fn rejects_an_adapter_that_replies_twice() {
 fn stall_adapter(lab: &Lab, stall: &str) -> (Ended, TrialData) {
     let events = lab.out().join("trials/own/1/events.csv");
     let script = format!(
-        "mkdir $1/started || exec sleep 60
+        "grep -q fault-effective {0} && exec sleep 60
 while read line; do
-  [ -z $stalled ] && grep -q fault-effective {} && stalled=1 && {stall}
+  [ -z $stalled ] && grep -q fault-effective {0} && stalled=1 && {stall}
   echo ok
 done",
         events.display()

@@ -5,7 +5,7 @@ use results::stats::{Recovery, Symptom};
 use vocab::ids::Phase;
 use vocab::units::Span;
 
-use crate::support::{Run, assert_within};
+use crate::support::{Records, Run, assert_within};
 
 fn answer(run: &Run) -> String {
     let text = run.records.depbench(&["report", "."], 0);
@@ -73,12 +73,11 @@ fn a_loss_beside_a_pass_stands_in_the_headline() {
 /// After its pause, one of three members takes 500 ms instead of 6 ms for good.
 #[test]
 fn a_slow_minority_has_not_recovered() {
-    let run = Run::judge("slow-minority");
-    assert_eq!(
-        (run.bounds(), run.absences()),
-        (vec![Outside], vec![Outside])
-    );
-    run.assert_snapshots();
+    let asked = |objective| Run::of(Records::of("slow-minority").with("expect", objective));
+    assert_eq!(asked("[recovery <= 3s]").bounds(), [Outside]);
+    let run = asked("[never stays-slow]");
+    assert_eq!(run.absences(), [Outside]);
+    assert!(answer(&run).contains("of the requests took more than"));
 }
 
 /// A follower gets the new writes again, but never those that it missed.

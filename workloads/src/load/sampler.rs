@@ -28,8 +28,9 @@ pub(super) struct Sampler {
     last_written: Option<u64>,
     writes: Throttle,
     reads: Throttle,
-    /// Whether the load has read a sampled key since it last wrote one.
-    has_read: bool,
+    has_reads: bool,
+    /// When the load last read a sampled key, or else when it first wrote one.
+    last_read: Option<Monotonic>,
     /// The keys that are to be read besides the load.
     to_read: Vec<u64>,
     next_extra: Option<Monotonic>,
@@ -71,7 +72,8 @@ impl Sampler {
                 last_written: None,
                 writes: Throttle::default(),
                 reads: Throttle::default(),
-                has_read: job.workload.has_reads(),
+                has_reads: job.workload.has_reads(),
+                last_read: None,
                 to_read: Vec::new(),
                 next_extra: None,
             }
@@ -103,7 +105,9 @@ impl Sampler {
             request.key = turn % self.sample_keys;
         }
         if request.key < self.sample_keys {
-            if !std::mem::take(&mut self.has_read) && self.next_extra <= Some(now) {
+            let unread_for = now.since(*self.last_read.get_or_insert(now));
+            let lacks_reads = !self.has_reads || unread_for > 2 * MAX_PAUSE;
+            if lacks_reads && self.next_extra <= Some(now) {
                 // The newest write exposes a stale read. The next one would hide the loss of its key's value.
                 self.to_read.extend(self.last_written);
                 self.to_read.push((request.key + 1) % self.sample_keys);
@@ -135,7 +139,7 @@ impl Sampler {
             };
         }
         if request.key < self.sample_keys {
-            self.has_read = true;
+            self.last_read = Some(now);
             self.reads.restart(now);
         }
     }
@@ -180,6 +184,12 @@ mod tests {
             "{light:?}"
         );
         assert_eq!(sampled(r#""write": "50%""#, 100_000), [50, 50]);
+    }
+
+    #[test]
+    fn a_rare_kind_is_always_steered() {
+        let [writes, _] = sampled(r#""write": "1%""#, 1000);
+        assert!(writes >= 2, "{writes}");
     }
 
     #[test]

@@ -396,10 +396,10 @@ async fn under_load<'a>(
             context.recorder.event_now(warning)?;
         }
     }
+    let workers = context.ledger.as_ref().map(LedgerClients::workers);
     let driven = run_with_health_checks(trial, &mut context).await;
-    if let Some(ledger) = context.ledger.take() {
-        ledger.stop().await;
-    }
+    context.ledger = None;
+    workers.unwrap_or_default().stop().await;
     let objections = driven?;
     if let Some(found) = context.read_back.take() {
         let writes = found.writes(|at| context.recorder.time(at));

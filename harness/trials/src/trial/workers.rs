@@ -219,13 +219,17 @@ impl LoadWorkers {
         }
     }
 
-    /// Returns a future that tells the workers to finish their overtime.
-    pub(super) fn end(&self) -> impl Future<Output = ()> + use<> {
-        let processes = Vec::from_iter(
+    pub(super) fn processes(&self) -> Vec<Process> {
+        Vec::from_iter(
             self.workers
                 .iter()
                 .map(|worker| worker.job.process().clone()),
-        );
+        )
+    }
+
+    /// Returns a future that tells the workers to finish their overtime.
+    pub(super) fn end(&self) -> impl Future<Output = ()> + use<> {
+        let processes = self.processes();
         async move {
             for process in processes {
                 // A worker that is gone shows that in its output.
@@ -236,8 +240,8 @@ impl LoadWorkers {
 
     /// Stops the workers. Their output is dropped first: unread, it would block the responses of its node.
     pub(super) async fn stop(self) {
-        let workers = self.workers.into_iter();
-        let processes: Vec<Process> = workers.map(|worker| worker.job.process().clone()).collect();
+        let processes = self.processes();
+        drop(self);
         for process in &processes {
             deploy::stop(process).await;
         }

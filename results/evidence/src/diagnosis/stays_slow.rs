@@ -20,12 +20,10 @@ const MIN_STALLS: usize = 3;
 
 pub(super) fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {
     let timeline = &scene.trial.timeline;
-    let (has_recovered, end) = (
-        matches!(timeline.rough_recovery(), Recovery::After(_))
-            && timeline.has_settled()
-            && timeline.lasting_shortfalls().next().is_none(),
-        end_of(scene, after),
-    );
+    let is_normal_at_end =
+        matches!(timeline.rough_recovery(), Recovery::After(_)) && timeline.has_settled();
+    let has_recovered = is_normal_at_end && timeline.lasting_shortfalls().next().is_none();
+    let end = end_of(scene, after);
     let judge = |series: &Series| {
         if Speeds::throughput(scene, series, &end).is_none() {
             undecided(&format!(
@@ -33,7 +31,7 @@ pub(super) fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {
                 series.noun()
             ))
         } else if !has_recovered {
-            lasting_harm(scene, series, after)
+            lasting_harm(scene, series, after, is_normal_at_end)
         } else {
             Sighting::Absent
         }
@@ -52,7 +50,12 @@ pub(super) fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {
 }
 
 /// The few seconds at the end may fall into a stall of the machine, so the whole phase has to bear them out.
-fn lasting_harm(scene: &Scene<'_>, series: &Series, after: &Stretch) -> Sighting {
+fn lasting_harm(
+    scene: &Scene<'_>,
+    series: &Series,
+    after: &Stretch,
+    is_normal_at_end: bool,
+) -> Sighting {
     let (whole, end) = (
         Period::within(scene.trial, after.clone()),
         end_of(scene, after),
@@ -71,6 +74,11 @@ fn lasting_harm(scene: &Scene<'_>, series: &Series, after: &Stretch) -> Sighting
         return seen(format!(
             "it had stalled {stalls} times, and the throughput of {noun}s was {overall:.2} times normal"
         ));
+    }
+    if is_normal_at_end {
+        return undecided(
+            "the service was normal again only at the very end; lengthen the recovery phase",
+        );
     }
     let throughput = Speeds::throughput(scene, series, &end).map(|speeds| speeds.sustained());
     let latency = Speeds::latency(scene, series, &end).map(|speeds| speeds.sustained().recip());

@@ -93,7 +93,7 @@ impl Course<'_> {
 
     /// The excess that chance can give so many requests.
     fn by_accident(&self, requests: f64) -> f64 {
-        TELLING_REQUESTS + 2.0 * (self.tolerated * requests).sqrt()
+        TELLING_REQUESTS + 2.0 * (self.tolerated.min(self.most_credit) * requests).sqrt()
     }
 
     fn is_last(&self, index: usize) -> bool {

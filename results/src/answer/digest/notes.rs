@@ -246,6 +246,7 @@ fn server_error(cell: &CellAnalysis) -> Option<String> {
         .chars()
         .take(MAX_QUOTED_ERROR)
         .collect();
+    let quoted = quoted.trim_end_matches('.');
     Some(format!("the servers' most common error was \"{quoted}\""))
 }
 

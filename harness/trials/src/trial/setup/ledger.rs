@@ -2,13 +2,16 @@
 //!
 //! The reads come beside the load, because a member that cannot keep up may catch up as soon as the load ends.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
+use std::rc::Rc;
 use std::time::Duration;
 
-use clusters::Node;
+use clusters::{Node, Process};
 use futures_util::future::{join, join_all};
 use history::Operation;
+use results::LoadStart;
 use results::record::CheckedWrite;
 use targets::ReadGuarantee;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -24,7 +27,7 @@ use super::pause::Pause;
 use crate::trial::TrialError;
 use crate::trial::announce::leader_file;
 use crate::trial::attempt::Trial;
-use crate::trial::deploy::Member;
+use crate::trial::deploy::{self, Member};
 use crate::trial::workers::{self, LoadWorkers};
 
 /// The service may take this long for its next answer, which is longer than an election.
@@ -50,6 +53,35 @@ struct Reader<'a> {
     ledger: Ledger,
     /// The start of the writer, from which all times count.
     zero: Monotonic,
+    started: StartedWorkers,
+}
+
+/// The workers of a ledger. A trial that fails abandons its reads, and their workers would go on into the next trial.
+#[derive(Clone, Default)]
+pub(in crate::trial) struct StartedWorkers(Rc<RefCell<Vec<Process>>>);
+
+impl StartedWorkers {
+    async fn start(
+        &self,
+        node: &Node,
+        job: &LoadJob,
+    ) -> Result<(LoadWorkers, LoadStart), TrialError> {
+        let (worker, start) = LoadWorkers::start_one(node, job).await?;
+        self.0.borrow_mut().extend(worker.processes());
+        Ok((worker, start))
+    }
+
+    /// Stops those that still run. Their output must have been dropped.
+    pub(in crate::trial) async fn stop(self) {
+        for process in self
+            .0
+            .take()
+            .iter()
+            .filter(|process| process.exit().is_none())
+        {
+            deploy::stop(process).await;
+        }
+    }
 }
 
 /// What the reads have found.
@@ -82,19 +114,21 @@ impl<'a> LedgerClients<'a> {
             ..workers::order(trial, setup.deployment, leader, 0, 1)
         };
         let job = ledger::writer(&load);
-        let (writer, start) = LoadWorkers::start_one(node, &job).await.ok()?;
+        let started = StartedWorkers::default();
+        let (writer, start) = started.start(node, &job).await.ok()?;
         let reader = Reader {
             setup,
             node,
             load,
             ledger: Ledger::default(),
             zero: start.monotonic,
+            started,
         };
         let mut clients = LedgerClients { reader, writer };
         if clients.proves_itself().await {
             return Some(clients);
         }
-        clients.stop().await;
+        clients.writer.stop().await;
         None
     }
 
@@ -125,8 +159,8 @@ impl<'a> LedgerClients<'a> {
         std::future::pending().await
     }
 
-    pub(in crate::trial) async fn stop(self) {
-        self.writer.stop().await;
+    pub(in crate::trial) fn workers(&self) -> StartedWorkers {
+        self.reader.started.clone()
     }
 
     /// Stops the writer, and reads all of its keys.
@@ -188,7 +222,7 @@ impl Reader<'_> {
         let mut deadline = Instant::now() + patience;
         // A worker ends at once if it cannot connect, as to a member that is still starting.
         while !self.ledger.is_read(&reading) && Instant::now() < deadline {
-            let Ok((mut worker, start)) = LoadWorkers::start_one(self.node, &job).await else {
+            let Ok((mut worker, start)) = self.started.start(self.node, &job).await else {
                 tokio::time::sleep(PATIENCE / 10).await;
                 continue;
             };
@@ -216,7 +250,7 @@ impl Reader<'_> {
         let pause = Pause::of(self.setup, others).await?;
         let job = self.ledger.reader(&self.at(member));
         let is_answered = async {
-            let (mut worker, _) = LoadWorkers::start_one(self.node, &job).await?;
+            let (mut worker, _) = self.started.start(self.node, &job).await?;
             let read = timeout(PATIENCE_ALONE, next_operation(&mut worker)).await;
             worker.stop().await;
             Ok(matches!(read, Ok(Some(read)) if is_from(&read, Some(member))))
