@@ -31,8 +31,8 @@ pub struct TrialAnalysis {
     pub phases: Vec<PhaseSummary>,
     /// What the clients saw, second by second.
     pub timeline: Arc<Timeline>,
-    /// The longest outage of each phase.
-    pub(crate) outages: BTreeMap<Phase, Worst>,
+    /// The longest outage and the highest latency of each phase.
+    worst: BTreeMap<Phase, [Worst; 2]>,
     /// The results of a fault that is applied to each follower in turn, the worst first.
     pub turns: Vec<Turn>,
     /// The effects of the fault on the service.
@@ -88,7 +88,15 @@ impl TrialAnalysis {
         TrialAnalysis {
             record: trial.record.clone(),
             effects: Effects::of(trial, &phases),
-            outages: trial.timeline.longest_outages(),
+            worst: BTreeMap::from_iter(Phase::ALL.map(|phase| {
+                (
+                    phase,
+                    [
+                        timeline.longest_outage(phase),
+                        timeline.highest_latency(phase),
+                    ],
+                )
+            })),
             turns: trial.turns.clone(),
             generator_limit: GeneratorLimit::of(&cpu, environment),
             cpu,
@@ -156,15 +164,10 @@ impl TrialAnalysis {
 
     /// Returns the limits of the longest outage or of the highest latency.
     pub(crate) fn worst(&self, metric: &Metric, phase: Phase) -> Option<Worst> {
-        let (summary, outage) = (
-            self.comparable(phase, Ops::All)?,
-            *self.outages.get(&phase)?,
-        );
+        let (summary, [outage, latency]) = (self.comparable(phase, Ops::All)?, self.worst[&phase]);
         match metric {
             // A load program may not report its latencies.
-            Metric::Max => summary
-                .value(metric)
-                .map(|_| self.timeline.highest_latency(phase, outage)),
+            Metric::Max => summary.value(metric).and(Some(latency)),
             _ => Some(outage),
         }
     }

@@ -142,7 +142,7 @@ pub struct Demand {
     pub due: u64,
     /// For how long all clients together waited for answers, in milliseconds.
     pub waited_ms: f64,
-    /// How many of the interval's errors are clients that were still waiting when their phase ended.
+    /// How many of the interval's errors and dropped requests were only still waiting when their phase ended.
     pub unanswered: u64,
     /// For how long the first of those had waited, in milliseconds.
     pub unanswered_ms: f64,

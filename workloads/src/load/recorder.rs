@@ -375,11 +375,15 @@ impl Recorder {
     /// Counts a request that was never sent.
     pub(super) fn dropped(&mut self, request: &LoadRequest) {
         self.note_if_insert(request, false);
+        let is_at_end = self.intervals.are_over();
         if let Some(demand) = self.intervals.demand(request.kind) {
             demand.drawn();
         }
         if let Some(interval) = self.intervals.interval(request.kind) {
             interval.dropped += 1;
+            if let Some(demand) = interval.demand.as_mut().filter(|_| is_at_end) {
+                demand.unanswered += 1;
+            }
             self.totals.dropped += 1;
         }
     }

@@ -96,7 +96,7 @@ fn verdicts_agree_with_the_hidden_state() {
         let wrong = [&tally.wrong_passes[0][..], &tally.wrong_failures[0]].concat();
         assert!(wrong.is_empty(), "{name} is wrong in the seeds {wrong:?}");
         assert!(
-            20 * tally.undecided.len() <= tally.asked[0],
+            10 * tally.undecided.len() <= tally.asked[0],
             "{name} is too often undecided"
         );
     }

@@ -22,7 +22,7 @@ pub(super) fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {
     let timeline = &scene.trial.timeline;
     let is_normal_at_end =
         matches!(timeline.rough_recovery(), Recovery::After(_)) && timeline.has_settled();
-    let has_recovered = is_normal_at_end && timeline.lasting_shortfalls().next().is_none();
+    let has_recovered = is_normal_at_end && !timeline.has_lasting_shortfall();
     let end = end_of(scene, after);
     let judge = |series: &Series| {
         if Speeds::throughput(scene, series, &end).is_none() {

@@ -1,22 +1,25 @@
 //! The latency of the slowest request of a phase.
 
+use records::Stretches;
 use vocab::ids::Phase;
 
 use super::{TimeSlot, Timeline, Worst, between};
 
 impl Timeline {
     /// A request that failed is infinitely slow, and one that was still waiting may be. The slots that do not count are included,
-    /// because the request that meets the start of a fault is often the slowest. Some request waited out the phase's `outage`.
-    pub(crate) fn highest_latency(&self, phase: Phase, outage: Worst) -> Worst {
+    /// because the request that meets the start of a fault is often the slowest.
+    pub(crate) fn highest_latency(&self, phase: Phase) -> Worst {
         let slots = || {
             self.kinds
                 .iter()
                 .chain(&self.rare)
                 .flat_map(|kind| &kind.slots)
         };
+        // A request waited for as long as the load stood still, even if its answer was not counted any more.
+        let standstill = self.standstill(phase);
         let mut worst = Worst {
-            seen: outage.seen,
-            possible: if outage.possible.is_finite() {
+            seen: (standstill.seen - 2e3 * Stretches::MIN_GAP.as_secs_f64()).max(0.0),
+            possible: if standstill.possible.is_finite() {
                 0.0
             } else {
                 f64::INFINITY
@@ -75,7 +78,7 @@ mod tests {
         let highest = |slots: &[TimeSlot]| {
             let kinds = [(OpKind::Write.into(), slots.to_vec())];
             Timeline::new(slots.to_vec(), kinds.into())
-                .highest_latency(Phase::Fault, Worst::default())
+                .highest_latency(Phase::Fault)
                 .seen
                 .to_string()
         };

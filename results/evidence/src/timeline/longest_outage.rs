@@ -1,11 +1,11 @@
 //! The longest outage of each phase.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use vocab::ids::Phase;
 
 use super::gaps::ServiceGap;
+use super::series::within;
 use super::{Series, Timeline, Worst};
 
 /// Each kind of operation gets a health check after this many seconds for each kind of the load.
@@ -18,17 +18,31 @@ const OPEN_SECONDS: f64 = 1.0;
 const MIN_OPEN_SECONDS: f64 = 0.2;
 
 impl Timeline {
-    /// Returns the longest outage of each phase.
-    pub(crate) fn longest_outages(&self) -> BTreeMap<Phase, Worst> {
-        let phases = self.total.slots.chunk_by(|a, b| a.phase == b.phase);
-        BTreeMap::from_iter(phases.map(|slots| {
-            let time = slots[0].start.seconds()..slots[slots.len() - 1].end().seconds();
-            let mut longest = Worst::default();
+    /// Returns the longest outage of a phase.
+    pub(crate) fn longest_outage(&self, phase: Phase) -> Worst {
+        self.longest(phase, |series| &series.checks)
+    }
+
+    /// Returns the longest time for which the load was not served, even if the health checks were.
+    pub(crate) fn standstill(&self, phase: Phase) -> Worst {
+        self.longest(phase, |_| &[])
+    }
+
+    /// Returns for how many milliseconds the load was not served at most, even if the health checks were.
+    pub fn standstill_ms(&self, phase: Phase) -> f64 {
+        self.standstill(phase).seen
+    }
+
+    fn longest(&self, phase: Phase, checks: fn(&Series) -> &[f64]) -> Worst {
+        let mut longest = Worst::default();
+        let slots = || self.total.slots.iter().filter(|slot| slot.phase == phase);
+        if let Some((first, last)) = slots().next().zip(slots().next_back()) {
+            let time = first.start.seconds()..last.end().seconds();
             for series in self.watched_series() {
-                longest.add_outages(self, series, slots[0].phase, &time);
+                longest.add_outages(self, (series, checks(series)), phase, &time);
             }
-            (slots[0].phase, longest)
-        }))
+        }
+        longest
     }
 }
 
@@ -37,7 +51,7 @@ impl Worst {
     fn add_outages(
         &mut self,
         timeline: &Timeline,
-        series: &Series,
+        (series, checks): (&Series, &[f64]),
         phase: Phase,
         time: &Range<f64>,
     ) {
@@ -52,17 +66,20 @@ impl Worst {
         // The service may have been back for as long as a check waited for its turn.
         let unchecked = CHECK_INTERVAL * (timeline.kinds.len() + timeline.rare.len()) as f64;
         for gap in &series.gaps {
-            for part in between_checks(series, &gap.seen) {
+            for part in between_checks(checks, &gap.seen) {
                 let unsure = if part == gap.seen { 0.0 } else { unchecked };
                 for part in timeline.lost.remainder(part.start..part.end - unsure) {
                     self.seen = self.seen.max(1e3 * counted(part));
                 }
             }
-            for part in between_checks(series, &gap.possible) {
+            for part in between_checks(checks, &gap.possible) {
                 self.possible = self.possible.max(1e3 * counted(part));
             }
         }
-        if series.open_outage().is_some_and(|open| counted(open) > 0.0) {
+        if series
+            .open_outage(checks)
+            .is_some_and(|open| counted(open) > 0.0)
+        {
             self.possible = f64::INFINITY;
         }
     }
@@ -70,9 +87,9 @@ impl Worst {
 
 impl Series {
     /// Returns the outage that was under way when the load ended.
-    pub(super) fn open_outage(&self) -> Option<Range<f64>> {
+    pub(super) fn open_outage(&self, checks: &[f64]) -> Option<Range<f64>> {
         let (last, ended) = self.gaps.split_last().filter(|(last, _)| last.is_open)?;
-        let open = between_checks(self, &(last.seen.start..last.possible.end)).last()?;
+        let open = between_checks(checks, &(last.seen.start..last.possible.end)).last()?;
         let length = |gap: &ServiceGap| gap.seen.end - gap.seen.start;
         let usual = ended.iter().map(length).fold(0.0, f64::max);
         (open.end - open.start >= (2.0 * usual).clamp(MIN_OPEN_SECONDS, OPEN_SECONDS))
@@ -82,10 +99,10 @@ impl Series {
 
 /// Splits a gap in the answers to the load at each health check that succeeded.
 fn between_checks<'s>(
-    series: &'s Series,
+    checks: &'s [f64],
     gap: &Range<f64>,
 ) -> impl Iterator<Item = Range<f64>> + use<'s> {
-    let checks = series.checks_within(gap).iter().copied();
+    let checks = within(checks, gap).iter().copied();
     let starts = [gap.start].into_iter().chain(checks.clone());
     starts
         .zip(checks.chain([gap.end]))
@@ -127,7 +144,7 @@ mod tests {
     }
 
     fn limits(timeline: &Timeline, phase: Phase) -> [f64; 2] {
-        let found = timeline.longest_outages()[&phase];
+        let found = timeline.longest_outage(phase);
         [found.seen, found.possible].map(f64::round)
     }
 

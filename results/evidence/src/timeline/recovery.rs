@@ -153,7 +153,7 @@ impl Timeline {
 
     pub(crate) fn has_open_outage(&self) -> bool {
         self.watched_series()
-            .any(|series| series.open_outage().is_some())
+            .any(|series| series.open_outage(&series.checks).is_some())
     }
 
     fn recovery_by(&self, standard: Standard) -> Recovery {
@@ -198,10 +198,20 @@ impl Timeline {
         }
     }
 
-    /// Returns each shortfall that lasted from the faults to the end, with its series and its mean share.
+    /// Whether the service was poor for all the time after the faults. Only the pace of a closed loop gets the wider margin.
+    pub(crate) fn has_lasting_shortfall(&self) -> bool {
+        let strict = self.courses(Standard::Strict);
+        let strict = strict.filter(|(shortfall, _)| *shortfall != Shortfall::Pace);
+        let mut all = strict.chain(self.courses(Standard::Lenient));
+        all.any(|(_, course)| course.is_lasting())
+    }
+
+    /// Returns each shortfall that was clear from the faults to the last seconds, with its series and its mean share.
     pub(crate) fn lasting_shortfalls(&self) -> impl Iterator<Item = (&Series, Shortfall, f64)> {
-        let all = self.courses(Standard::Lenient);
-        let lasting = all.filter(|(_, course)| course.is_lasting());
+        let lasting = self.courses(Standard::Lenient).filter(|(_, course)| {
+            let is_recent = |index| index + RELAPSE_SECONDS > course.slots.len();
+            course.is_lasting() && course.last_poor().is_some_and(is_recent)
+        });
         lasting.map(|(shortfall, course)| {
             let each = || course.missing.iter();
             let missing: f64 = each().map(|one| one.share * one.requests).sum();

@@ -107,16 +107,10 @@ impl Series {
             || self.normal.rps == 0.0
     }
 
-    /// Returns the seconds within a stretch at which health checks succeeded.
-    pub(super) fn checks_within(&self, stretch: &Range<f64>) -> &[f64] {
-        let later = &self.checks[self.checks.partition_point(|at| *at < stretch.start)..];
-        &later[..later.partition_point(|at| *at < stretch.end)]
-    }
-
     /// Whether the system served the load or a health check in a slot.
     pub(crate) fn was_available(&self, slot: &TimeSlot) -> bool {
         let stretch = slot.start.seconds()..slot.end().seconds();
-        slot.ok > 0 || !self.checks_within(&stretch).is_empty()
+        slot.ok > 0 || !within(&self.checks, &stretch).is_empty()
     }
 
     /// Splits consecutive slots into their outages.
@@ -163,6 +157,12 @@ impl Normal {
             p99_ms: typical(baseline, &Metric::P99),
         }
     }
+}
+
+/// Returns those of some ascending `times` that lie within a stretch.
+pub(super) fn within<'t>(times: &'t [f64], stretch: &Range<f64>) -> &'t [f64] {
+    let later = &times[times.partition_point(|at| *at < stretch.start)..];
+    &later[..later.partition_point(|at| *at < stretch.end)]
 }
 
 /// Leaves out the slots that are less than half as long as the longest.

@@ -406,10 +406,9 @@ fn outage_of_clients(cell: &CellAnalysis) -> Option<String> {
         .any(|trial| trial.timeline.has_health_checks())
     {
         let outage = cell.compared_value(&Metric::Outage, Ops::All, Phase::Fault)?;
-        let waits = cell
-            .valid_trials()
-            .filter_map(|trial| trial.phase(Phase::Fault, Ops::All));
-        let waited = 1e3 * waits.map(|phase| phase.downtime).max()?.as_secs_f64();
+        let trials = cell.valid_trials();
+        let waits = trials.map(|trial| trial.timeline.standstill_ms(Phase::Fault));
+        let waited = waits.reduce(f64::max)?;
         return (waited > outage + NOTABLE_OUTAGE_MS).then(|| {
             format!(
                 "the load stood still for longer than the system, because its clients wait {timeout} for a \

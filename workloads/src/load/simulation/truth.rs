@@ -10,8 +10,8 @@ use super::trial::{Objective, Trials};
 /// A difference can be told if this many requests that could show it are due within it, in each trial.
 const TELLING_REQUESTS: f64 = 10.0;
 
-/// The largest bound on the recovery that its phase allows, in seconds.
-const MAX_RECOVERY_BOUND: f64 = 5.0;
+/// The length of the recovery phase in seconds, which must outlast its bound by 5 s.
+const PLANNED_RECOVERY: f64 = 10.0;
 
 #[derive(Debug)]
 pub(super) struct Question {
@@ -123,8 +123,12 @@ impl Truth<'_> {
         let least = (self.0.system.episode.end - self.0.fault.end).max(0.0);
         let most = (self.0.system.episode.end + self.aftermath() - self.0.fault.end).max(0.0);
         let (bound, holds) = bound([least, most.max(1.0)], random)?;
-        let distance = if holds { bound - most } else { least - bound };
-        (bound <= MAX_RECOVERY_BOUND).then(|| Question {
+        let distance = if holds {
+            bound - most
+        } else {
+            least.min(PLANNED_RECOVERY) - bound
+        };
+        (bound <= PLANNED_RECOVERY - 5.0).then(|| Question {
             objective: Objective::AtMost("recovery", bound),
             holds,
             can_be_told: self.can_tell(holds, distance),
