@@ -173,7 +173,7 @@ done",
         events.display()
     );
     let body = with_adapter(lab, &script)
-        .replace("baseline: 3s", "baseline: 3s, fault: 8s, recovery: 6s")
+        .replace("baseline: 3s", "baseline: 3s, fault: 5s, recovery: 5s")
         + "faults: [{name: slow, type: {process.pause: {}}, on: {node: s1}}]
 expect: [{never: stays-slow}]\n";
     let ended = run(lab, &body, &[]);

@@ -7,7 +7,7 @@ use vocab::units::Span;
 use super::series::whole;
 use super::shortfall::{Missing, Shortfall, Standard};
 use super::{Series, TimeSlot, Timeline, between};
-use crate::scale::{MIN_DUE_REQUESTS, MIN_FAILED_REQUESTS};
+use crate::scale::{MIN_DUE_REQUESTS, MIN_FAILED_REQUESTS, NOTICEABLE_SPEED};
 
 /// How long the service took to be normal again after the last fault was cleared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,8 +48,7 @@ struct Course<'a> {
     slots: Vec<&'a TimeSlot>,
     missing: Vec<Missing>,
     tolerated: f64,
-    /// The largest share by which a normal second makes up for poor ones.
-    most_credit: f64,
+    shortfall: Shortfall,
 }
 
 /// This many poor seconds in a row undo a recovery, however little each of them lacks.
@@ -61,8 +60,13 @@ const TELLING_REQUESTS: f64 = MIN_FAILED_REQUESTS as f64;
 impl Course<'_> {
     /// The number of requests by which a second is worse than what is tolerated. It is negative for a normal second.
     fn excess(&self, index: usize) -> f64 {
-        (self.missing[index].share - self.tolerated).max(-self.most_credit)
-            * self.missing[index].requests
+        let beyond = self.missing[index].share - self.tolerated;
+        // The wide margin of the pace excuses a steady loss, but not one that comes and goes.
+        let beyond = match self.shortfall {
+            Shortfall::Pace => beyond.max(NOTICEABLE_SPEED - 1.0),
+            _ => beyond,
+        };
+        beyond * self.missing[index].requests
     }
 
     /// Returns the last second that was poor together with all since the previous such second, or since the fault. A later dip
@@ -93,7 +97,11 @@ impl Course<'_> {
 
     /// The excess that chance can give so many requests.
     fn by_accident(&self, requests: f64) -> f64 {
-        TELLING_REQUESTS + 2.0 * (self.tolerated.min(self.most_credit) * requests).sqrt()
+        match self.shortfall {
+            // Its share allows for chance already.
+            Shortfall::Pace => TELLING_REQUESTS,
+            _ => TELLING_REQUESTS + 2.0 * (self.tolerated * requests).sqrt(),
+        }
     }
 
     fn is_last(&self, index: usize) -> bool {
@@ -148,7 +156,7 @@ impl Timeline {
     /// Whether no harm was under way at the end of the timeline, so that the load may end.
     pub fn has_settled(&self) -> bool {
         let mut courses = self.courses(Standard::Lenient);
-        !self.has_open_outage() && !courses.any(|(_, course)| course.is_open())
+        !self.has_open_outage() && !courses.any(|course| course.is_open())
     }
 
     pub(crate) fn has_open_outage(&self) -> bool {
@@ -163,7 +171,7 @@ impl Timeline {
         };
         let ends = self
             .courses(standard)
-            .filter_map(|(_, course)| Some(course.slots[course.last_poor()?].end()));
+            .filter_map(|course| Some(course.slots[course.last_poor()?].end()));
         match ends.max().unwrap_or(start) {
             end if end == last.end() => Recovery::NotWithin(between(start, end)),
             end => Recovery::After(between(start, end)),
@@ -173,7 +181,7 @@ impl Timeline {
     pub(crate) fn recovery_limits(&self) -> RecoveryLimits {
         let start = self.after_faults().0.seconds();
         let since_fault = |at: f64| 1e3 * (at - start).max(0.0);
-        let seen = self.courses(Standard::Lenient).filter_map(|(_, course)| {
+        let seen = self.courses(Standard::Lenient).filter_map(|course| {
             // Harm that is clear up to the end has no known end.
             let is_endless = course.is_last(course.last_poor()?)
                 && course.last_clearly_poor().is_some()
@@ -182,7 +190,7 @@ impl Timeline {
                 .seen()
                 .map(|at| if is_endless { f64::INFINITY } else { at })
         });
-        let strict = Vec::from_iter(self.courses(Standard::Strict).map(|(_, course)| course));
+        let strict = Vec::from_iter(self.courses(Standard::Strict));
         let ends = strict.iter().map(Course::possible);
         let possible = ends.map(|end| end.unwrap_or(f64::INFINITY));
         let harmed = strict.iter().filter(|course| course.last_poor().is_some());
@@ -201,26 +209,26 @@ impl Timeline {
     /// Whether the service was poor for all the time after the faults. Only the pace of a closed loop gets the wider margin.
     pub(crate) fn has_lasting_shortfall(&self) -> bool {
         let strict = self.courses(Standard::Strict);
-        let strict = strict.filter(|(shortfall, _)| *shortfall != Shortfall::Pace);
+        let strict = strict.filter(|course| course.shortfall != Shortfall::Pace);
         let mut all = strict.chain(self.courses(Standard::Lenient));
-        all.any(|(_, course)| course.is_lasting())
+        all.any(|course| course.is_lasting())
     }
 
     /// Returns each shortfall that was clear from the faults to the last seconds, with its series and its mean share.
     pub(crate) fn lasting_shortfalls(&self) -> impl Iterator<Item = (&Series, Shortfall, f64)> {
-        let lasting = self.courses(Standard::Lenient).filter(|(_, course)| {
+        let lasting = self.courses(Standard::Lenient).filter(|course| {
             let is_recent = |index| index + RELAPSE_SECONDS > course.slots.len();
             course.is_lasting() && course.last_poor().is_some_and(is_recent)
         });
-        lasting.map(|(shortfall, course)| {
+        lasting.map(|course| {
             let each = || course.missing.iter();
             let missing: f64 = each().map(|one| one.share * one.requests).sum();
             let share = missing / each().map(|one| one.requests).sum::<f64>();
-            (course.series, shortfall, share)
+            (course.series, course.shortfall, share)
         })
     }
 
-    fn courses(&self, standard: Standard) -> impl Iterator<Item = (Shortfall, Course<'_>)> {
+    fn courses(&self, standard: Standard) -> impl Iterator<Item = Course<'_>> {
         let (_, after) = self.after_faults();
         let starts = Vec::from_iter(after.iter().map(|slot| slot.start));
         self.shortfalls().filter_map(move |(series, shortfall)| {
@@ -228,18 +236,13 @@ impl Timeline {
             let slots =
                 Vec::from_iter(slots.filter(|slot| starts.binary_search(&slot.start).is_ok()));
             slots.first()?;
-            let course = Course {
+            Some(Course {
                 series,
                 missing: shortfall.in_slots(self, series, &slots),
                 tolerated: shortfall.tolerated(standard, self),
-                // The wide margin of the pace excuses a steady loss, but not one that comes and goes.
-                most_credit: match shortfall {
-                    Shortfall::Pace => shortfall.tolerated(Standard::Strict, self),
-                    _ => f64::INFINITY,
-                },
+                shortfall,
                 slots,
-            };
-            Some((shortfall, course))
+            })
         })
     }
 
