@@ -64,7 +64,8 @@ fn assert_named(lab: &Lab, flaw: &str, more: &str) -> Ended {
 #[test]
 fn the_observer_sees_reads_silence_memory_threads_and_logs() {
     let Some(lab) = lab("causes") else { return };
-    assert_named(&lab, "backlog-from-disk", "");
+    // With fast memory, this flaw costs only a third of the throughput, which one trial may not tell from noise.
+    assert_named(&lab, "backlog-from-disk", "trials: 3");
     let trial = &lab.results().trials().unwrap()[0];
     let samples = fs::read_to_string(trial.path().join("members.jsonl")).unwrap();
     assert!(samples.lines().any(|line| {
