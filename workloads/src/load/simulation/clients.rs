@@ -47,7 +47,7 @@ pub(super) fn run(
             generator.recorder.close_phase(&waiting(&flights));
         }
         if !inbox.try_iter().all(&mut take) {
-            return;
+            break;
         }
         while let Some(&Reverse((_, client))) = wakes.peek().filter(|wake| wake.0.0 <= now) {
             wakes.pop();
@@ -101,5 +101,11 @@ pub(super) fn run(
     for (flight, _) in flights.iter().flatten() {
         generator.recorder.unfinished(flight, now);
     }
-    inbox.try_iter().all(take);
+    // A read may have seen a write that is still in flight, so the history needs it even if the load was ended early.
+    let has_ended = generator.recorder.is_over();
+    for report in inbox.try_iter() {
+        if has_ended || matches!(report, LoadReport::Operation(_)) {
+            take(report);
+        }
+    }
 }
