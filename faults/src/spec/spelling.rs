@@ -314,6 +314,10 @@ mod tests {
         for (text, message) in [
             ("cpu.qouta=5%", "did you mean `cpu.quota`"),
             ("", "there is no fault ``"),
+            (
+                "net.partition,direction=in",
+                "so write `net.partition=direction=in`",
+            ),
             ("cpu.quota", "either `share` or `cpus`"),
             ("cpu.quota=5%,cpus=1cpu", "exactly one size"),
             ("cpu.quota=1cpu,of=usage", "cannot be combined"),
